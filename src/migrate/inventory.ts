@@ -1,6 +1,7 @@
 // What a source has: the keys that come along, those that are left out, and those that stand in the way.
 
 import { DATABASE_COUNT } from '../base/database.ts'
+import type { Level } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { counted, spellBytes, spellKey } from '../base/readable.ts'
 import type { Ms } from '../base/types.ts'
@@ -34,6 +35,8 @@ export type InventoryOptions = {
   readonly hasSlots: boolean
   /** Whether the target moves the old entries of streams to disk. Absent: it does, as a new cluster. */
   readonly hasExtents?: boolean
+  /** The target's cluster version. Absent: the newest. */
+  readonly level?: Level
   /** Keys that expire until then are left out. 0: none is. */
   readonly now: Ms
 }
@@ -48,6 +51,8 @@ export class Inventory {
   keys = 0
   expired = 0
   skipped = 0
+  /** Keys that `--only-db` leaves out. */
+  inOtherDatabases = 0
   libraries = 0
   scripts = 0
   /** What long streams will have on disk, and not in memory. */
@@ -81,6 +86,10 @@ export class Inventory {
   /** Counts a key that is left out or refused. @returns whether its value has to be looked at */
   admits(database: number, key: Buffer, expiry: Ms): boolean {
     const { selection, hasSlots } = this.options
+    if (!selection.includes(database)) {
+      this.inOtherDatabases += 1
+      return false
+    }
     if (!this.wants(key, expiry)) {
       if (selection.skips(key)) this.skipped += 1
       else this.expired += 1
@@ -142,14 +151,27 @@ export class Inventory {
     if (this.warnings.size < FINDINGS_MAX) this.warnings.add(text)
   }
 
+  /** Call it after the last key. */
+  warnOfEmptyDatabases(): void {
+    const { selection } = this.options
+    for (const database of selection.only)
+      if (!this.isRefused && !this.databases.has(selection.databaseOf(database)))
+        this.warn(`--only-db names database ${database}, from which no key comes along`)
+  }
+
   #refuseDatabase(database: number, target: number, key: Buffer): void {
-    const { hasSlots } = this.options
+    const { hasSlots, selection } = this.options
     const has = hasSlots
       ? 'a cluster with slots has only 0'
       : `Slotcast has 0 to ${DATABASE_COUNT - 1}`
     const other = hasSlots && target < DATABASE_COUNT ? ', or a cluster without slots' : ''
     const text = (keys: string): string => `database ${database} has ${keys}: ${has}`
-    this.refuse(`database ${database}`, spellKey(key), text, `use --db ${database}:0${other}`)
+    this.refuse(
+      `database ${database}`,
+      spellKey(key),
+      text,
+      `use --db ${database}:0${other}${selection.only.has(database) ? '' : ', or choose databases with --only-db'}`,
+    )
   }
 }
 

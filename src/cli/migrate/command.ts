@@ -61,6 +61,8 @@ function addWorkDirFlag(command: Command): Command {
 function addFileCommands(migrate: Command): void {
   addSelectionFlags(addSourceFlags(migrate.command('check [file...]')))
     .description('say what would come along from RDB files or a server; changes nothing')
+    .option('--writers-stopped', 'with --from: check for `cutover --writers-stopped`')
+    .option('--users', 'with --from: check for `cutover --users`')
     .action(async (paths: string[], _, command: Command) =>
       (await import('./files.ts')).check(migrate, paths, command.optsWithGlobals()),
     )
@@ -71,6 +73,10 @@ function addFileCommands(migrate: Command): void {
     .action(async (paths: string[], _, command: Command) =>
       (await import('./files.ts')).importCommand(migrate, paths, command.optsWithGlobals()),
     )
+}
+
+function collect(value: string, previous: readonly string[] = []): string[] {
+  return [...previous, value]
 }
 
 /** The flags of source-flags.ts. */
@@ -85,12 +91,21 @@ function addSourceFlags(command: Command): Command {
     .option('--from-cacert <file>', "CA certificates that sign the source's servers (PEM)")
     .option('--from-cert <file>', 'client certificate for the source (PEM)')
     .option('--from-key <file>', 'private key of that certificate (PEM)')
+    .option(
+      '--from-server-name <name>',
+      "also accept this name in the source's certificates; may be repeated",
+      collect,
+    )
 }
 
 /** The flags of migrate/selection.ts. */
 function addSelectionFlags(command: Command): Command {
-  const collect = (value: string, previous: readonly string[] = []) => [...previous, value]
   return command
+    .option(
+      '--only-db <numbers>',
+      'take only these databases of the source, as in 10 or 0,3',
+      collect,
+    )
     .option(
       '--db <from:to>',
       'put a database into another one, as in 3:0; may be repeated',

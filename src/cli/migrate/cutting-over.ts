@@ -1,22 +1,24 @@
 // `slotcast migrate verify` and `cutover`. Both talk to the `follow` that runs with the same work directory.
 
 import type { Command } from 'commander'
-import { EXIT_REFUSED, OperationalError } from '../../base/errors.ts'
+import { EXIT_REFUSED, OperationalError, Refused } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readDuration } from '../../config/quantities.ts'
+import { CANNOT_CLOSE, flawsOfClosing, STOP_WRITERS } from '../../migrate/cutover/closing.ts'
 import { type CutoverOutcome, cutOver } from '../../migrate/cutover/cutover.ts'
 import { disconnectClients, finishDecided, lookAtClosed } from '../../migrate/cutover/finish.ts'
 import { readLoss } from '../../migrate/cutover/loss.ts'
 import { lockComparing, Pause } from '../../migrate/cutover/pause.ts'
 import { FollowerLink } from '../../migrate/follow/link.ts'
 import type { Plan } from '../../migrate/follow/plan.ts'
+import { spellRefusals } from '../../migrate/inventory.ts'
 import { Selection } from '../../migrate/selection.ts'
-import { itemsOf } from '../../migrate/source/reply-parser.ts'
+import { LACKING, lackingCommands } from '../../migrate/source/server-checks.ts'
 import type { Source } from '../../migrate/source/source.ts'
-import { copyUsers, parseUsers } from '../../migrate/users.ts'
+import { copyUsers, listUsers } from '../../migrate/users.ts'
 import { Sides } from '../../migrate/verify/sides.ts'
 import {
   DIFFERENCES_MAX,
@@ -59,7 +61,7 @@ async function withParts(
   workDir: string,
   work: (parts: Parts) => Promise<void>,
 ): Promise<void> {
-  const plan = planIn(workDir)
+  const plan = planIn(migrate, workDir)
   const source = sourceOf(plan)
   const lock = lockComparing(workDir)
   if (lock === null) refuse(`another \`verify\` or \`cutover\` uses ${workDir}`)
@@ -125,8 +127,7 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
         // A run that was killed may have left the source paused.
         await pause.undo()
         const watch = await parts.watch()
-        if (flags.users)
-          for (const text of await copySourceUsers(migrate, watch, target)) warnings.push(text)
+        for (const text of await prepare(migrate, flags, watch.sides, target)) warnings.push(text)
         outcome = await guarded(watch, pause, progress, { ...flags, timeoutMs })
         progress.clear()
         if (!isEqual(outcome))
@@ -182,14 +183,24 @@ async function guarded(
   }
 }
 
-async function copySourceUsers(
+/** Checks the source again, which may have changed since `follow` began, and then copies the users. @returns warnings */
+async function prepare(
   migrate: Command,
-  { sides }: Watch,
+  flags: CutoverFlags,
+  { source, primaries }: Sides,
   target: Client,
 ): Promise<string[]> {
-  const server = await sides.server(sides.primaries[0]?.address ?? '')
-  const users = parseUsers(itemsOf(await server.call('ACL', 'LIST')).map(String), 'ACL LIST')
-  return copyUsers(target, users, targetOf(migrate).access.username)
+  const flaws = flags.writersStopped ? [] : await flawsOfClosing(source, primaries)
+  if (flaws.length > 0)
+    throw new Refused(
+      spellRefusals([
+        { text: CANNOT_CLOSE, remedy: STOP_WRITERS, count: flaws.length, keys: flaws },
+      ]),
+    )
+  const lacking = await lackingCommands(source, primaries)
+  const users = flags.users ? await source.at(primaries[0]?.address ?? '', listUsers) : []
+  const warnings = await copyUsers(target, users, targetOf(migrate).access.username)
+  return lacking.length === 0 ? warnings : [...warnings, `${LACKING}: ${lacking.join(', ')}`]
 }
 
 function showDifferences(flags: Flags, plan: Plan, outcome: Outcome, verdict: string): void {

@@ -2,9 +2,11 @@
 
 import type { Command } from 'commander'
 import { EXIT_REFUSED } from '../../base/errors.ts'
+import { LEVELS, type Level } from '../../base/level.ts'
 import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { pathOfFlag } from '../../config/command-line.ts'
+import { levelOf } from '../../load/target.ts'
 import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.ts'
 import { importFiles, importName } from '../../migrate/import/import.ts'
 import { readScripts } from '../../migrate/import/scripts.ts'
@@ -12,7 +14,7 @@ import { surveyFiles } from '../../migrate/import/survey.ts'
 import type { Inventory } from '../../migrate/inventory.ts'
 import { RdbFile } from '../../migrate/rdb/file.ts'
 import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
-import { copyUsers, readUsers } from '../../migrate/users.ts'
+import { checkUsers, copyUsers, readUsers } from '../../migrate/users.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
@@ -22,30 +24,34 @@ import { inventoryJson, inventoryText } from './print.ts'
 import { runMigration } from './run-migration.ts'
 import { type SourceFlags, sourceOf } from './source-flags.ts'
 
-type Flags = SelectionFlags &
-  Partial<SourceFlags> & {
-    readonly json?: boolean
-    readonly scripts?: string
-    readonly users?: string
-  }
+type Flags = SelectionFlags & { readonly json?: boolean }
+type CheckFlags = Flags &
+  Partial<SourceFlags> & { readonly writersStopped?: boolean; readonly users?: boolean }
+type ImportFlags = Flags & { readonly scripts?: string; readonly users?: string }
 
-export function check(migrate: Command, paths: readonly string[], flags: Flags): Promise<void> {
+export function check(
+  migrate: Command,
+  paths: readonly string[],
+  flags: CheckFlags,
+): Promise<void> {
   return runMigration(flags, async progress => {
-    const { from } = flags
+    const { from, writersStopped = false, users = false } = flags
     if ((from === undefined) === (paths.length === 0))
       refuse('check needs either RDB files or --from with the URL of a server')
+    if (from === undefined && (users || writersStopped))
+      refuse('--users and --writers-stopped need --from')
     const selection = new Selection(flags)
     const files = paths.map(RdbFile.open)
     const source = from === undefined ? null : sourceOf({ ...flags, from })
     const target = await namedTarget(migrate)
-    const { hasSlots = false, hasExtents = true } = target ?? {}
-    const options = { selection, hasSlots, hasExtents, now: Date.now() }
+    const { hasSlots = false, hasExtents = true, level = LEVELS.max } = target ?? {}
+    const options = { selection, hasSlots, hasExtents, level, now: Date.now() }
     const inventory =
       source === null
         ? await surveyFiles(files, options, progress.show)
         : await (await import('../../migrate/source/survey.ts')).surveySource(
             source,
-            options,
+            { ...options, writersStopped, users },
             progress.show,
           )
     const obstacle = target && obstacleOf(target, importName(files), targetOf(migrate).invocation)
@@ -58,17 +64,23 @@ export function check(migrate: Command, paths: readonly string[], flags: Flags):
 }
 
 /** Null if neither a flag, a variable nor a context names a target: files can be checked before there is one. */
-async function namedTarget(migrate: Command): Promise<TargetState | null> {
+async function namedTarget(
+  migrate: Command,
+): Promise<(TargetState & { readonly level: Level }) | null> {
   const isDefault = migrate.getOptionValueSource('address') === 'default'
   if (isDefault && `${targetOf(migrate).addresses}` === DEFAULT_ADDRESS) return null
   const client = await connectTarget(migrate)
-  return stateOf(client).finally(() => client.close())
+  try {
+    return { ...(await stateOf(client)), level: await levelOf(client) }
+  } finally {
+    await client.close()
+  }
 }
 
 export function importCommand(
   migrate: Command,
   paths: readonly string[],
-  flags: Flags,
+  flags: ImportFlags,
 ): Promise<void> {
   return runMigration(flags, async progress => {
     const began = performance.now()
@@ -78,6 +90,7 @@ export function importCommand(
       flags.scripts === undefined ? [] : readScripts(pathOfFlag('--scripts', flags.scripts))
     const users = flags.users === undefined ? [] : readUsers(pathOfFlag('--users', flags.users))
     const { invocation, access } = targetOf(migrate)
+    checkUsers(users, access.username)
     const wayOn = `run the same command again, or empty the target with \`${invocation} load abort\``
     let isOpen = false
     const onLoad = (open: boolean): void => {

@@ -21,6 +21,7 @@ import { safeText } from '../ctl/output/untrusted.ts'
 import { parseBytes } from '../ctl/values.ts'
 import { connectTarget } from '../load-target.ts'
 import { onSignals } from '../run.ts'
+import { recallTarget, targetToRemember } from './remembered-target.ts'
 import { runMigration } from './run-migration.ts'
 import { sourceOf } from './source-flags.ts'
 
@@ -38,9 +39,16 @@ const ENDINGS: Readonly<Record<FollowResult['outcome'], string>> = {
 }
 
 function planFlagsOf(flags: FollowFlags): PlanFlags {
-  const { from = refuse('follow needs --from URL'), fromUser, db, skipKeys } = flags
+  const {
+    from = refuse('follow needs --from URL'),
+    fromUser,
+    fromServerName,
+    db,
+    onlyDb,
+    skipKeys,
+  } = flags
   const paths = PATH_FLAGS.flatMap(name => (flags[name] ? [[name, resolve(flags[name])]] : []))
-  return { from, fromUser, db, skipKeys, ...Object.fromEntries(paths) }
+  return { from, fromUser, fromServerName, db, onlyDb, skipKeys, ...Object.fromEntries(paths) }
 }
 
 async function withTarget<T>(migrate: Command, work: (target: Client) => Promise<T>): Promise<T> {
@@ -54,7 +62,9 @@ async function withTarget<T>(migrate: Command, work: (target: Client) => Promise
 
 export function followCommand(migrate: Command, given: FollowFlags): Promise<void> {
   return runMigration(given, async ({ say, show: showStep }) => {
-    const flags = planFlagsOf(given)
+    const known = readPlan(given.workDir)
+    if (known !== null && known.loadId !== 0) recallTarget(migrate, known)
+    const flags = { ...planFlagsOf(given), target: targetToRemember(migrate) }
     const options = {
       flags,
       source: sourceOf(flags),
@@ -78,8 +88,11 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
   })
 }
 
-export function planIn(workDir: string): Plan {
-  return readPlan(workDir) ?? refuse(`\`slotcast migrate follow\` has not run in ${workDir}`)
+/** It also makes the plan's target that of the command. */
+export function planIn(migrate: Command, workDir: string): Plan {
+  const plan = readPlan(workDir) ?? refuse(`\`slotcast migrate follow\` has not run in ${workDir}`)
+  recallTarget(migrate, plan)
+  return plan
 }
 
 /** The load of the plan, or null if the target has another one or none. */
@@ -90,7 +103,7 @@ export async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRe
 
 export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
   return runMigration(flags, async () => {
-    const plan = planIn(flags.workDir)
+    const plan = planIn(migrate, flags.workDir)
     const { loss, warnings } = await sourceState(flags.workDir, plan)
     const pause = unfinishedPause(flags.workDir)
     if (pause !== null) warnings.push(pause.text)
@@ -172,7 +185,7 @@ function statusText(status: LinkStatus): string {
 export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
   return runMigration(flags, async () => {
     const { workDir } = flags
-    const plan = planIn(workDir)
+    const plan = planIn(migrate, workDir)
     const wasPaused = Pause.isNoted(workDir)
     const id = await withTarget(migrate, async target => {
       const load =

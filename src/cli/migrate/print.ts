@@ -14,6 +14,7 @@ export function inventoryJson(inventory: Inventory): object {
     types: Object.fromEntries(inventory.types),
     databases: Object.fromEntries(inventory.databases),
     ...{ largest, expired, skipped, libraries, scripts, refusals },
+    inOtherDatabases: inventory.inOtherDatabases,
     warnings: [...inventory.warnings],
   }
 }
@@ -40,6 +41,8 @@ export function inventoryText(inventory: Inventory, verdict: string): string {
     libraries > 0 && `functions: ${counted(libraries, 'library', 'libraries')}`,
     scripts > 0 && `scripts: ${grouped(scripts)}`,
     expired > 0 && `left out, because they have expired: ${counted(expired, 'key')}`,
+    inventory.inOtherDatabases > 0 &&
+      `left out by --only-db: ${counted(inventory.inOtherDatabases, 'key')}`,
     skipped > 0 && `left out by --skip-keys: ${counted(skipped, 'key')}`,
   ]
   return [

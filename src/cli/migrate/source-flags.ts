@@ -15,6 +15,7 @@ export type SourceFlags = {
   readonly fromCacert?: string
   readonly fromCert?: string
   readonly fromKey?: string
+  readonly fromServerName?: readonly string[]
 }
 
 /** @throws OperationalError CONFIG */
@@ -24,7 +25,8 @@ export function sourceOf(flags: SourceFlags): Source {
   if ((cert === undefined) !== (key === undefined))
     refuse('--from-cert and --from-key need each other')
   const files = { ...(cacert && { cacert }), ...(cert && { cert }), ...(key && { key }) }
-  const tls = tlsOf({ tls: url.isSecure, ...files }, '--from-')
+  const names = (flags.fromServerName ?? []).map(name => textOfFlag('--from-server-name', name))
+  const tls = tlsOf({ tls: url.isSecure || names.length > 0, ...files }, '--from-')
   const username = fromUser === undefined ? url.user : textOfFlag('--from-user', fromUser)
   const { text: password } =
     fromPasswordFile === undefined
@@ -35,7 +37,7 @@ export function sourceOf(flags: SourceFlags): Source {
   if (password === '' && username !== null && username !== 'default')
     refuse(`the user ${username} needs a password: SLOTCAST_FROM_PASSWORD or --from-password-file`)
   return new Source(url, {
-    ...(tls && { tls }),
+    ...(tls && { tls: { ...tls, names } }),
     ...(username && { username }),
     ...(password && { password }),
   })

@@ -213,6 +213,7 @@ async function checkPaused(watch: Watch, pause: Pause): Promise<void> {
     throw new Refused(
       'the source has restarted, failed over or moved slots during the pause: try again',
     )
+  await pause.prove(primaries)
   await watch.catchUp()
 }
 

@@ -5,6 +5,7 @@ import type { Executor } from '../../client/executor.ts'
 import { askLoad, endLoad } from '../../load/target.ts'
 import type { Source } from '../source/source.ts'
 import { verifiedFile } from '../verify/watch.ts'
+import { StillOpen } from './closing.ts'
 import { mayHaveWritten, noteLoss } from './loss.ts'
 import { type Pause, REOPENED } from './pause.ts'
 
@@ -30,7 +31,9 @@ export async function finishDecided(
   if (load.state === 'open') {
     if (!pause.isDecided || load.flaw !== '' || pause.undoing.length === 0) return false
     if (verifiedFile(workDir).read()?.loadId !== loadId) return false
-    if (!(await pause.holds((await source.discover()).primaries))) return false
+    const { primaries } = await source.discover()
+    if (!(await pause.holds(primaries))) return false
+    await pause.prove(primaries)
   } else if (!pause.isDecided) throw new Refused(`load ${loadId} was ended without a cut-over`)
   await endLoad(target, loadId)
   return true
@@ -53,8 +56,14 @@ export async function lookAtClosed(
     const holds = await pause.holds(primaries)
     if (!holds) noteLoss(workDir, loadId, mayHaveWritten('a primary has restarted or was opened'))
     if (closes) await pause.closeAgain(primaries)
-    return holds || closes ? null : 'the source may take writes: `migrate cutover` closes it again'
+    else if (!holds) return 'the source may take writes: `migrate cutover` closes it again'
+    await pause.prove(primaries)
+    return null
   } catch (error) {
+    if (error instanceof StillOpen) {
+      noteLoss(workDir, loadId, mayHaveWritten('a primary has taken a trial write'))
+      return 'the source takes writes in spite of its settings: stop its writers'
+    }
     const isOfSource = error instanceof OperationalError && error.code !== 'DISK'
     if (!isOfSource && !(error instanceof Refused)) throw error
     return `it is not known whether the source refuses writes: ${error.message}`

@@ -12,10 +12,10 @@ import { itemsOf, ReplyError } from '../source/reply-parser.ts'
 import type { RespClient } from '../source/resp-client.ts'
 import type { Primary, Source } from '../source/source.ts'
 import { WorkFile } from '../work-file.ts'
+import { proveClosed, REPLICAS } from './closing.ts'
 import { closeAfterPops } from './pops.ts'
 
 const FILE = 'cutover.json'
-const REPLICAS = 'min-replicas-to-write'
 /** With 0, Redis ignores the number of replicas. */
 const LAG = 'min-replicas-max-lag'
 const PAUSED: Settings = { replicas: '1000', lag: '10' }
@@ -115,6 +115,13 @@ export class Pause {
     }
     const addresses = primaries.map(({ address }) => address)
     return (await this.#each(addresses, holds)).every(Boolean)
+  }
+
+  /** Tries writes on all these servers. @throws Refused unless they refuse them */
+  async prove(primaries: readonly Primary[]): Promise<void> {
+    await Promise.all(
+      primaries.map(primary => this.#at(primary.address, client => proveClosed(client, primary))),
+    )
   }
 
   /** Whether the cut-over is decided, and has changed the source's settings. */

@@ -1,6 +1,7 @@
 // Brings one history of a primary into the load: first its RDB, then its stream.
 
 import { Refused } from '../../base/errors.ts'
+import type { Level } from '../../base/level.ts'
 import { counted } from '../../base/readable.ts'
 import { slotOf } from '../../base/slot.ts'
 import type { Load, Mark } from '../../load/load.ts'
@@ -19,6 +20,8 @@ import { Translator, type Unit } from './translator.ts'
 
 export type ApplierPorts = {
   readonly load: Load
+  /** The target's cluster version. */
+  readonly level: Level
   readonly selection: Selection
   readonly changes: ChangedKeys
   /** Keys of the target are about to be replaced. */
@@ -53,6 +56,7 @@ export class Applier {
       {
         selection: ports.selection,
         hasSlots: ports.load.hasSlots,
+        level: ports.level,
         owns: followed.primary.slots && (slot => followed.owns(slot)),
         arrivalOf: at => history.arrivalOf(at) ?? Date.now(),
       },
@@ -67,11 +71,11 @@ export class Applier {
     changes.add(null)
     const file = RdbFile.open(rdb.path)
     try {
-      await refuseIfEmptied(load, this.#followed, this.history, file)
+      await refuseIfEmptied(load, this.#followed, this.history, file, this.#ports.selection)
       this.#ports.onCopy()
       // A restart between here and the end finds a shard without a position, and copies again.
       await load.forget(name)
-      await this.#clear()
+      await this.#clear(null)
       const inventory = await this.#loadKeys(file)
       if (inventory.isRefused) throw new Refused(spellRefusals(inventory.refusals))
       for (const warning of inventory.warnings) say(`warning: ${warning}`)
@@ -107,11 +111,11 @@ export class Applier {
 
   /** Whether `unit` has parts that `prepare` must do. They can be repeated, and so need not go with its offset. */
   needsPreparing(unit: Unit): boolean {
-    return unit.clears || unit.functions.length > 0
+    return unit.clears.length > 0 || unit.functions.length > 0
   }
 
   async prepare({ clears, functions }: Unit): Promise<void> {
-    if (clears) await this.#clear(this.#mark())
+    for (const database of clears) await this.#clear(database, this.#mark())
     for (const words of functions)
       await ask(this.#ports.load.target, words).catch((error: unknown) => {
         if (!(error instanceof LoadError && error.message === 'Library not found')) throw error
@@ -136,9 +140,9 @@ export class Applier {
     }
   }
 
-  #clear(mark?: Mark): Promise<void> {
+  #clear(database: number | null, mark?: Mark): Promise<void> {
     const ranges = this.#followed.primary.slots?.map(([first, last]) => ({ first, last })) ?? null
-    return this.#ports.load.clear({ ranges, database: null }, mark)
+    return this.#ports.load.clear({ ranges, database }, mark)
   }
 
   async #loadKeys(file: RdbFile): Promise<Inventory> {

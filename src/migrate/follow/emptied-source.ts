@@ -7,6 +7,7 @@ import { inspectTarget, type Load } from '../../load/load.ts'
 import { TURN_BYTES } from '../import/load-file.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { RdbScanner } from '../rdb/scanner.ts'
+import { Selection } from '../selection.ts'
 import type { FollowedPrimary } from './followed-primary.ts'
 import type { History } from './history.ts'
 
@@ -16,6 +17,7 @@ export async function refuseIfEmptied(
   { name, primary }: FollowedPrimary,
   { start, formerReplid }: History,
   file: RdbFile,
+  selection: Selection,
 ): Promise<void> {
   const positions = load.positionsOf(name).filter(position => position !== undefined)
   if (positions.some(position => position.replid === start.replid)) return
@@ -26,7 +28,8 @@ export async function refuseIfEmptied(
   // behind, and in a cluster a primary's share of the keys is not known.
   const isBranch = positions.some(position => position.replid === formerReplid)
   const wanted = isAlone && !isBranch ? Math.ceil(keys / 2) : Math.min(keys, 1)
-  const found = await countKeys(file, wanted)
+  // A cache that fills again must not hide the loss. Without positions, the target's keys are those of other flags.
+  const found = await countKeys(file, wanted, positions.length > 0 ? selection : new Selection())
   if (found >= wanted) return
   throw new Refused(
     [
@@ -37,13 +40,14 @@ export async function refuseIfEmptied(
   )
 }
 
-async function countKeys(file: RdbFile, max: number): Promise<number> {
+async function countKeys(file: RdbFile, max: number, selection: Selection): Promise<number> {
   const scanner = new RdbScanner(file)
   let count = 0
   for (let turnAt = TURN_BYTES; count < max; ) {
     const item = scanner.next()
     if (item === null) break
-    if (item.kind === 'key') count += 1
+    if (item.kind === 'key' && selection.includes(item.database) && !selection.skips(item.key))
+      count += 1
     if (scanner.offset < turnAt) continue
     await nextTurn()
     turnAt = scanner.offset + TURN_BYTES

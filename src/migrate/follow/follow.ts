@@ -4,15 +4,20 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { BROKEN_LOAD } from '../../base/error-texts.ts'
 import { OperationalError, Refused } from '../../base/errors.ts'
+import type { Level } from '../../base/level.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load, LoadError, LoadRefused } from '../../load/load.ts'
+import { levelOf } from '../../load/target.ts'
+import { stateOf } from '../../load/target-state.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
 import { noteLoss } from '../cutover/loss.ts'
 import { Pause, REOPENED, unfinishedPause } from '../cutover/pause.ts'
+import { spellRefusals } from '../inventory.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
+import { surveySource } from '../source/survey.ts'
 import { parseSourceUrl } from '../source/url.ts'
 import { verifiedFile } from '../verify/watch.ts'
 import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
@@ -48,7 +53,7 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
   const { workDir, flags, spoolBytes } = options
   const selection = new Selection(flags)
   socketPathOf(workDir)
-  const view = await firstView(options.source)
+  const view = await viewOf(options.source)
   try {
     mkdirSync(workDir, { recursive: true, mode: 0o700 })
   } catch (error) {
@@ -59,14 +64,42 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
   let folder: SpoolFolder | undefined
   try {
     const loadName = claim(workDir, flags, view)
+    const level = await levelOf(options.target)
+    await checkBeforeLoad(options, selection, level)
     folder = new SpoolFolder(workDir, spoolBytes)
-    return await followInto(loadName, { ...options, selection, folder }, view)
+    return await followInto(
+      loadName,
+      { ...options, selection, level, folder },
+      await viewOf(options.source),
+    )
   } catch (error) {
     throw withWayOn(error)
   } finally {
     if (folder !== undefined) removeSpool(workDir)
     lock.release()
   }
+}
+
+/** Makes the checks of `migrate check` if a new load is about to begin. @throws Refused */
+async function checkBeforeLoad(
+  { source, target, signal, say, show }: FollowOptions,
+  selection: Selection,
+  level: Level,
+): Promise<void> {
+  const { load, keys, hasSlots, isTooOld } = await stateOf(target)
+  // An open load must go on while the source's backlog lasts, and `Load.begin` refuses the other cases.
+  if (load?.state === 'open' || keys > 0 || isTooOld) return
+  const stopIfAsked = (): void => {
+    if (signal.aborted) throw new OperationalError('CONFIG', 'interrupted; nothing was changed')
+  }
+  const options = { selection, hasSlots, level, now: 0, onlyWarnsOfCutover: true }
+  const { isRefused, refusals, warnings } = await surveySource(source, options, (step, done) => {
+    stopIfAsked()
+    show(step, done)
+  })
+  for (const text of warnings) say(`warning: ${text}`)
+  if (isRefused) throw new Refused(`${spellRefusals(refusals)}\nNothing was changed.`)
+  stopIfAsked()
 }
 
 /** A write that has failed in the target breaks the load, and `--skip-keys` alone cannot mend that. */
@@ -78,7 +111,7 @@ function withWayOn(error: unknown): unknown {
   )
 }
 
-async function firstView(source: Source): Promise<SourceView> {
+async function viewOf(source: Source): Promise<SourceView> {
   const watch = new SourceWatch(source)
   try {
     return await watch.look()
@@ -110,7 +143,11 @@ function isSameSource(before: string, now: string, { map }: SourceView): boolean
 
 async function followInto(
   loadName: string,
-  options: FollowOptions & { readonly selection: Selection; readonly folder: SpoolFolder },
+  options: FollowOptions & {
+    readonly selection: Selection
+    readonly level: Level
+    readonly folder: SpoolFolder
+  },
   view: SourceView,
 ): Promise<FollowResult> {
   const { target, workDir, flags, signal, say } = options
@@ -119,10 +156,18 @@ async function followInto(
     say(why === null ? 'the target goes on' : `waiting: ${why}`)
   }
   const load = await Load.begin(target, { name: loadName, onWait })
-  const selectionText = JSON.stringify([flags.db ?? [], flags.skipKeys ?? []])
+  const selectionText = JSON.stringify([
+    flags.db ?? [],
+    flags.skipKeys ?? [],
+    ...options.selection.only,
+  ])
   const pause = (): Pause => new Pause(workDir, load.id, options.source)
   const onLoss = (text: string): void => noteLoss(workDir, load.id, text)
-  const onCopy = (): void => verifiedFile(workDir).remove()
+  let isUntouched = !load.isResumed
+  const onCopy = (): void => {
+    isUntouched = false
+    verifiedFile(workDir).remove()
+  }
   const follower = new Follower(
     { ...options, load, selectionText, lingerMs: LINGER_MS, pause, onLoss, onCopy },
     view,
@@ -142,6 +187,11 @@ async function followInto(
     if (outcome === 'aborted' && (await pause().undo())) say(REOPENED)
     const { lateWrites, loss } = follower.status
     return { outcome, lateWrites, loss }
+  } catch (error) {
+    // An empty load would only keep the target from its clients, and from an import.
+    if (isUntouched)
+      await load.abort().catch(() => say('the load is still open: run `slotcast migrate abort`'))
+    throw error
   } finally {
     clearInterval(watcher)
     link.close()

@@ -21,7 +21,7 @@ import { SLOTS_MOVE, type Unit } from './translator.ts'
 
 export type FollowerOptions = Pick<
   ApplierPorts,
-  'load' | 'selection' | 'onCopy' | 'say' | 'show'
+  'load' | 'level' | 'selection' | 'onCopy' | 'say' | 'show'
 > & {
   readonly source: Source
   /** The flags that `selection` was made of. */

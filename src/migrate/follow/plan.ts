@@ -5,7 +5,7 @@ import { OperationalError } from '../../base/errors.ts'
 import type { SelectionFlags } from '../selection.ts'
 import { WorkFile } from '../work-file.ts'
 
-/** The flags of `follow` that name the source and its keys. Paths are absolute. */
+/** The flags of `follow` that name the source, its keys and the target. Paths are absolute. */
 export type PlanFlags = SelectionFlags & {
   readonly from: string
   readonly fromUser?: string
@@ -13,6 +13,9 @@ export type PlanFlags = SelectionFlags & {
   readonly fromCacert?: string
   readonly fromCert?: string
   readonly fromKey?: string
+  readonly fromServerName?: readonly string[]
+  /** By the names of the flags. */
+  readonly target?: Readonly<Record<string, string | boolean>>
 }
 
 export type Plan = PlanFlags & {

@@ -5,6 +5,7 @@
 import { Argv } from '../../base/argv.ts'
 import { DATABASE_COUNT } from '../../base/database.ts'
 import { Refused } from '../../base/errors.ts'
+import { AGGREGATE_COUNT_LEVEL, LEVELS, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { spellBytes, spellKey, spellName } from '../../base/readable.ts'
@@ -14,12 +15,13 @@ import { type CommandSpec, isError } from '../../machine/command.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { parseWrite, writeSpecOf } from '../../machine/load/put.ts'
 import { commandTooLarge, keyTooLong } from '../../machine/replies/refusals.ts'
+import { namesCount } from '../../machine/zset/commands/zset-algebra.ts'
 import type { Selection } from '../selection.ts'
 import { rewritten, wordsOf } from './rewrites.ts'
 
 export type Unit = {
-  /** All keys of the primary's slots are removed before `writes`. */
-  clears: boolean
+  /** The target's databases in which the primary's slots are emptied before `writes`. Null: all of them. */
+  readonly clears: (number | null)[]
   writes: { readonly database: number; readonly argv: Argv }[]
   /** The keys that it changes, with the source's database. Null: any may change. */
   keys: { readonly database: number; readonly key: Buffer }[] | null
@@ -36,6 +38,8 @@ export type TranslatorOptions = {
   readonly selection: Selection
   /** Of the target. */
   readonly hasSlots: boolean
+  /** The target's cluster version. Absent: the newest. */
+  readonly level?: Level
   /** Whether the primary has a slot. Null: the source is no cluster. */
   readonly owns: ((slot: Slot) => boolean) | null
   /** When the stream's byte at `offset` has come. */
@@ -51,7 +55,7 @@ const NAME_BYTES_MAX = 32
 
 function newUnit(): Unit {
   return {
-    clears: false,
+    clears: [],
     writes: [],
     keys: [],
     functions: [],
@@ -100,34 +104,52 @@ export class Translator {
     else if (name === 'FUNCTION' && argv.count > 1) this.#unit.functions.push(repeatable(argv))
     else if (name === 'SCRIPT' && argv.count > 1) {
       if (argv.is(1, 'LOAD') && argv.count === 3) this.#unit.scripts.push(argv.bytes(2))
-    } else for (const each of rewritten(name, argv, this.#now)) this.#write(each)
+    } else if (!this.#options.selection.includes(this.database)) this.#leaveOut(name, argv)
+    else for (const each of rewritten(name, argv, this.#now)) this.#write(each)
   }
 
   /** Whether the target has a database for the source's `database`. */
   #has(database: number): boolean {
     const { selection, hasSlots } = this.#options
-    return selection.databaseOf(database) < (hasSlots ? 1 : DATABASE_COUNT)
+    return (
+      selection.includes(database) &&
+      selection.databaseOf(database) < (hasSlots ? 1 : DATABASE_COUNT)
+    )
+  }
+
+  /** A write in a database that does not come along matters only if it takes a key into one that does. */
+  #leaveOut(name: string, argv: Argv): void {
+    const { selection } = this.#options
+    const at = databaseWordOf(argv)
+    if (at < 0 || !selection.includes(this.#numberAt(argv, at))) return
+    if (selection.skips(argv.bytes(name === 'MOVE' ? 1 : 2))) return
+    this.#unit.keys = null
+    this.#unit.needsCopy = `the source has run ${name} from a database that --only-db leaves out`
   }
 
   #flush(name: string): void {
     const unit = this.#unit
     const { owns, selection } = this.#options
+    const database = name === 'FLUSHALL' ? null : selection.databaseOf(this.database)
+    if (database !== null && !this.#has(this.database)) return
     unit.keys = null
-    if (owns !== null && (name === 'FLUSHALL' || !selection.isShared(this.database))) {
-      unit.clears = true
-      unit.writes = []
-    } else if (name === 'FLUSHALL') this.#add(0, Argv.of(name))
-    else if (!this.#has(this.database)) return
-    else if (!selection.isShared(this.database))
-      this.#add(selection.databaseOf(this.database), Argv.of(name))
-    else unit.needsCopy = 'the source has flushed a database that --db merges with another'
+    if (database !== null && selection.isShared(this.database))
+      unit.needsCopy = 'the source has flushed a database that --db merges with another'
+    else if (owns === null) this.#add(database ?? 0, Argv.of(name))
+    else if (database !== null && unit.writes.some(({ argv }) => databaseWordOf(argv) >= 0))
+      unit.needsCopy =
+        'a transaction of the source has moved keys between databases, and flushed one'
+    else {
+      if (!unit.clears.includes(database)) unit.clears.push(database)
+      unit.writes = unit.writes.filter(write => database !== null && write.database !== database)
+    }
   }
 
   #swap(argv: Argv): void {
     const { selection } = this.#options
     const both = [this.#numberAt(argv, 1), this.#numberAt(argv, 2)]
+    if (both[0] === both[1] || !both.some(database => selection.includes(database))) return
     this.#unit.keys = null
-    if (both[0] === both[1]) return
     if (both.every(database => this.#has(database) && !selection.isShared(database)))
       this.#add(0, Argv.from(['SWAPDB', ...both.map(each => `${selection.databaseOf(each)}`)]))
     else
@@ -172,6 +194,8 @@ export class Translator {
     if (this.#options.hasSlots && keys.some(key => slotOf(key) !== slotOf(keys[0] as Buffer)))
       return 'its keys have different slots; use a cluster without slots'
     const args = spec.name === 'move' || spec.name === 'copy' ? null : parseWrite(spec, argv)
+    if (namesCount(args) && (this.#options.level ?? LEVELS.max) < AGGREGATE_COUNT_LEVEL)
+      return `AGGREGATE COUNT needs a target with cluster version ${AGGREGATE_COUNT_LEVEL}`
     return isError(args) ? args.text : null
   }
 
@@ -179,16 +203,16 @@ export class Translator {
   #withDatabases({ name }: CommandSpec, argv: Argv): Argv | null {
     if (name !== 'move' && name !== 'copy') return argv
     const { selection } = this.#options
-    const words = wordsOf(argv)
-    const at = name === 'move' ? 2 : words.findLastIndex((_, i) => i > 3 && argv.is(i - 1, 'DB'))
+    const at = databaseWordOf(argv)
     if (at < 0) return argv
     const database = this.#numberAt(argv, at)
     const key = argv.bytes(name === 'move' ? 1 : 2)
+    if (!selection.includes(database)) return name === 'move' ? Argv.from(['DEL', key]) : null
     if (!this.#has(database)) throw this.#refusal(argv, `the target has no database ${database}`)
     this.#unit.keys?.push({ database, key })
     const isSame = selection.databaseOf(database) === selection.databaseOf(this.database)
     if (isSame && key.equals(argv.bytes(1))) return null
-    return Argv.from(words.with(at, `${selection.databaseOf(database)}`))
+    return Argv.from(wordsOf(argv).with(at, `${selection.databaseOf(database)}`))
   }
 
   #add(database: number, argv: Argv): void {
@@ -216,6 +240,14 @@ export class Translator {
       `the source has run ${command}${of} at offset ${this.#offset}, which cannot come along: ${reason}\n  To go on without the key, run the command again with --skip-keys PATTERN.`,
     )
   }
+}
+
+/** Which word of a MOVE or COPY names another database; -1: none, or it is another command. */
+function databaseWordOf(argv: Argv): number {
+  if (argv.is(0, 'MOVE')) return 2
+  return argv.is(0, 'COPY')
+    ? wordsOf(argv).findLastIndex((_, i) => i > 3 && argv.is(i - 1, 'DB'))
+    : -1
 }
 
 /** After a restart the stream is read again from an earlier offset, and libraries have none of their own. */

@@ -5,6 +5,7 @@ import { basename } from 'node:path'
 import { Refused } from '../../base/errors.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load } from '../../load/load.ts'
+import { levelOf } from '../../load/target.ts'
 import { obstacleOf, stateOf } from '../../load/target-state.ts'
 import { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
@@ -51,6 +52,7 @@ export async function importFiles(
     selection,
     hasSlots: state.hasSlots,
     hasExtents: state.hasExtents,
+    level: await levelOf(target),
     now: Date.now(),
   }
   const survey = await surveyFiles(files, wanted, onProgress)

@@ -90,7 +90,7 @@ function end(
     inventory.refuseOversized(key, scanner.oversized)
   } else {
     const bytes = load.endKey()
-    if (bytes === null) scanner.fail('the value is empty or contradicts itself')
+    if (bytes === null) scanner.failValue('the value is empty or contradicts itself')
     const name = type.kind === 'expiring-hash' ? 'hash' : type.kind
     inventory.add(database, key, name, typeof bytes === 'number' ? bytes : fileBytes)
   }

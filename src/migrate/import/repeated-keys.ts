@@ -142,10 +142,13 @@ export class RepeatedKeys {
     this.#inventory.refuse(`repeated ${first} ${second}`, spellKey(key), text, remedy)
   }
 
-  /** -1: the target has no such database. */
+  /** -1: the database does not come along. */
   #cellOf(database: number, key: Buffer): number {
-    const target = this.#inventory.options.selection.databaseOf(database)
-    return target < DATABASE_COUNT ? target * SLOT_COUNT + slotOf(key) : -1
+    const { selection } = this.#inventory.options
+    const target = selection.databaseOf(database)
+    return selection.includes(database) && target < DATABASE_COUNT
+      ? target * SLOT_COUNT + slotOf(key)
+      : -1
   }
 
   #originOf(file: RdbFile, database: number): number {

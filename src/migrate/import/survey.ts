@@ -3,7 +3,7 @@
 import { Refused } from '../../base/errors.ts'
 import { spellAge } from '../../base/readable.ts'
 import { Inventory, type InventoryOptions } from '../inventory.ts'
-import type { RdbFile } from '../rdb/file.ts'
+import { HOW_TO_SAVE, type RdbFile } from '../rdb/file.ts'
 import { loadFile } from './load-file.ts'
 import { RepeatedKeys } from './repeated-keys.ts'
 import { TrialLoad } from './trial-load.ts'
@@ -31,7 +31,7 @@ export async function surveyFiles(
   const bytes = files.reduce((sum, file) => sum + file.size, 0)
   let done = 0
   for (const file of files) {
-    const { aux, hasChecksum } = await loadFile(trial, file, inventory, {
+    const { aux, hasChecksum, isLoneBase } = await loadFile(trial, file, inventory, {
       accepts(database, key) {
         repeated.note(file, database, key)
         return true
@@ -46,6 +46,10 @@ export async function surveyFiles(
       )
     if (aux.has('repl-id')) byReplication.set(aux.get('repl-id'), file)
     if (!hasChecksum) inventory.warn(`${file.path} has no checksum, so damage may go unnoticed`)
+    if (isLoneBase)
+      inventory.warn(
+        `${file.path} is the base of an append-only directory, and lacks the later writes in that directory's .incr.aof files. To get them too, take the whole directory, ${HOW_TO_SAVE}`,
+      )
     const age = options.now - Number(aux.get('ctime')) * 1000
     if (age > STALE_MS) inventory.warn(`${file.path} was saved ${spellAge(age)} ago`)
   }
@@ -53,5 +57,6 @@ export async function surveyFiles(
   const gap = repeated.gap()
   if (gap !== null)
     inventory.warn(`no key is in the slots ${gap.join('-')}: is the file of a primary missing?`)
+  inventory.warnOfEmptyDatabases()
   return inventory
 }

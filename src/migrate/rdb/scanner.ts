@@ -11,10 +11,10 @@ import { escapeHidden, grouped, spellBytes, spellKey } from '../../base/readable
 import type { Ms } from '../../base/types.ts'
 import { crc64 } from '../../machine/encoding/rdb/crc64.ts'
 import { skipModule, skipModuleItems } from '../../machine/encoding/rdb/foreign.ts'
-import { type ByteSource, RdbReader } from '../../machine/encoding/rdb/reader.ts'
+import { type ByteSource, RdbReader, TRUNCATED } from '../../machine/encoding/rdb/reader.ts'
 import {
   type RdbType,
-  rdbType,
+  rdbTypeInFile,
   readValue,
   skipValue,
   type ValueSink,
@@ -96,6 +96,8 @@ export class RdbScanner {
   readonly aux = new Map<string, string>()
   /** Known at the end. Redis writes 0 with `rdbchecksum no`. */
   hasChecksum = false
+  /** Known at the end: it is the base of an append-only directory, and the other files are not beside it. */
+  isLoneBase = false
   readonly #file: RdbFile
   readonly #source: FileSource
   readonly #reader: RdbReader
@@ -148,6 +150,8 @@ export class RdbScanner {
   /** Gives the value of the last key to `sink`, and pauses after about each 64 KiB. */
   *read(sink: ValueSink): Generator<void> {
     yield* readValue(this.#reader, this.#unread as RdbType, sink)
+    const { flaw, flawOffset } = this.#reader
+    if (flaw !== null && flaw !== TRUNCATED && !this.#file.isNewer) this.failValue(flaw, flawOffset)
     this.#check()
   }
 
@@ -162,6 +166,14 @@ export class RdbScanner {
   /** Call it after `read`, once the value is accepted. */
   finishValue(): void {
     this.#unread = null
+  }
+
+  /** Refuses an invalid value. Redis checks less, so it may hold the value, and would save it again. */
+  failValue(why: string, offset = this.offset): never {
+    this.#refuse(
+      `${why}. Leave the key out with --skip-keys PATTERN, or write it anew at the source`,
+      offset,
+    )
   }
 
   /** Refuses the file as damaged. */
@@ -186,7 +198,7 @@ export class RdbScanner {
   }
 
   #readKey(number: number, expiry: Ms, hasMetadata: boolean): RdbKey {
-    const type = rdbType(this.#file.version, number)
+    const type = rdbTypeInFile(this.#file.version, number)
     if (type === null) this.#failUnknown(number)
     const key = this.#string('a key')
     this.#key = key
@@ -287,9 +299,11 @@ export class RdbScanner {
   #checkIncrements(): void {
     const { path } = this.#file
     const prefix = basename(path).replace(/\d+\.base\.rdb$/, '')
-    const newer = readdirSync(dirname(path))
-      .filter(name => name.startsWith(prefix) && name.endsWith('.incr.aof'))
-      .find(name => statSync(join(dirname(path), name)).size > 0)
+    const increments = readdirSync(dirname(path)).filter(
+      name => name.startsWith(prefix) && name.endsWith('.incr.aof'),
+    )
+    this.isLoneBase = increments.length === 0
+    const newer = increments.find(name => statSync(join(dirname(path), name)).size > 0)
     if (newer !== undefined)
       throw new Refused(`${path} lacks the newer writes that are in ${newer}: ${HOW_TO_SAVE}`)
   }

@@ -1,7 +1,12 @@
 // A connection to one Redis server. Commands are pipelined, and those of one turn of the event loop leave together.
 
 import { connect, isIP, type Socket } from 'node:net'
-import { connect as connectTls, getCACertificates } from 'node:tls'
+import {
+  checkServerIdentity,
+  connect as connectTls,
+  getCACertificates,
+  type PeerCertificate,
+} from 'node:tls'
 import { OperationalError } from '../../base/errors.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import type { TlsOptions } from '../../client/tls.ts'
@@ -9,6 +14,11 @@ import { parseAddress } from '../../config/values.ts'
 import { ReplyError, ReplyParser, type RespValue } from './reply-parser.ts'
 
 export type Word = string | number | Uint8Array
+
+export type SourceTls = TlsOptions & {
+  /** A certificate may have one of these in place of the host that is dialled: Redis announces IP addresses. */
+  readonly names?: readonly string[]
+}
 
 const CONNECT_MS = 5_000
 /** How long a server that owes a reply may be silent. */
@@ -45,7 +55,7 @@ export class RespClient {
   }
 
   /** @param address host:port. @throws OperationalError PEER */
-  static open(address: string, tls?: TlsOptions): Promise<RespClient> {
+  static open(address: string, tls?: SourceTls): Promise<RespClient> {
     return new Promise((resolve, reject) => {
       const fail = (reason: string): void =>
         reject(new OperationalError('PEER', `${address}: ${reason}`))
@@ -133,12 +143,19 @@ function textOf(word: Word): string {
   return (Buffer.isBuffer(word) ? word : Buffer.from(word)).latin1Slice()
 }
 
-function connectSecurely(address: { host: string; port: number }, tls: TlsOptions): Socket {
+function connectSecurely(
+  address: { host: string; port: number },
+  { names = [], ...tls }: SourceTls,
+): Socket {
   // bin/slotcast keeps Node.js from loading its usual CAs at each start.
   const ca = tls.ca ?? [...getCACertificates('bundled'), ...getCACertificates('extra')]
   const name = isIP(address.host) === 0 && { servername: address.host }
+  const check = (host: string, certificate: PeerCertificate): Error | undefined =>
+    names.some(each => checkServerIdentity(each, certificate) === undefined)
+      ? undefined
+      : checkServerIdentity(host, certificate)
   try {
-    return connectTls({ ...address, ...name, ...tls, ca })
+    return connectTls({ ...address, ...name, ...tls, ca, checkServerIdentity: check })
   } catch (error) {
     throw new OperationalError('CONFIG', `certificate or key: ${(error as Error).message}`, error)
   }
@@ -147,6 +164,8 @@ function connectSecurely(address: { host: string; port: number }, tls: TlsOption
 function reasonOf(error: Error & { code?: unknown; reason?: string }): string {
   if (error.code === 'ECONNREFUSED') return 'connection refused'
   if (error.code === 'ENOTFOUND') return 'the host name is unknown'
+  if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `its certificate is for another name (${error.reason?.trim()}); give that with --from-server-name`
   // Node.js adds advice on its own flags.
   return error.reason ?? (error.message.replace(/; if the root CA.*/, '') || `${error.code}`)
 }

@@ -6,7 +6,7 @@ import type { RespClient } from './resp-client.ts'
 const SCAN_COUNT = 500
 
 /** Numbers of keys by database, for those that have keys. They include expired keys that are not removed yet. */
-export async function keyCounts(client: RespClient): Promise<Map<number, number>> {
+export async function keyCounts(client: Pick<RespClient, 'info'>): Promise<Map<number, number>> {
   const counts = new Map<number, number>()
   for (const [name, value] of await client.info('keyspace'))
     if (/^db\d+$/.test(name))
@@ -16,7 +16,7 @@ export async function keyCounts(client: RespClient): Promise<Map<number, number>
 
 /** The keys of the client's database, in batches. A key may come twice while Redis resizes its table. */
 export async function* scanKeys(
-  client: RespClient,
+  client: Pick<RespClient, 'send'>,
   type?: string,
 ): AsyncGenerator<readonly Buffer[]> {
   const filter = type === undefined ? [] : ['TYPE', type]

@@ -8,13 +8,12 @@ import {
   LEADERS_WORD,
   REPLICA_LINE_FIELD,
 } from '../../broker/redis-words.ts'
-import type { TlsOptions } from '../../client/tls.ts'
 import { fieldsOf, itemsOf, ReplyError } from './reply-parser.ts'
-import { RespClient } from './resp-client.ts'
+import { RespClient, type SourceTls } from './resp-client.ts'
 import type { SourceUrl } from './url.ts'
 
 export type SourceAccess = {
-  readonly tls?: TlsOptions
+  readonly tls?: SourceTls
   readonly username?: string
   readonly password?: string
 }
@@ -43,13 +42,24 @@ export class Source {
 
   constructor(url: SourceUrl, access: SourceAccess = {}) {
     this.#url = url
-    this.#access = access
+    const { tls } = access
+    const hosts = url.seeds.map(seed => seed.replace(/^\[|\]?:\d+$/g, ''))
+    this.#access = {
+      ...access,
+      ...(tls && { tls: { ...tls, names: [...hosts, ...(tls.names ?? [])] } }),
+    }
     this.#seeds = new Set(url.seeds)
   }
 
   /** A connection that has logged in. @throws OperationalError CONFIG for a refused login, else PEER */
   connect(address: string): Promise<RespClient> {
     return this.#open(address, false)
+  }
+
+  /** Runs `work` with a connection of its own. */
+  async at<T>(address: string, work: (client: RespClient) => Promise<T>): Promise<T> {
+    const client = await this.connect(address)
+    return work(client).finally(() => client.close())
   }
 
   /** Asks the first server that answers. @throws OperationalError as `connect` */
@@ -127,6 +137,8 @@ async function mapOfSentinel(client: RespClient, service: string): Promise<Sourc
   const replicas = itemsOf(await client.call('SENTINEL', 'REPLICAS', service))
     .map(fieldsOf)
     .filter(replica => !`${replica.get('flags')}`.includes('_down'))
+    // `follow` itself is listed with port 0.
+    .filter(replica => `${replica.get('port')}` !== '0')
     .map(replica => joined(`${replica.get('ip')}`, `${replica.get('port')}`))
   const address = joined(`${host}`, `${port}`)
   return { kind: 'sentinel', primaries: [{ id: 'primary', address, slots: null, replicas }] }

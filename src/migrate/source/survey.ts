@@ -1,104 +1,65 @@
 // Learns by ordinary reads what would come along from a running source, and what would hinder following it.
 
 import { limits } from '../../base/limits.ts'
-import { counted, escapeHidden, spellAge, spellBytes, spellKey } from '../../base/readable.ts'
-import { absentCommand } from '../../broker/acl/absent-commands.ts'
-import { NODE_COMMANDS } from '../../broker/commands/table.ts'
-import { COMMANDS } from '../../machine/commands/table.ts'
+import { escapeHidden, spellKey } from '../../base/readable.ts'
 import { VALUE_TYPES } from '../../machine/keys/value.ts'
 import type { OnProgress } from '../import/survey.ts'
 import { Inventory, type InventoryOptions } from '../inventory.ts'
 import { Libraries } from '../libraries.ts'
+import { isDenial, optional } from './probes.ts'
 import { fieldsOf, itemsOf, ReplyError } from './reply-parser.ts'
 import type { RespClient } from './resp-client.ts'
 import { keyCounts, scanKeys } from './scan.ts'
+import {
+  type CutoverIntent,
+  checkClientCommands,
+  checkCutover,
+  checkReplication,
+  checkSettings,
+} from './server-checks.ts'
 import { asOperational, type Source } from './source.ts'
-
-/** With less, a short break of the link makes the copy begin again. */
-const BACKLOG_BYTES_MIN = 64 * 1024 * 1024
-const CLOCK_SKEW_MS_MAX = 1_000
-const KNOWN = new Set([...COMMANDS, ...NODE_COMMANDS].map(({ name }) => name.toLowerCase()))
-/** Commands that operators and other servers send, and applications do not. */
-const OPERATIONAL =
-  /^(cluster|commandlog|hotkeys|lolwut|migrate|module|pfdebug|pfselftest|sentinel|trimslots)(\||$)/
 
 /** @throws OperationalError */
 export async function surveySource(
   source: Source,
-  options: InventoryOptions,
+  options: InventoryOptions & CutoverIntent,
   onProgress: OnProgress = () => {},
 ): Promise<Inventory> {
   const inventory = new Inventory(options)
   const libraries = new Libraries(inventory)
-  const lacking = new Map<string, number>()
+  const unreadable: string[] = []
   const { primaries } = await source.discover()
   for (const [i, { address }] of primaries.entries()) {
-    const client = await source.connect(address)
+    const show = (done: number): void => onProgress('checking', (i + done) / primaries.length)
     try {
-      await checkSettings(client, inventory)
-      await countLackingCommands(client, lacking)
-      const listed = await optional(client.call('FUNCTION', 'LIST', 'WITHCODE'))
-      for (const library of itemsOf(listed))
-        libraries.add(fieldsOf(library).get('library_code') as Buffer)
-      await surveyKeys(client, inventory, done =>
-        onProgress('checking', (i + done) / primaries.length),
-      )
+      await source.at(address, client => checkReplication(client, inventory))
+      await source.at(address, client => checkSettings(client, inventory))
+      if (!options.writersStopped)
+        await source.at(address, client => checkClientCommands(client, inventory))
+      for (const code of await source.at(address, client => codesOf(client, inventory)))
+        libraries.add(code)
+      await source.at(address, client => surveyKeys(client, inventory, show))
     } catch (error) {
-      throw asOperational(address, error)
-    } finally {
-      client.close()
+      if (!(error instanceof ReplyError) || !isDenial(error.message))
+        throw asOperational(address, error)
+      unreadable.push(`${address}: ${escapeHidden(error.message)}`)
     }
   }
-  for (const [name, calls] of lacking)
-    inventory.refuse(
-      'commands',
-      `${escapeHidden(name).toUpperCase().replace('|', ' ')} (${counted(calls, 'call')})`,
-      () => 'the source has run commands that Slotcast lacks',
-      'change the programs that send them; CONFIG RESETSTAT makes the source forget old calls',
+  await checkCutover(source, primaries, inventory, options, unreadable)
+  inventory.warnOfEmptyDatabases()
+  if (inventory.inOtherDatabases > 0 && !options.writersStopped)
+    inventory.warn(
+      'after `cutover`, the source also refuses writes to the databases that --only-db leaves out',
     )
   return inventory
 }
 
-/** Null if the server lacks the command or forbids it, as hosted services do. */
-async function optional<T>(reply: Promise<T>): Promise<T | null> {
-  try {
-    return await reply
-  } catch (error) {
-    if (error instanceof ReplyError) return null
-    throw error
-  }
-}
-
-async function checkSettings(client: RespClient, inventory: Inventory): Promise<void> {
-  const warn = (text: string): void => inventory.warn(`${client.address} ${escapeHidden(text)}`)
-  const info = await client.info('default')
-  const policy = info.get('maxmemory_policy') ?? 'noeviction'
-  if (policy !== 'noeviction' && info.get('maxmemory') !== '0')
-    warn(`evicts keys (${policy}). Slotcast never does: when it is full, it refuses writes`)
-  const backlog = Number(info.get('repl_backlog_size'))
-  if (backlog < BACKLOG_BYTES_MIN)
-    warn(
-      `has a backlog of ${spellBytes(backlog)}, so \`follow\` may have to copy again after a short break: CONFIG SET repl-backlog-size 64mb`,
-    )
-  if (itemsOf(await optional(client.call('COMMAND', 'INFO', 'PSYNC')))[0] === null)
-    warn('has no PSYNC, which `follow` needs: export an RDB file, and use `migrate import`')
-  const before = Date.now()
-  const [seconds, micros] = itemsOf(await optional(client.call('TIME')))
-  const time = Number(`${seconds}`) * 1000 + Number(`${micros}`) / 1000
-  const skew = Math.max(before - time, time - Date.now())
-  if (skew >= CLOCK_SKEW_MS_MAX)
-    warn(`has a clock that is ${spellAge(skew)} from this machine's, which shifts every expiry`)
-}
-
-async function countLackingCommands(client: RespClient, calls: Map<string, number>): Promise<void> {
-  for (const [field, value] of (await optional(client.info('commandstats'))) ?? []) {
-    const name = field.replace(/^cmdstat_/, '').toLowerCase()
-    const [top = ''] = name.split('|')
-    const isKnown = KNOWN.has(top) && absentCommand(name) === null
-    const count = Number(/^calls=(\d+)/.exec(value)?.[1])
-    if (!isKnown && count > 0 && !OPERATIONAL.test(name))
-      calls.set(name, (calls.get(name) ?? 0) + count)
-  }
+/** Of the libraries of functions. */
+async function codesOf(client: RespClient, inventory: Inventory): Promise<Buffer[]> {
+  const listed = await optional(client.call('FUNCTION', 'LIST', 'WITHCODE'))
+  if (listed === null && Number((await client.info('memory')).get('number_of_libraries')) > 0)
+    inventory.warn(`${client.address} refuses FUNCTION LIST, so its libraries were not tried`)
+  return itemsOf(listed).map(library => fieldsOf(library).get('library_code') as Buffer)
 }
 
 async function surveyKeys(
@@ -107,6 +68,11 @@ async function surveyKeys(
   onProgress: (done: number) => void,
 ): Promise<void> {
   const counts = await keyCounts(client)
+  for (const [database, count] of counts) {
+    if (inventory.options.selection.includes(database)) continue
+    inventory.inOtherDatabases += count
+    counts.delete(database)
+  }
   const total = [...counts.values()].reduce((sum, count) => sum + count, 0)
   let seen = 0
   for (const database of counts.keys()) {
@@ -161,7 +127,7 @@ async function findMerged(
       continue
     const [, ...found] = await Promise.all([
       client.call('SELECT', other),
-      ...keys.map(key => client.call('EXISTS', key)),
+      ...keys.map(key => client.call('EXISTS', key).catch(ignoreRedirect)),
       client.call('SELECT', database),
     ])
     for (const key of keys.filter((_, i) => found[i] === 1))

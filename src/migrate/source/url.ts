@@ -30,7 +30,7 @@ export function parseSourceUrl(url: string): SourceUrl {
   if (isSentinel && !/^\/[^/?#]+$/.test(rest))
     refuse('needs the name of the primary: redis+sentinel://HOST:PORT/NAME')
   if (!isSentinel && !/^(?:\/0?)?$/.test(rest))
-    refuse('must end with the port: all databases are read, and --db says where each one goes')
+    refuse('must end with the port: all databases are read, unless --only-db names some')
   const seeds = hosts.split(',').map((host, i) => {
     const { name, port = isSentinel ? SENTINEL_PORT : REDIS_PORT } = HOST.exec(host)?.groups ?? {}
     if (name === undefined) refuse(`has an address that is not host:port (number ${i + 1})`)

@@ -2,7 +2,7 @@
 
 import { ReplyError as TargetError } from '../../client/errors.ts'
 import { ReplyError } from '../source/reply-parser.ts'
-import { keyCounts, scanKeys } from '../source/scan.ts'
+import { scanKeys } from '../source/scan.ts'
 import { compareEntries, compareGroups, type Drift } from './compare-stream.ts'
 import {
   type Compare,
@@ -126,13 +126,13 @@ export async function* sourceKeys(
   const places: { address: string; database: number }[] = []
   let total = 0
   for (const { address } of sides.primaries)
-    for (const [database, count] of await keyCounts(await sides.server(address))) {
+    for (const [database, count] of await sides.keyCounts(address)) {
       places.push({ address, database })
       total += count
     }
   let seen = 0
   for (const { address, database } of places)
-    for await (const keys of scanKeys(await sides.server(address, database), type)) {
+    for await (const keys of scanKeys(sides.server(address, database), type)) {
       seen += keys.length
       const ids = keys.filter(key => !sides.selection.skips(key)).map(key => keyId(database, key))
       yield { ids, done: Math.min(1, seen / total) }

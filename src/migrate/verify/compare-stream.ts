@@ -69,7 +69,10 @@ async function compareGroup(
   const { key, both } = reads
   const differsIn = (field: string): string | null =>
     differs(field, group.get(field), other.get(field))
-  const difference = differsIn('last-delivered-id') ?? differsIn('pending')
+  // Redis 6.2, which lacks this field, claims a deleted entry like any other. The target drops it, as Redis 7 does.
+  const keepsDeleted =
+    !group.has('entries-read') && Number(group.get('pending')) > Number(other.get('pending'))
+  const difference = differsIn('last-delivered-id') ?? (keepsDeleted ? null : differsIn('pending'))
   if (difference !== null) return difference
   const text = group.has('entries-read') ? differsIn('entries-read') : null
   if (text !== null) {
@@ -96,32 +99,37 @@ async function compareGroup(
   return extra === undefined ? null : `only the target has the consumer ${spellKey(bytesOf(extra))}`
 }
 
+/** The target may lack pending entries that are deleted, and their delivery counts: nobody can get them again. */
 async function comparePending(
-  { key, source, both }: KeyReads,
+  { key, source, target }: KeyReads,
   group: Buffer,
   onDrift: (drift: Drift) => void,
 ): Promise<string | null> {
+  const isDeleted = async (id: Plain | undefined): Promise<boolean> =>
+    listOf(await source(['XRANGE', key, `${id}`, `${id}`])).length === 0
   for (let from = '-'; ; ) {
-    const [here = [], there = []] = (
-      await both(['XPENDING', key, group, from, '+', PENDING_PAGE])
-    ).map(reply => listOf(reply).map(listOf))
+    const here = listOf(await source(['XPENDING', key, group, from, '+', PENDING_PAGE])).map(listOf)
     const now = Date.now()
-    for (const [i, [id, owner]] of here.entries()) {
-      const [otherId, otherOwner] = there[i] ?? []
-      const difference =
-        differs('a pending entry', id, otherId) ?? differs(`the owner of ${id}`, owner, otherOwner)
-      if (difference !== null) return difference
-    }
-    const drifts = here.map(async ([id, owner, idle, count], i) => {
-      const text = differs(`the delivery count of ${id}`, count, there[i]?.[3])
-      // XCLAIM would drop a pending entry that is deleted, and nobody can get that again anyway.
-      if (text === null || listOf(await source(['XRANGE', key, `${id}`, `${id}`])).length === 0)
-        return
+    const to = here.length < PENDING_PAGE ? '+' : `${here.at(-1)?.[0]}`
+    const rows = listOf(await target(['XPENDING', key, group, from, to, PENDING_PAGE + 1])).map(
+      listOf,
+    )
+    const there = new Map(rows.map(row => [row[0], row]))
+    const compare = async ([id, owner, idle, count]: readonly Plain[]): Promise<string | null> => {
+      const [, otherOwner, , otherCount] = there.get(id) ?? []
+      if (!there.delete(id))
+        return (await isDeleted(id)) ? null : `the target lacks the pending entry ${id}`
+      if (owner !== otherOwner) return differs(`the owner of ${id}`, owner, otherOwner)
+      const text = differs(`the delivery count of ${id}`, count, otherCount)
+      if (text === null || (await isDeleted(id))) return null
       const times = ['TIME', `${now - Number(idle)}`, 'RETRYCOUNT', `${count}`, 'JUSTID']
       onDrift({ text, write: ['XCLAIM', key, group, bytesOf(owner), '0', `${id}`, ...times] })
-    })
-    await Promise.all(drifts)
-    if (here.length < PENDING_PAGE) return null
-    from = `(${here.at(-1)?.[0]}`
+      return null
+    }
+    const difference = (await Promise.all(here.map(compare))).find(Boolean) ?? null
+    const [extra] = there.keys()
+    if (extra !== undefined) return `only the target has the pending entry ${extra}`
+    if (difference !== null || to === '+') return difference
+    from = `(${to}`
   }
 }

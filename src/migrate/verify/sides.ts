@@ -7,7 +7,9 @@ import { slotOf } from '../../base/slot.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Pairs } from '../../client/session/value.ts'
 import type { Selection } from '../selection.ts'
-import type { RespClient, Word } from '../source/resp-client.ts'
+import type { Word } from '../source/resp-client.ts'
+import { keyCounts } from '../source/scan.ts'
+import { ServerReader } from '../source/server-reader.ts'
 import type { Primary, Source } from '../source/source.ts'
 
 /** Strings have one character for each byte. Numbers are strings too, and maps are names and values in turn. */
@@ -62,7 +64,7 @@ export class Sides {
   readonly selection: Selection
   readonly primaries: readonly Primary[]
   readonly #openTarget: (database: number) => Promise<Executor>
-  readonly #sources = new Map<string, Promise<RespClient>>()
+  readonly #sources = new Map<string, ServerReader>()
   readonly #targets = new Map<number, Promise<Executor>>()
 
   /** @param openTarget is called once for each database. The caller closes what it returns */
@@ -79,17 +81,19 @@ export class Sides {
   }
 
   /** A connection to a server of the source, in that database. */
-  server(address: string, database = 0): Promise<RespClient> {
-    return getOrMake(this.#sources, `${address} ${database}`, async () => {
-      const client = await this.source.connect(address)
-      try {
-        if (database !== 0) await client.call('SELECT', database)
-        return client
-      } catch (error) {
-        client.close()
-        throw error
-      }
-    })
+  server(address: string, database = 0): ServerReader {
+    return getOrMake(
+      this.#sources,
+      `${address} ${database}`,
+      () => new ServerReader(this.source, address, database),
+    )
+  }
+
+  /** The numbers of keys in those databases of a server that come along. */
+  async keyCounts(address: string): Promise<(readonly [database: number, count: number])[]> {
+    return [...(await keyCounts(this.server(address)))].filter(([database]) =>
+      this.selection.includes(database),
+    )
   }
 
   target(database = 0): Promise<Executor> {
@@ -98,7 +102,7 @@ export class Sides {
 
   async readsOf(id: KeyId): Promise<KeyReads> {
     const { database, key } = parseKeyId(id)
-    const server = await this.server(this.#primaryOf(key).address, database)
+    const server = this.server(this.#primaryOf(key).address, database)
     const executor = await this.target(this.selection.databaseOf(database))
     const source: Read = args => server.send(args).then(plain)
     const target: Read = args => executor.execute(args, { as: 'bytes', key }).then(plain)
@@ -121,10 +125,6 @@ export class Sides {
 
   /** Closes the connections to the source. Reads that wait there fail. */
   close(): void {
-    for (const client of this.#sources.values())
-      client.then(
-        each => each.close(),
-        () => {},
-      )
+    for (const server of this.#sources.values()) server.close()
   }
 }

@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { counted, grouped, spellKey } from '../../base/readable.ts'
 import { inspectTarget } from '../../load/load.ts'
 import type { OnProgress } from '../import/survey.ts'
-import { keyCounts } from '../source/scan.ts'
 import { type CompareOptions, compareKeys, type Differences, sourceKeys } from './compare-keys.ts'
 import { type KeyId, parseKeyId } from './sides.ts'
 import type { Watch } from './watch.ts'
@@ -102,7 +101,7 @@ export async function compareCounts(watch: Watch): Promise<string | null | undef
 async function countKeys({ sides }: Watch): Promise<number | null> {
   let total = 0
   for (const { address } of sides.primaries)
-    for (const count of (await keyCounts(await sides.server(address))).values()) total += count
+    for (const [, count] of await sides.keyCounts(address)) total += count
   if (!sides.selection.skipsAny) return total
   if (total > COUNTED_KEYS_MAX) return null
   const all = new Set<KeyId>()

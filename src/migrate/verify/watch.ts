@@ -58,7 +58,7 @@ export class Watch {
   /** Where the replication stream of each primary ends now, by the primary's id. */
   async offsets(): Promise<Record<string, number>> {
     const pairs = this.sides.primaries.map(async ({ id, address }) => {
-      const info = await (await this.sides.server(address)).info('replication')
+      const info = await this.sides.server(address).info('replication')
       return [id, Number(info.get(REPLICATION_OFFSET_FIELD))] as const
     })
     return Object.fromEntries(await Promise.all(pairs))

@@ -21,14 +21,17 @@ export type Running = {
   said(): string
 }
 
-export function migrate(cluster: TestCluster, args: readonly string[]): Running {
-  const child = spawn(process.execPath, [
-    PROGRAM,
-    'migrate',
-    ...args,
-    '--address',
-    cluster.seeds.join(),
-  ])
+/** @param cluster null: no flag names the target */
+export function migrate(
+  cluster: TestCluster | null,
+  args: readonly string[],
+  env = process.env,
+): Running {
+  const child = spawn(
+    process.execPath,
+    [PROGRAM, 'migrate', ...args, ...(cluster === null ? [] : ['--address', cluster.seeds.join()])],
+    { env },
+  )
   let stdout = ''
   let stderr = ''
   child.stdout.on('data', bytes => (stdout += bytes))

@@ -41,13 +41,13 @@ export class RealSource {
     return real.#at(`redis://${await real.#start(SETTINGS + settings)}`)
   }
 
-  static async underSentinel(program: ServerProgram): Promise<RealSource> {
+  static async underSentinel(program: ServerProgram, downAfterMs = 1500): Promise<RealSource> {
     const real = new RealSource(program)
     const primary = (await real.#start(SETTINGS)).replace(':', ' ')
     const replica = await real.#start(`${SETTINGS}replicaof ${primary}`)
     await real.#linked(replica)
     const sentinel = await real.#start(
-      `sentinel monitor jobs ${primary} 1\nsentinel down-after-milliseconds jobs 1500\nsentinel failover-timeout jobs 5000`,
+      `sentinel monitor jobs ${primary} 1\nsentinel down-after-milliseconds jobs ${downAfterMs}\nsentinel failover-timeout jobs 5000`,
       ['--sentinel'],
     )
     await real.#at(`redis+sentinel://${sentinel}/jobs`)
@@ -56,14 +56,14 @@ export class RealSource {
   }
 
   /** Three primaries. The first has a replica. */
-  static async cluster(program: ServerProgram): Promise<RealSource> {
+  static async cluster(program: ServerProgram, settings = ''): Promise<RealSource> {
     const real = new RealSource(program)
     const buses = await freePorts(4)
     const nodes: string[] = []
     for (const bus of buses)
       nodes.push(
         await real.#start(
-          `${SETTINGS}cluster-enabled yes\ncluster-port ${bus}\ncluster-config-file ${bus}.conf\ncluster-node-timeout 2000`,
+          `${SETTINGS}cluster-enabled yes\ncluster-port ${bus}\ncluster-config-file ${bus}.conf\ncluster-node-timeout 2000\n${settings}`,
         ),
       )
     const [first = '', second = '', , replica = ''] = nodes
@@ -85,6 +85,13 @@ export class RealSource {
         return info.includes('cluster_state:ok') && lines.split(id).length === 3
       }, 'the cluster is up')
     return real.#at(`redis://${second}`)
+  }
+
+  /** Gives the primary a replica. */
+  async addReplica(settings: string, primary = this.addressOf()): Promise<void> {
+    await this.#linked(
+      await this.#start(`${SETTINGS}replicaof ${primary.replace(':', ' ')}\n${settings}`),
+    )
   }
 
   async primaries(): Promise<readonly Primary[]> {

@@ -235,7 +235,7 @@ test('a source that forbids PSYNC is refused, and a full spool stops it', { skip
   await rig.real.call('ACL', 'SETUSER', 'default', '-psync')
   await assert.rejects(
     rig.start(),
-    /the source refuses PSYNC: export an RDB, and use migrate import/,
+    /the source refuses PSYNC.*export an RDB file, and use `migrate import`/s,
   )
   await rig.real.call('ACL', 'SETUSER', 'default', '+psync')
   const gate = { isShut: false }

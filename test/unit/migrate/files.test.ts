@@ -6,13 +6,16 @@ import { join } from 'node:path'
 import { mock, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { Refused } from '../../../src/base/errors.ts'
+import { LEVELS } from '../../../src/base/level.ts'
 import { slotOfKey } from '../../../src/base/slot.ts'
+import { readZipmap } from '../../../src/machine/encoding/rdb/packs.ts'
 import { Prng } from '../../../src/machine/prng.ts'
 import { loadFile } from '../../../src/migrate/import/load-file.ts'
 import { RepeatedKeys } from '../../../src/migrate/import/repeated-keys.ts'
 import { surveyFiles } from '../../../src/migrate/import/survey.ts'
 import { TrialLoad } from '../../../src/migrate/import/trial-load.ts'
 import { Inventory } from '../../../src/migrate/inventory.ts'
+import { Libraries } from '../../../src/migrate/libraries.ts'
 import { RdbFile } from '../../../src/migrate/rdb/file.ts'
 import { Selection, type SelectionFlags } from '../../../src/migrate/selection.ts'
 import {
@@ -24,6 +27,7 @@ import {
   strings,
   withChecksum,
 } from '../../support/rdb-files.ts'
+import { Runner } from '../machine/run.ts'
 
 const FUZZ_ROUNDS = Number(process.env['SLOTCAST_RDB_ROUNDS'] ?? 40)
 const NOW = 1_800_000_000_000
@@ -202,7 +206,8 @@ test('more keys than one table holds are compared in passes, and those in slots 
 })
 
 test('the primaries must agree on their functions', async () => {
-  const library = (code: string): Buffer => rdbFile([0xf5, code])
+  const library = (code: string): Buffer =>
+    rdbFile([0xf5, code.replace(/\d$/, "redis.register_function('f', function() return $& end)")])
   const same = await survey([library('#!lua name=a\n1'), library('#!lua name=a\n1')])
   assert.deepEqual([same.libraries, same.isRefused], [1, false])
   const others = ['#!lua name=a\n1', '#!lua name=a\n2', '#!js name=b\n'].map(library)
@@ -210,6 +215,74 @@ test('the primaries must agree on their functions', async () => {
     refusals(await survey(others)).join('\n'),
     /different code.*: a\n.*not written in Lua: b$/,
   )
+})
+
+test('libraries are loaded on trial, at the cluster version of the target', () => {
+  const tried = (level, body) => {
+    const inventory = new Inventory({ selection: new Selection(), hasSlots: false, now: 0, level })
+    new Libraries(inventory).add(Buffer.from(`#!lua name=l\n${body}`))
+    return `${[...refusals(inventory), ...inventory.warnings]}`
+  }
+  const calling = call => `redis.register_function('f', function() return ${call} end)`
+  for (const body of [calling("server.call('GET', 'a')"), calling(1).replace('redis', 'server')]) {
+    assert.equal(tried(10, body), '')
+    assert.match(tried(9, body), /needs cluster version 10: l$/)
+  }
+  assert.match(tried(10, 'local v = server.VALKEY_VERSION'), /do not load.*l: .*VALKEY_VERSION/)
+  assert.match(
+    tried(10, calling("redis.call('geoadd', 'a')")),
+    /calls GEOADD, which Slotcast lacks/,
+  )
+})
+
+test('--only-db takes the queues in database 10, and leaves the cache in 0', async () => {
+  const file = rdbFile([
+    strings(['a', 'page']),
+    [7, 'json', MODULE, MODULE_ITEMS],
+    0xfe,
+    10,
+    strings(['a']),
+  ])
+  const only = await survey([file], { onlyDb: ['10'], db: ['10:0'] }, true)
+  assert.deepEqual([[...only.databases], only.inOtherDatabases, only.refusals], [[[0, 1]], 3, []])
+  assert.match(
+    `${[...(await survey([file], { onlyDb: ['1,10'] })).warnings]}`,
+    /^--only-db names database 1, /,
+  )
+  for (const flags of [{ onlyDb: ['x'] }, { onlyDb: [''] }, { onlyDb: ['1'], db: ['2:0'] }])
+    assert.throws(() => new Selection(flags), /--only-db/)
+})
+
+test('a stream that says 130 entries and has 128 names --skip-keys, which helps', async () => {
+  const r = new Runner(LEVELS.max)
+  for (let i = 1; i <= 128; i += 1) r.run('XADD', 's', `1-${i}`, 'f', 'v')
+  const dump = Buffer.from(r.run('DUMP', 's'), 'latin1').subarray(0, -10)
+  const file = () => rdbFile([dump[0], 's', dump.subarray(1), strings(['a'])])
+  assert.equal((await survey([file()])).keys, 2)
+  // The length, and then the last ID.
+  dump[dump.lastIndexOf('4080014080', undefined, 'hex') + 1] = 130
+  await refused(
+    [file()],
+    /in the key s: .*as many entries as it says. Leave the key out with --skip-keys/,
+  )
+  assert.equal((await survey([file()], { skipKeys: ['s'] })).keys, 1)
+})
+
+test('the zipmaps of RDB versions 2 and 3 are read, with long values and unused bytes', async () => {
+  const long = 'x'.repeat(300)
+  const zipmap = Buffer.from(`\x02\x01a\x02\x03bc???\x01d\xfe\x2c\x01\0\0\0${long}\xff`, 'latin1')
+  const fileOf = (bytes, header) =>
+    rdbFile([9, 'h', rdbLength(bytes.length), bytes], header).subarray(0, -8)
+  const words = []
+  assert.ok(readZipmap(zipmap, (bytes, from, to) => words.push(bytes.latin1Slice(from, to)) > 0))
+  assert.deepEqual(words, ['a', 'bc', 'd', long])
+  for (const header of ['REDIS0002', 'REDIS0003'])
+    assert.equal((await survey([fileOf(zipmap, header)])).types.get('hash').keys, 1)
+  for (let length = 0; length < 20; length += 1)
+    await refused(
+      [fileOf(Buffer.from([...zipmap.subarray(0, length), 0xff]), 'REDIS0003')],
+      /damaged/,
+    )
 })
 
 test('what people have in place of an RDB file gets a message that says what to do', async () => {
@@ -222,7 +295,12 @@ test('what people have in place of an RDB file gets a message that says what to 
     'appendonlydir/a.aof.1.base.rdb',
     rdbFile([0xfa, 'aof-base', '1', strings(['a'])]),
   )
-  assert.equal((await survey([base])).keys, 1)
+  const whole = await survey([base])
+  assert.deepEqual([whole.keys, [...whole.warnings]], [1, []])
+  for (const name of ['a.aof.1.base.rdb', 'dump.rdb']) {
+    const { warnings } = await survey([scratch.write(name, readFileSync(base))])
+    assert.match(`${[...warnings]}`, /base of an append-only directory, and lacks the later writes/)
+  }
   scratch.write('appendonlydir/a.aof.1.incr.aof', command)
   symlinkSync(base, join(scratch.path, 'link'))
   const replicated = (key: string): Buffer => rdbFile([0xfa, 'repl-id', 'f00d', strings([key])])

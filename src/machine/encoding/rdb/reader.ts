@@ -13,6 +13,7 @@ import type { ReadPack, TakeWord } from './packs.ts'
 
 export const LENGTH_32 = 0x80
 export const LENGTH_64 = 0x81
+export const TRUNCATED = 'the bytes end too early'
 const INTEGER_8 = 0xc0
 const COMPRESSED = 0xc3
 const TWO_32 = 2 ** 32
@@ -86,7 +87,7 @@ export class RdbReader {
   }
 
   #has(count: number): boolean {
-    if (count > this.left) this.refuse('the bytes end too early')
+    if (count > this.left) this.refuse(TRUNCATED)
     return this.flaw === null
   }
 

@@ -25,7 +25,10 @@ function translated(lines: string, more: Partial<TranslatorOptions> = {}): strin
   return lines.split(', ').flatMap((line, i) => {
     const unit = translator.take(Argv.from(line.split(' ')), i + 1)
     const writes = unit?.writes.map(({ database, argv }) => `${database}: ${textOf(argv)}`) ?? []
-    return unit?.needsCopy ?? ([...(unit?.clears ? ['CLEAR'] : []), ...writes].join(' | ') || [])
+    return (
+      unit?.needsCopy ??
+      ([...(unit?.clears.map(each => `CLEAR ${each ?? 'all'}`) ?? []), ...writes].join(' | ') || [])
+    )
   })
 }
 
@@ -84,8 +87,37 @@ test('in a cluster a flush clears the slots of its primary, and keys of other sl
   const moves = 'slots move in the source'
   assert.deepEqual(
     translated('MULTI, INCR a, FLUSHALL, DECR a, EXEC, INCR b, RESTORE-ASKING a 0 p', cluster),
-    ['CLEAR | 0: DECR a', moves, moves],
+    ['CLEAR all | 0: DECR a', moves, moves],
   )
+})
+
+test('FLUSHDB in a cluster clears one database, and keeps the earlier writes to others', () => {
+  const cluster = { owns: () => true }
+  assert.deepEqual(translated('MULTI, INCR a, SELECT 1, INCR b, FLUSHDB, INCR c, EXEC', cluster), [
+    'CLEAR 1 | 0: INCR a | 1: INCR c',
+  ])
+  assert.deepEqual(translated('SELECT 1, FLUSHDB', { ...cluster, hasSlots: true }), [])
+  assert.match(`${translated('MULTI, MOVE a 1, FLUSHDB, EXEC', cluster)}`, /moved keys between/)
+})
+
+test('--only-db leaves out the writes to other databases, unless they bring keys in', () => {
+  const selection = new Selection({ onlyDb: ['10'], db: ['10:0'] })
+  const only = lines => translated(lines, { selection, hasSlots: true })
+  assert.deepEqual(only('SET a 1, JSON.SET j $ 1, FLUSHDB, SWAPDB 0 1, MOVE a 1, COPY a b'), [])
+  assert.deepEqual(only('FLUSHALL, SELECT 10, INCR a, COPY a a DB 0, MOVE a 0, FLUSHDB'), [
+    '0: FLUSHALL',
+    '0: INCR a',
+    '0: DEL a',
+    '0: FLUSHDB',
+  ])
+  for (const line of ['MOVE a 10', 'COPY a b DB 10', 'SWAPDB 0 10'])
+    assert.match(`${only(line)}`, /^the source has/)
+})
+
+test('AGGREGATE COUNT does not reach a target whose load it would break', () => {
+  const line = 'ZUNIONSTORE u 2 a b AGGREGATE COUNT'
+  assert.deepEqual(translated(line), [`0: ${line}`])
+  assert.throws(() => translated(line, { level: 9 }), /for the key u.*cluster version 10/)
 })
 
 test('databases that --db merges are copied again after a flush', () => {
