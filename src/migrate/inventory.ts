@@ -1,12 +1,12 @@
 // What a source has: the keys that come along, those that are left out, and those that stand in the way.
 
 import { DATABASE_COUNT } from '../base/database.ts'
-import type { Level } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { counted, spellBytes, spellKey } from '../base/readable.ts'
 import type { Ms } from '../base/types.ts'
 import { bytesToDisk } from '../machine/stream/extents/resident.ts'
 import type { Selection } from './selection.ts'
+import type { TargetAbilities } from './target-abilities.ts'
 
 /** Keys that are named for each refusal. */
 export const KEYS_NAMED_MAX = 10
@@ -29,14 +29,13 @@ type Obstacle = {
   count: number
 }
 
-export type InventoryOptions = {
+/** Without abilities, the target has the newest cluster version and allows everything. */
+export type InventoryOptions = Partial<TargetAbilities> & {
   readonly selection: Selection
   /** Of the target. */
   readonly hasSlots: boolean
   /** Whether the target moves the old entries of streams to disk. Absent: it does, as a new cluster. */
   readonly hasExtents?: boolean
-  /** The target's cluster version. Absent: the newest. */
-  readonly level?: Level
   /** Keys that expire until then are left out. 0: none is. */
   readonly now: Ms
 }

@@ -59,7 +59,14 @@ export class Libraries {
   /** Loads the library in this process, as a node of the target would. */
   #try(name: string, code: Buffer): void {
     const inventory = this.#inventory
-    const { level = LEVELS.max } = inventory.options
+    const { level = LEVELS.max, functionDenial } = inventory.options
+    if (functionDenial)
+      inventory.refuse(
+        'function rights',
+        name,
+        () => `the target refuses libraries of functions (${functionDenial})`,
+        'allow its user +function',
+      )
     const text = code.latin1Slice()
     const loaded = lua.load(code)
     const usesServer = (): boolean =>

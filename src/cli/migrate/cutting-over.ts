@@ -183,7 +183,7 @@ async function guarded(
   }
 }
 
-/** Checks the source again, which may have changed since `follow` began, and then copies the users. @returns warnings */
+/** Checks the source again, since it may have changed, and then copies the users. @returns warnings */
 async function prepare(
   migrate: Command,
   flags: CutoverFlags,

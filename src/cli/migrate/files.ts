@@ -2,11 +2,9 @@
 
 import type { Command } from 'commander'
 import { EXIT_REFUSED } from '../../base/errors.ts'
-import { LEVELS, type Level } from '../../base/level.ts'
 import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { pathOfFlag } from '../../config/command-line.ts'
-import { levelOf } from '../../load/target.ts'
 import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.ts'
 import { importFiles, importName } from '../../migrate/import/import.ts'
 import { readScripts } from '../../migrate/import/scripts.ts'
@@ -14,6 +12,7 @@ import { surveyFiles } from '../../migrate/import/survey.ts'
 import type { Inventory } from '../../migrate/inventory.ts'
 import { RdbFile } from '../../migrate/rdb/file.ts'
 import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
+import { abilitiesOf, type TargetAbilities } from '../../migrate/target-abilities.ts'
 import { checkUsers, copyUsers, readUsers } from '../../migrate/users.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
@@ -44,8 +43,7 @@ export function check(
     const files = paths.map(RdbFile.open)
     const source = from === undefined ? null : sourceOf({ ...flags, from })
     const target = await namedTarget(migrate)
-    const { hasSlots = false, hasExtents = true, level = LEVELS.max } = target ?? {}
-    const options = { selection, hasSlots, hasExtents, level, now: Date.now() }
+    const options = { hasSlots: false, ...target, selection, now: Date.now() }
     const inventory =
       source === null
         ? await surveyFiles(files, options, progress.show)
@@ -64,14 +62,12 @@ export function check(
 }
 
 /** Null if neither a flag, a variable nor a context names a target: files can be checked before there is one. */
-async function namedTarget(
-  migrate: Command,
-): Promise<(TargetState & { readonly level: Level }) | null> {
+async function namedTarget(migrate: Command): Promise<(TargetState & TargetAbilities) | null> {
   const isDefault = migrate.getOptionValueSource('address') === 'default'
   if (isDefault && `${targetOf(migrate).addresses}` === DEFAULT_ADDRESS) return null
   const client = await connectTarget(migrate)
   try {
-    return { ...(await stateOf(client)), level: await levelOf(client) }
+    return { ...(await stateOf(client)), ...(await abilitiesOf(client)) }
   } finally {
     await client.close()
   }

@@ -19,6 +19,7 @@ import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
 import { surveySource } from '../source/survey.ts'
 import { parseSourceUrl } from '../source/url.ts'
+import { abilitiesOf } from '../target-abilities.ts'
 import { verifiedFile } from '../verify/watch.ts'
 import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
 import { type LinkServer, serveLink, socketPathOf } from './link.ts'
@@ -64,8 +65,8 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
   let folder: SpoolFolder | undefined
   try {
     const loadName = claim(workDir, flags, view)
+    await checkBeforeLoad(options, selection)
     const level = await levelOf(options.target)
-    await checkBeforeLoad(options, selection, level)
     folder = new SpoolFolder(workDir, spoolBytes)
     return await followInto(
       loadName,
@@ -84,7 +85,6 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
 async function checkBeforeLoad(
   { source, target, signal, say, show }: FollowOptions,
   selection: Selection,
-  level: Level,
 ): Promise<void> {
   const { load, keys, hasSlots, isTooOld } = await stateOf(target)
   // An open load must go on while the source's backlog lasts, and `Load.begin` refuses the other cases.
@@ -92,7 +92,13 @@ async function checkBeforeLoad(
   const stopIfAsked = (): void => {
     if (signal.aborted) throw new OperationalError('CONFIG', 'interrupted; nothing was changed')
   }
-  const options = { selection, hasSlots, level, now: 0, onlyWarnsOfCutover: true }
+  const options = {
+    ...(await abilitiesOf(target)),
+    selection,
+    hasSlots,
+    now: 0,
+    onlyWarnsOfCutover: true,
+  }
   const { isRefused, refusals, warnings } = await surveySource(source, options, (step, done) => {
     stopIfAsked()
     show(step, done)

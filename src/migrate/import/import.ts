@@ -5,11 +5,11 @@ import { basename } from 'node:path'
 import { Refused } from '../../base/errors.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load } from '../../load/load.ts'
-import { levelOf } from '../../load/target.ts'
 import { obstacleOf, stateOf } from '../../load/target-state.ts'
 import { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import type { Selection } from '../selection.ts'
+import { abilitiesOf } from '../target-abilities.ts'
 import { loadFile } from './load-file.ts'
 import { type OnProgress, surveyFiles } from './survey.ts'
 
@@ -52,7 +52,7 @@ export async function importFiles(
     selection,
     hasSlots: state.hasSlots,
     hasExtents: state.hasExtents,
-    level: await levelOf(target),
+    ...(await abilitiesOf(target)),
     now: Date.now(),
   }
   const survey = await surveyFiles(files, wanted, onProgress)

@@ -120,6 +120,9 @@ export async function checkCutover(
     for (const line of await source.at(primary.address, client => deniedReads(client, primary)))
       denied.push(line)
   report('the source forbids reads that `verify` needs', denied, 'allow +@read +select ~*')
+  const { readDenial } = inventory.options
+  if (readDenial)
+    report('the target forbids reads that `verify` needs', [readDenial], 'allow its user +@read ~*')
   if (!intent.writersStopped)
     report(CANNOT_CLOSE, await flawsOfClosing(source, primaries), STOP_WRITERS)
   const users = await optional(source.at(primaries[0]?.address ?? '', listUsers))

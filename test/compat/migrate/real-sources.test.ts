@@ -200,6 +200,21 @@ for (const program of [REDIS_6, REDIS_7, REDIS_8, VALKEY])
     }
   })
 
+test("follow finds the rights that the target's user lacks before it begins", {
+  skip: REDIS_7.missing,
+}, async t => {
+  const rig = await rigOf(t, REDIS_7)
+  await rig.real.call(
+    'FUNCTION',
+    'LOAD',
+    "#!lua name=r\nredis.register_function('r', function() end)",
+  )
+  await askTarget(...'ACL SETUSER weak on >p ~* +@all -@read -function'.split(' '))
+  const target = await cluster.connect({ username: 'weak', password: 'p' })
+  await assert.rejects(rig.start({ target }), /the target refuses libraries.*Nothing was changed/s)
+  assert.match(rig.said.join(), /warning: the target forbids reads that `verify` needs/)
+})
+
 test('a deleted entry that Redis 6.2 claims is no difference, but a lost one is', {
   skip: REDIS_6.missing,
 }, async t => {
