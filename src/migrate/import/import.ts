@@ -9,6 +9,7 @@ import { obstacleOf, stateOf } from '../../load/target-state.ts'
 import { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import type { Selection } from '../selection.ts'
+import { abilitiesOf } from '../target-abilities.ts'
 import { loadFile } from './load-file.ts'
 import { type OnProgress, surveyFiles } from './survey.ts'
 
@@ -51,6 +52,7 @@ export async function importFiles(
     selection,
     hasSlots: state.hasSlots,
     hasExtents: state.hasExtents,
+    ...(await abilitiesOf(target)),
     now: Date.now(),
   }
   const survey = await surveyFiles(files, wanted, onProgress)
