@@ -23,7 +23,7 @@ export type Lineage = {
   readonly skips: ReadonlyMap<string, readonly IdRange[]>
 }
 
-type Holder = { lineage: Lineage; readonly entriesAdded: Half }
+type HasLineage = { lineage: Lineage; readonly entriesAdded: Half }
 
 /** Only this object is left out of snapshots. */
 export const NO_LINEAGE: Lineage = {
@@ -38,7 +38,7 @@ const RANGE_BYTES_MIN = 4
 
 /** To be called before the entry `id` is appended. */
 export function noteOrigin(
-  stream: Holder,
+  stream: HasLineage,
   id: StreamId,
   { level, now }: { readonly level: Level; readonly now: Ms },
 ): void {
@@ -74,7 +74,7 @@ export function clipped<T extends IdRange>(ranges: readonly T[], bounds: IdRange
 }
 
 /** @param group null: all groups */
-export function forgetSkips(stream: Holder, group: string | null): void {
+export function forgetSkips(stream: HasLineage, group: string | null): void {
   const { lineage } = stream
   if (group === null ? lineage.skips.size === 0 : !lineage.skips.has(group)) return
   const others = group === null ? [] : [...lineage.skips].filter(([name]) => name !== group)

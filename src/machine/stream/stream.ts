@@ -439,7 +439,7 @@ export class Stream implements Value {
     this.#length = runs.length
   }
 
-  /** The stream as of now, to be written while it changes. @param lineage NO_LINEAGE for a reader that may not know it */
+  /** The stream as of now, to be written while it changes. @param lineage NO_LINEAGE for older readers */
   cut(lineage: Lineage = this.lineage): StreamCut {
     return new StreamCut(this, this.runs.frozen(), lineage)
   }
