@@ -4,11 +4,10 @@
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { statfsSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { test } from 'node:test'
 import { type ClusterOptions, LocalCluster } from '../chaos/cluster.ts'
 import { Connection, listOf, Refused } from '../chaos/connection.ts'
+import { withSmallDisk } from '../chaos/small-disk.ts'
 import { keysOf } from '../compat/migrate/every-type.ts'
 import { Prng } from '../sim/prng.ts'
 import { WITHIN_MS } from '../support/backup/asking.ts'
@@ -111,15 +110,14 @@ for (const [i, names] of MIXES.entries())
   test(`a node that is full of ${names.length > 1 ? `mix ${i}` : names} is restored whole`, () =>
     isRestoredWhole(SMALL, rig => fillUp(rig, names, new Prng(`${SLOTCAST_SEED}/${i}`))))
 
-test('a target with too little disk space is refused before the load', () => {
-  const { blocks, bsize } = statfsSync(tmpdir())
-  const settings = { storage: { disk_reserve_bytes: blocks * bsize } }
-  return LocalCluster.run(SMALL, first =>
-    LocalCluster.run({ ...SMALL, settings }, async second => {
-      const source = await Rig.emptied(first)
-      await source.lines(`SETRANGE large ${MIB} x`)
-      await source.backUp()
-      assert.match(await source.refusal(new Rig(second), 10), /n1 needs 2[.\d]* MiB of disk space/)
-    }),
-  )
-})
+test('a target with too little disk space is refused before the load', t =>
+  withSmallDisk(t, 64, (_, directory) =>
+    LocalCluster.run(USUAL, first =>
+      LocalCluster.run({ ...USUAL, dataDirs: { 1: `${directory}/n1` } }, async second => {
+        const [source, target] = [await Rig.emptied(first), await Rig.emptied(second)]
+        for (const key of ['a', 'b', 'c']) await source.lines(`SETRANGE ${key} ${12 * MIB} x`)
+        await source.backUp()
+        assert.match(await source.refusal(target, 10), /n1 needs [.\d]+ MiB of disk space/)
+      }),
+    ),
+  ))

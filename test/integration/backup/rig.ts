@@ -20,7 +20,7 @@ export class Rig {
   readonly store: string
   readonly address: readonly string[]
 
-  constructor(cluster: LocalCluster) {
+  private constructor(cluster: LocalCluster) {
     this.cluster = cluster
     this.ask = asking(cluster)
     this.store = join(cluster.directory, randomUUID())

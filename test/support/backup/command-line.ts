@@ -8,6 +8,9 @@ import { mock } from 'node:test'
 import { Command } from 'commander'
 import { addBackupCommands } from '../../../src/cli/backup/command.ts'
 
+// A restore would start its process anew for a larger heap, and so run the test's file again.
+process.execve = undefined
+
 export type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
 export async function command(...words: readonly string[]): Promise<Ended> {
