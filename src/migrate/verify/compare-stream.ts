@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { spellKey } from '../../base/readable.ts'
-import { type Compare, differs, pageSize, QUICK_ELEMENTS_MAX } from './compare-value.ts'
+import { type Compare, differs, pageSize, piecesOf, QUICK_ELEMENTS_MAX } from './compare-value.ts'
 import { bytesOf, type KeyReads, listOf, type Plain, recordOf } from './sides.ts'
 
 const PENDING_PAGE = 1000
@@ -14,7 +14,7 @@ const STREAM_FIELDS = ['length', 'last-generated-id', 'max-deleted-entry-id', 'e
 
 export type Drift = { readonly text: string; readonly write: readonly (Buffer | string)[] }
 
-export const compareEntries: Compare = async ({ key, both }, extent) => {
+export const compareEntries: Compare = async ({ key, source, target, both }, extent) => {
   const [here, there] = (await both(['XINFO', 'STREAM', key])).map(recordOf)
   for (const name of STREAM_FIELDS) {
     const difference = here?.has(name) ? differs(name, here.get(name), there?.get(name)) : null
@@ -23,16 +23,25 @@ export const compareEntries: Compare = async ({ key, both }, extent) => {
   const length = Number(here?.get('length'))
   const page = pageSize(length, extent)
   const isCut = extent.isQuick && length > QUICK_ELEMENTS_MAX
+  const comparePage = async (command: string, start: string, end: string) => {
+    let next = start
+    let last: Plain | undefined
+    for (const piece of piecesOf(await source([command, key, start, end, 'COUNT', page]))) {
+      const other = await target([command, key, next, end, 'COUNT', piece.length])
+      last = listOf(piece.at(-1))[0]
+      if (!isDeepStrictEqual(piece, other)) return { isEqual: false, last }
+      next = `(${last}`
+    }
+    return { isEqual: last !== undefined, last }
+  }
   for (let from = '-', left = length; left > 0; left -= page) {
-    const [entries, others] = await both(['XRANGE', key, from, '+', 'COUNT', page])
-    const last = listOf(listOf(entries).at(-1))[0]
-    if (!isDeepStrictEqual(entries, others)) return `the entries up to ${last ?? 'the end'} differ`
-    if (isCut || last === undefined) break
+    const { isEqual, last } = await comparePage('XRANGE', from, '+')
+    if (!isEqual) return `the entries up to ${last ?? 'the end'} differ`
+    if (isCut) break
     from = `(${last}`
   }
   if (!isCut) return null
-  const [end, otherEnd] = await both(['XREVRANGE', key, '+', '-', 'COUNT', page])
-  return isDeepStrictEqual(end, otherEnd) ? null : 'the newest entries differ'
+  return (await comparePage('XREVRANGE', '+', '-')).isEqual ? null : 'the newest entries differ'
 }
 
 /** @returns the first difference that is no drift, or null */

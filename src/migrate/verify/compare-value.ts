@@ -9,6 +9,7 @@ import { bytesOf, type KeyReads, listOf, type Plain } from './sides.ts'
 /** A quick comparison reads only both ends of a value with more elements. */
 export const QUICK_ELEMENTS_MAX = 10_000
 const PAGE_BYTES = 1024 * 1024
+const PIECE_BYTES = 4 * PAGE_BYTES
 const PAGE_ELEMENTS_MAX = 1000
 /** Redis 6.2 tells only the time that is left, and sends a replica such times too. */
 const RELATIVE_EXPIRY_MS = 5_000
@@ -34,8 +35,32 @@ export function differs(
   return `${what} is ${here} at the source, and ${there} at the target`
 }
 
-export function pageSize(count: number, { bytes }: Extent): number {
+export function pageSize(count: number, { bytes }: Pick<Extent, 'bytes'>): number {
   return Math.max(1, Math.min(PAGE_ELEMENTS_MAX, Math.floor((PAGE_BYTES * count) / bytes)))
+}
+
+function sizeOf(item: Plain): number {
+  return typeof item === 'string'
+    ? item.length
+    : listOf(item).reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+/**
+ * Cuts a page of the source into pieces that the target can send. A page is sized for average elements, so it may be huge.
+ *
+ * @param width the items that make one element
+ */
+export function* piecesOf(page: Plain | undefined, width = 1): Generator<readonly Plain[]> {
+  const items = listOf(page)
+  let first = 0
+  let bytes = 0
+  for (let end = 1; end <= items.length; end += 1) {
+    bytes += sizeOf(items[end - 1] ?? null)
+    if (end < items.length && (bytes < PIECE_BYTES || end % width !== 0)) continue
+    yield items.slice(first, end)
+    first = end
+    bytes = 0
+  }
 }
 
 /** Undefined if the source is too old for the command. */
@@ -71,10 +96,11 @@ export const compareString: Compare = async ({ key, both }) => {
 function byRanges(
   length: string,
   range: string,
+  width: number,
   form: (reply: Plain) => unknown,
   ...flags: string[]
 ): Compare {
-  return async ({ key, both }, extent) => {
+  return async ({ key, source, target, both }, extent) => {
     const [here, there] = await both([length, key])
     if (here !== there) return differs('the length', here, there)
     const count = Number(here)
@@ -82,14 +108,21 @@ function byRanges(
     const isCut = extent.isQuick && count > QUICK_ELEMENTS_MAX
     for (let first = 0; first < count; first = isCut && first === 0 ? count - page : first + page) {
       const last = Math.min(first + page, count) - 1
-      const [a, b] = (await both([range, key, first, last, ...flags])).map(form)
-      if (!isDeepStrictEqual(a, b)) return `the elements ${first} to ${last} differ`
+      const difference = `the elements ${first} to ${last} differ`
+      let next = first
+      for (const piece of piecesOf(await source([range, key, first, last, ...flags]), width)) {
+        const end = next + piece.length / width
+        const other = await target([range, key, next, end - 1, ...flags])
+        if (!isDeepStrictEqual(form(piece), form(other))) return difference
+        next = end
+      }
+      if (next <= last) return difference
     }
     return null
   }
 }
 
-export const compareList = byRanges('LLEN', 'LRANGE', reply => reply)
+export const compareList = byRanges('LLEN', 'LRANGE', 1, reply => reply)
 
 /** Servers spell scores in different ways, and RESP3 puts each with its member. Adding 0 makes -0 equal to 0. */
 function scored(reply: Plain): unknown {
@@ -98,12 +131,13 @@ function scored(reply: Plain): unknown {
   return items.map((item, i) => (i % 2 === 0 ? item : score(item)))
 }
 
-export const compareSortedSet = byRanges('ZCARD', 'ZRANGE', scored, 'WITHSCORES')
+export const compareSortedSet = byRanges('ZCARD', 'ZRANGE', 2, scored, 'WITHSCORES')
 
 /** For values without an order: both have one length, and the target has each element of the source. */
 function byScan(
   length: string,
   scan: string,
+  width: number,
   comparePage: (reads: KeyReads, items: readonly Plain[]) => Promise<string | null>,
 ): Compare {
   return async (reads, extent) => {
@@ -115,15 +149,17 @@ function byScan(
     let cursor = '0'
     do {
       const [next, items] = listOf(await source([scan, key, cursor, 'COUNT', page]))
-      const difference = listOf(items).length > 0 ? await comparePage(reads, listOf(items)) : null
-      if (difference !== null) return difference
+      for (const piece of piecesOf(items, width)) {
+        const difference = await comparePage(reads, piece)
+        if (difference !== null) return difference
+      }
       cursor = `${next}`
     } while (cursor !== '0' && !isCut)
     return null
   }
 }
 
-export const compareSet = byScan('SCARD', 'SSCAN', async ({ key, target }, members) => {
+export const compareSet = byScan('SCARD', 'SSCAN', 1, async ({ key, target }, members) => {
   const missing = listOf(await target(['SMISMEMBER', key, ...members.map(bytesOf)])).indexOf('0')
   return missing < 0 ? null : `the target lacks the member ${spellKey(bytesOf(members[missing]))}`
 })
@@ -133,7 +169,7 @@ function isSameExpiry(here: number, there: number): boolean {
   return here === NO_FIELD ? there > 0 : Math.min(here, FIELD_EXPIRY_MAX) === there
 }
 
-export const compareHash = byScan('HLEN', 'HSCAN', async ({ key, source, target }, items) => {
+export const compareHash = byScan('HLEN', 'HSCAN', 2, async ({ key, source, target }, items) => {
   const fields = items.filter((_, i) => i % 2 === 0).map(bytesOf)
   const expiries = ['HPEXPIRETIME', key, 'FIELDS', fields.length, ...fields]
   const [values, here] = await Promise.all([
