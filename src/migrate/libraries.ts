@@ -16,6 +16,7 @@ const DELETE = 'remove them at the source with FUNCTION DELETE'
 const CALL = /\b(?:redis|server)\.p?call\(\s*["']([\w.]{1,40})["']\s*[,)]/g
 const USES_SERVER = /(?<![\w.])server\.(p?call|log|sha1hex|setresp|(error|status)_reply)\b/
 const DEFINES_SERVER = /\blocal\s+server\b/
+const VALKEY_CONSTANT = /\b(?:redis|server)\.(SERVER_NAME|VALKEY_VERSION(?:_NUM)?)\b/g
 const ERROR_LENGTH_MAX = 300
 
 const lua = new LuaEngine(luaPort)
@@ -86,6 +87,8 @@ export class Libraries {
           `some libraries use Lua's global \`server\`, for which the target needs cluster version ${SERVER_ALIAS_LEVEL}`,
         HOW_TO_UPGRADE,
       )
+    for (const [, constant] of text.matchAll(VALKEY_CONSTANT))
+      inventory.warn(`the library ${name} reads ${constant}, which is nil in Slotcast`)
     for (const [, command = ''] of text.matchAll(CALL))
       if (lacksCommand(command))
         inventory.warn(`the library ${name} calls ${command.toUpperCase()}, which Slotcast lacks`)

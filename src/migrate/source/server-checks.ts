@@ -18,7 +18,7 @@ const CLOCK_SKEW_MS_MAX = 1_000
 const IMPORT = 'export an RDB file, and use `migrate import`'
 /** Commands that applications do not send, or do well without. */
 const OPERATIONAL =
-  /^(client\|(capa|import-source)|cluster|commandlog|host_|hotkeys|lolwut|migrate|module|pfdebug|pfselftest|post|sentinel|trimslots)(\||$)/
+  /^(client\|(capa|import-source)|cluster|commandlog|host_|hotkeys|lolwut|migrate|module|pfdebug|pfselftest|post|script\|debug|sentinel|trimslots)(\||$)/
 /** Those of `verify`. `#` is a key. */
 const READS =
   `SCAN 0, TYPE #, EXISTS #, PTTL #, PEXPIRETIME #, GET #, LLEN #, LRANGE # 0 0, SCARD #, SSCAN # 0, HLEN #,
@@ -59,7 +59,8 @@ export async function checkReplication(client: RespClient, inventory: Inventory)
     )
 }
 
-async function settingOf(client: RespClient, name: string): Promise<string> {
+/** Empty if the server does not tell. */
+export async function settingOf(client: RespClient, name: string): Promise<string> {
   return `${itemsOf(await optional(client.call('CONFIG', 'GET', name)))[1] ?? ''}`
 }
 

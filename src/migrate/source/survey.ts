@@ -1,6 +1,5 @@
 // Learns by ordinary reads what would come along from a running source, and what would hinder following it.
 
-import { limits } from '../../base/limits.ts'
 import { escapeHidden, spellKey } from '../../base/readable.ts'
 import { VALUE_TYPES } from '../../machine/keys/value.ts'
 import type { OnProgress } from '../import/survey.ts'
@@ -16,8 +15,10 @@ import {
   checkCutover,
   checkReplication,
   checkSettings,
+  settingOf,
 } from './server-checks.ts'
 import { asOperational, type Source } from './source.ts'
+import { measureValue, readElements, type ValueSize } from './value-size.ts'
 
 /** @throws OperationalError */
 export async function surveySource(
@@ -74,37 +75,41 @@ async function surveyKeys(
     counts.delete(database)
   }
   const total = [...counts.values()].reduce((sum, count) => sum + count, 0)
+  const compressesLists = (await settingOf(client, 'list-compress-depth')) !== '0'
   let seen = 0
+  const show = (): void => onProgress(Math.min(1, seen / total))
   for (const database of counts.keys()) {
     if (database !== 0) await client.call('SELECT', database)
     for await (const keys of scanKeys(client)) {
       const admitted = keys.filter(key => inventory.admits(database, key, 0))
-      await Promise.all(admitted.map(key => surveyKey(client, inventory, database, key)))
+      const sizes = await Promise.all(
+        admitted.map(key => surveyKey(client, inventory, key, compressesLists)),
+      )
+      for (const size of sizes.filter(each => each !== null)) {
+        const { key, type, bytes, oversized } =
+          size.oversized === null ? await readElements(client, size, show) : size
+        if (oversized) inventory.refuseOversized(key, oversized)
+        else inventory.add(database, key, type, bytes)
+      }
       await findMerged(client, inventory, database, admitted, counts.keys())
       seen += keys.length
-      onProgress(Math.min(1, seen / total))
+      show()
     }
   }
 }
 
+/** @returns null if the key is gone or refused */
 async function surveyKey(
   client: RespClient,
   inventory: Inventory,
-  database: number,
   key: Buffer,
-): Promise<void> {
-  const [type, usage] = await Promise.all([
-    client.call('TYPE', key).catch(ignoreRedirect),
-    optional(client.call('MEMORY', 'USAGE', key)),
-  ])
-  if (type === 'none') return
-  if (!(VALUE_TYPES as readonly unknown[]).includes(type))
-    return inventory.refuseType(key, escapeHidden(`${type}`))
-  const mayBeOversized =
-    type === 'string' && (usage === null || Number(usage) > limits.valueBytesMax)
-  const length = mayBeOversized ? Number(await optional(client.call('STRLEN', key))) : 0
-  if (length > limits.valueBytesMax) inventory.refuseOversized(key, length)
-  else inventory.add(database, key, `${type}`, Number(usage ?? length))
+  compressesLists: boolean,
+): Promise<ValueSize | null> {
+  const type = `${await client.call('TYPE', key).catch(ignoreRedirect)}`
+  if ((VALUE_TYPES as readonly string[]).includes(type))
+    return measureValue(client, key, type, compressesLists)
+  if (type !== 'none') inventory.refuseType(key, escapeHidden(type))
+  return null
 }
 
 /** A key whose slot is moving is counted at the other primary, or not at all. */

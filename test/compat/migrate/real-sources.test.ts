@@ -200,6 +200,82 @@ for (const program of [REDIS_6, REDIS_7, REDIS_8, VALKEY])
     }
   })
 
+test('cutover changes nothing for a user who may not make the trial writes', {
+  skip: REDIS_7.missing,
+}, async t => {
+  const rig = await rigOf(t, REDIS_7)
+  const fromPasswordFile = join(rig.workDir, 'password')
+  writeFileSync(fromPasswordFile, 'p')
+  await send(rig, `ACL SETUSER mover on >p ${RIGHTS} -del -eval +acl, ACL SETUSER uncopied`)
+  const flags = { from: rig.real.url, fromUser: 'mover', fromPasswordFile }
+  await follow(rig, { source: sourceOf(flags), flags })
+  await watching(rig, passVerify)
+  const refusal = /^10 (?!.*pausing).*need \+del \+eval.*--writers-stopped/s
+  assert.match(await cutover(rig, '--users'), refusal)
+  assert.doesNotMatch(`${await askTarget('ACL', 'USERS')}`, /uncopied/)
+  await send(rig, 'ACL SETUSER mover -acl')
+  assert.match(await cutover(rig), refusal)
+  assert.equal(Pause.isNoted(rig.workDir), false)
+  await send(rig, 'SET open 1, ACL SETUSER mover +del +eval')
+  assert.match(await cutover(rig), /^0 /)
+  assert.equal(await askTarget('GET', 'open'), '1')
+})
+
+for (const program of process.env.SLOTCAST_TEST_FULL
+  ? [REDIS_6, REDIS_7, REDIS_8, VALKEY]
+  : [REDIS_7])
+  test(`${program.name}: check finds one oversized element among small ones`, {
+    skip: program.missing,
+  }, async t => {
+    const rig = await rigOf(t, program, 'list-compress-depth 1')
+    const fill = `local most = string.rep(string.rep('x', 4096), 4096)
+      for i = 1, 3000 do
+        local v = i == 1500 and most .. 'x' or 'element ' .. i
+        redis.call('RPUSH', 'list', v) redis.call('HSET', 'hash', i, v) redis.call('SADD', 'set', v)
+        redis.call('ZADD', 'zset', i, v) redis.call('XADD', 'stream', '*', 'f', v)
+      end
+      for i = 1, 50000 do redis.call('SADD', 'set', i) end
+      redis.call('XADD', 'wide', '*', 'a', most, 'b', most)
+      redis.call('RPUSH', 'fits', 'a', most)`
+    await rig.real.call('EVAL', fill, 0)
+    const named = async () =>
+      `${(await refusals(rig.real.source, { writersStopped: true })).match(/\w+(?= \(\d+ MiB)/g)?.sort()}`
+    assert.equal(await named(), 'hash,list,set,stream,wide,zset')
+    if (program !== REDIS_7) return
+    await send(rig, 'ACL SETUSER default -memory')
+    assert.equal(await named(), 'hash,list,set,stream,wide,zset')
+  })
+
+test('verify compares a run of large elements that the samples of Redis miss', {
+  skip: REDIS_7.missing,
+}, async t => {
+  const rig = await rigOf(t, REDIS_7)
+  const fill = `local large = string.rep(string.rep('x', 1000), 1000)
+    for i = 1, 2000 do redis.call('RPUSH', 'jobs', i > ${process.env.SLOTCAST_TEST_FULL ? 1930 : 1993} and large or string.rep('y', 50)) end
+    for i = 1, 2000 do
+      local v = i > 1993 and large .. i or i
+      redis.call('XADD', 's', i, 'f', v) redis.call('ZADD', 'z', i, v) redis.call('HSET', 'h', i, v)
+    end`
+  await rig.real.call('EVAL', fill, 0)
+  await follow(rig)
+  await rig.ask(link => link.write(0, [['LSET', 'jobs', '-1', 'other']]))
+  const { differences } = await watching(rig, verify)
+  assert.deepEqual([...differences], [['0:jobs', 'the elements 1000 to 1999 differ']])
+})
+
+test("check warns of Valkey's constants, and passes a source on which scripts were debugged", {
+  skip: VALKEY.missing,
+}, async t => {
+  const rig = await rigOf(t, VALKEY)
+  const code =
+    "#!lua name=v\nserver.register_function('v', function() return server.SERVER_NAME end)"
+  await rig.real.call('FUNCTION', 'LOAD', code)
+  await send(rig, 'SCRIPT DEBUG NO')
+  const found = await surveySource(rig.real.source, { selection: new Selection(), now: 0 })
+  assert.deepEqual(found.refusals, [])
+  assert.match(`${[...found.warnings]}`, /library v reads SERVER_NAME, which is nil/)
+})
+
 test("follow finds the rights that the target's user lacks before it begins", {
   skip: REDIS_7.missing,
 }, async t => {
