@@ -4,7 +4,10 @@ import { DATABASE_COUNT } from '../base/database.ts'
 import { limits } from '../base/limits.ts'
 import { counted, spellBytes, spellKey } from '../base/readable.ts'
 import type { Ms } from '../base/types.ts'
+import type { AskNodes } from '../load/room.ts'
+import type { TargetState } from '../load/target-state.ts'
 import { bytesToDisk } from '../machine/stream/extents/resident.ts'
+import { Needs } from './needs.ts'
 import type { Selection } from './selection.ts'
 import type { TargetAbilities } from './target-abilities.ts'
 
@@ -58,9 +61,11 @@ export class Inventory {
   storedBytes = 0
   largest: { readonly key: string; readonly bytes: number } | null = null
   readonly #obstacles = new Map<string, Obstacle>()
+  readonly #needs: Needs
 
   constructor(options: InventoryOptions) {
     this.options = options
+    this.#needs = new Needs(options.hasExtents !== false)
   }
 
   get isRefused(): boolean {
@@ -104,8 +109,9 @@ export class Inventory {
     return false
   }
 
-  /** Counts a key that comes along. @param wholeBytes the memory that all of it would take */
-  add(database: number, key: Buffer, type: string, wholeBytes: number): void {
+  /** Counts a key that comes along. @param wholeBytes the memory of all of it, and `leastBytes` a lower bound */
+  add(database: number, key: Buffer, type: string, wholeBytes: number, leastBytes: number): void {
+    this.#needs.add(key, type === 'stream', wholeBytes, leastBytes)
     const stored =
       type === 'stream' && this.options.hasExtents !== false ? bytesToDisk(wholeBytes) : 0
     const bytes = wholeBytes - stored
@@ -156,6 +162,21 @@ export class Inventory {
     for (const database of selection.only)
       if (!this.isRefused && !this.databases.has(selection.databaseOf(database)))
         this.warn(`--only-db names database ${database}, from which no key comes along`)
+  }
+
+  /** Call it after the last key. A target with keys cannot tell what will be free. @returns the new warnings */
+  async checkRoom(target: TargetState, askNodes: AskNodes | undefined): Promise<string[]> {
+    if (askNodes === undefined || target.keys > 0 || this.keys === 0) return []
+    const { shortages, warnings } = await this.#needs.fit(target, askNodes)
+    for (const text of warnings) this.warn(text)
+    for (const text of shortages)
+      this.refuse(
+        'room',
+        text,
+        () => 'the data cannot fit the target, even by the lowest estimate',
+        'use larger nodes (docs/sizing.md), or leave keys out with --skip-keys or --only-db',
+      )
+    return warnings
   }
 
   #refuseDatabase(database: number, target: number, key: Buffer): void {

@@ -6,6 +6,7 @@ import { spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
 import type { Ms, Slot } from '../../base/types.ts'
+import { addSize, type Size } from '../../load/room.ts'
 import { isDeadAt, type KeyRecord } from '../../machine/keys/key-record.ts'
 import { packer } from '../../machine/keys/packed-value.ts'
 import type { Value } from '../../machine/keys/value.ts'
@@ -38,9 +39,6 @@ export const NO_COUNTS = {
 }
 
 export type Counts = typeof NO_COUNTS
-
-/** Of keys: their memory, the most that one takes besides while it arrives, and what they take on disk beside it. */
-type Size = { bytes: number; passing: number; stored: number }
 
 export type Forecast = {
   readonly counts: Counts
@@ -98,7 +96,7 @@ export async function forecastsOf(
       continue
     }
     note(forecast.obstacles, misfit(key, target))
-    addSize(forecast, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
+    addSize(forecast.sizes, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
     if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
   }
   return forecasts
@@ -113,7 +111,7 @@ export function totalOf(
     for (const each of slotsIn(ranges).flatMap(slot => found.get(slot) ?? [])) {
       for (const [name, count] of Object.entries(each.counts))
         total.counts[name as keyof Counts] += count
-      for (const [slot, size] of each.sizes) addSize(total, slot, size)
+      for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
       for (const name of each.keptNames) total.keptNames.push(name)
       for (const text of each.warnings) total.warnings.push(text)
       for (const text of each.obstacles) total.obstacles.push(text)
@@ -145,13 +143,6 @@ function sizeOf({ name, record: { value } }: Placed, terms: ForecastTerms): Size
   const freed = stored === 0 ? 0 : Math.floor((entries * stored) / value.bytes)
   // Rows arrive without their indexes.
   return { bytes: whole - freed, passing: Math.ceil((whole - entries) / 4), stored }
-}
-
-function addSize({ sizes }: Forecast, slot: Slot, { bytes, passing, stored }: Size): void {
-  const size = getOrMake(sizes, slot, () => ({ bytes: 0, passing: 0, stored: 0 }))
-  size.stored += stored
-  size.bytes += bytes
-  size.passing = Math.max(size.passing, passing)
 }
 
 function misfit({ database, record, name, fate }: Placed, { hasSlots }: Target): string | null {

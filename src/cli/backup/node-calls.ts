@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { Nodes } from '../../backup/agent/nodes.ts'
 import type { AgentPorts, AskNode } from '../../backup/agent/ports.ts'
 import { clientErrorOf } from '../../base/errors.ts'
 import { retryClock } from '../../system/retry.ts'
@@ -31,5 +32,15 @@ export function nodePorts(command: Command): Pick<AgentPorts, 'ask' | 'seeds' | 
     seeds: addresses,
     clock: retryClock,
     idle: ms => sleep(ms, undefined, { ref: false }),
+  }
+}
+
+/** The `AskNodes` of load/room.ts. */
+export function askNodes(command: Command): (collects: boolean) => Promise<Nodes['maps']> {
+  return async collects => {
+    const nodes = new Nodes(nodePorts(command))
+    await nodes.find()
+    if (collects) await nodes.collect().then(() => nodes.find())
+    return nodes.maps
   }
 }

@@ -2,7 +2,6 @@
 
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
-import { Nodes } from '../../backup/agent/nodes.ts'
 import type { Counts } from '../../backup/restore/forecast.ts'
 import {
   type RestoreOptions,
@@ -21,7 +20,7 @@ import { targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
 import { onSignals, run } from '../run.ts'
 import { globOf, latin1Of, type MomentFlags, wantedOf } from './moment-flags.ts'
-import { nodePorts } from './node-calls.ts'
+import { askNodes } from './node-calls.ts'
 import { type StoreFlags, withCatalog, workDirOf } from './store-flags.ts'
 
 type Flags = StoreFlags &
@@ -60,12 +59,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
     let isOpen = false
     const ports: RestorePorts = {
       database: database => getOrMake(clients, database, () => connectTarget(command, database)),
-      async nodes(collects) {
-        const nodes = new Nodes(nodePorts(command))
-        await nodes.find()
-        if (collects) await nodes.collect().then(() => nodes.find())
-        return nodes.maps
-      },
+      nodes: askNodes(command),
       onProgress: progress.show,
       say: progress.say,
       async proceeds(plan) {

@@ -14,6 +14,7 @@ import { RdbFile } from '../../migrate/rdb/file.ts'
 import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
 import { abilitiesOf, type TargetAbilities } from '../../migrate/target-abilities.ts'
 import { checkUsers, copyUsers, readUsers } from '../../migrate/users.ts'
+import { askNodes } from '../backup/node-calls.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
@@ -54,6 +55,7 @@ export function check(
           )
     const obstacle = target && obstacleOf(target, importName(files), targetOf(migrate).invocation)
     if (obstacle) inventory.refuse('target', '', () => obstacle.text, obstacle.remedy)
+    else if (target) await inventory.checkRoom(target, askNodes(migrate))
     if (target === null && [...inventory.databases.keys()].some(database => database !== 0))
       inventory.warn('a cluster with slots has only database 0: use one without slots, or --db')
     const verdict = `ok: ${counted(inventory.keys, 'key')} can come along`
@@ -107,6 +109,7 @@ export function importCommand(
       const inventory = await importFiles(target, files, {
         ...{ selection, scripts, onLoad, onProgress: progress.show, say: progress.say },
         control: invocation,
+        askNodes: askNodes(migrate),
         beforeKeys: async survey => {
           for (const warning of await copyUsers(target, users, access.username))
             survey.warn(warning)

@@ -15,6 +15,7 @@ import { type Plan, type PlanFlags, readPlan } from '../../migrate/follow/plan.t
 import { removeSpool } from '../../migrate/follow/spool.ts'
 import { readScripts } from '../../migrate/import/scripts.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
+import { askNodes } from '../backup/node-calls.ts'
 import { columns } from '../ctl/output/columns.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { safeText } from '../ctl/output/untrusted.ts'
@@ -68,6 +69,7 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
     const options = {
       flags,
       source: sourceOf(flags),
+      askNodes: askNodes(migrate),
       workDir: given.workDir,
       spoolBytes: Number(parseBytes('--spool-bytes', given.spoolBytes)),
       scripts: given.scripts === undefined ? [] : readScripts(given.scripts),

@@ -9,6 +9,7 @@ import { escapeHidden } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load, LoadError, LoadRefused } from '../../load/load.ts'
+import type { AskNodes } from '../../load/room.ts'
 import { levelOf } from '../../load/target.ts'
 import { stateOf } from '../../load/target-state.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
@@ -33,6 +34,8 @@ export type FollowOptions = {
   readonly workDir: string
   readonly flags: PlanFlags
   readonly spoolBytes: number
+  /** Absent: the target's free memory and disk are not checked. */
+  readonly askNodes?: AskNodes
   /** Texts for SCRIPT LOAD. */
   readonly scripts: readonly Buffer[]
   /** Stops following, and leaves the load open. */
@@ -83,10 +86,11 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
 
 /** Makes the checks of `migrate check` if a new load is about to begin. @throws Refused */
 async function checkBeforeLoad(
-  { source, target, signal, say, show }: FollowOptions,
+  { source, target, askNodes, signal, say, show }: FollowOptions,
   selection: Selection,
 ): Promise<void> {
-  const { load, keys, hasSlots, isTooOld } = await stateOf(target)
+  const state = await stateOf(target)
+  const { load, keys, hasSlots, hasExtents, isTooOld } = state
   // An open load must go on while the source's backlog lasts, and `Load.begin` refuses the other cases.
   if (load?.state === 'open' || keys > 0 || isTooOld) return
   const stopIfAsked = (): void => {
@@ -96,13 +100,16 @@ async function checkBeforeLoad(
     ...(await abilitiesOf(target)),
     selection,
     hasSlots,
+    hasExtents,
     now: 0,
     onlyWarnsOfCutover: true,
   }
-  const { isRefused, refusals, warnings } = await surveySource(source, options, (step, done) => {
+  const inventory = await surveySource(source, options, (step, done) => {
     stopIfAsked()
     show(step, done)
   })
+  await inventory.checkRoom(state, askNodes)
+  const { isRefused, refusals, warnings } = inventory
   for (const text of warnings) say(`warning: ${text}`)
   if (isRefused) throw new Refused(`${spellRefusals(refusals)}\nNothing was changed.`)
   stopIfAsked()

@@ -5,6 +5,7 @@ import { basename } from 'node:path'
 import { Refused } from '../../base/errors.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load } from '../../load/load.ts'
+import type { AskNodes } from '../../load/room.ts'
 import { obstacleOf, stateOf } from '../../load/target-state.ts'
 import { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
@@ -15,6 +16,8 @@ import { type OnProgress, surveyFiles } from './survey.ts'
 
 export type ImportOptions = {
   readonly selection: Selection
+  /** Absent: the target's free memory and disk are not checked. */
+  readonly askNodes?: AskNodes
   /** Texts for the script cache. */
   readonly scripts?: readonly Buffer[]
   /** How the user runs `slotcast ctl` on the target. */
@@ -56,7 +59,10 @@ export async function importFiles(
     now: Date.now(),
   }
   const survey = await surveyFiles(files, wanted, onProgress)
+  const doubts = await survey.checkRoom(state, options.askNodes)
   if (survey.isRefused) return survey
+  // A load that does not fit waits, and so would never get to its report.
+  for (const text of doubts) say(`warning: ${text}`)
   const onWait = (why: string | null): void => say(why === null ? 'going on' : `waiting: ${why}`)
   const load = await Load.begin(target, { name, onWait })
   onLoad(true)

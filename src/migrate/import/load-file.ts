@@ -17,6 +17,8 @@ export type FileSink = Pick<
   part(bytes: Buffer): boolean
   /** May return the memory that the value takes, or null if it is invalid. */
   endKey(): unknown
+  /** The bytes of the last value's words or parts. */
+  readonly contentBytes?: number
 }
 
 export type LoadFileOptions = {
@@ -92,7 +94,8 @@ function end(
     const bytes = load.endKey()
     if (bytes === null) scanner.failValue('the value is empty or contradicts itself')
     const name = type.kind === 'expiring-hash' ? 'hash' : type.kind
-    inventory.add(database, key, name, typeof bytes === 'number' ? bytes : fileBytes)
+    const whole = typeof bytes === 'number' ? bytes : fileBytes
+    inventory.add(database, key, name, whole, Math.min(whole, load.contentBytes ?? 0))
   }
   scanner.finishValue()
 }

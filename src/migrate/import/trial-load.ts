@@ -17,6 +17,7 @@ const STREAM_SAMPLES = 5
 
 export class TrialLoad implements FileSink {
   readonly isFull = false
+  contentBytes = 0
   readonly #inventory: Inventory
   readonly #libraries: Libraries
   readonly #prng = new Prng()
@@ -33,12 +34,13 @@ export class TrialLoad implements FileSink {
   beginKey(_database: number, key: Buffer, kind: WordsKind | 'stream'): void {
     this.#keyBytes = KEY_BYTES + key.length
     this.#bytes = 0
+    this.contentBytes = 0
     this.#stream = kind === 'stream' ? new StreamBuilder() : null
     this.#maker = kind === 'stream' || kind === 'string' ? null : MAKERS[kind](this.#prng)
   }
 
   word(bytes: Buffer, from: number, to: number): boolean {
-    this.#grow(WORD_BYTES + to - from)
+    this.#grow(to - from, WORD_BYTES)
     return this.#maker?.take(bytes, from, to) ?? true
   }
 
@@ -47,8 +49,9 @@ export class TrialLoad implements FileSink {
     return (this.#stream?.read(new Reader(bytes, 0, bytes.length, true)) ?? null) === null
   }
 
-  #grow(bytes: number): void {
-    this.#bytes += bytes
+  #grow(bytes: number, overhead = 0): void {
+    this.contentBytes += bytes
+    this.#bytes += bytes + overhead
     if (this.#bytes > BUILT_BYTES_MAX) this.dropKey()
   }
 

@@ -86,10 +86,10 @@ async function surveyKeys(
         admitted.map(key => surveyKey(client, inventory, key, compressesLists)),
       )
       for (const size of sizes.filter(each => each !== null)) {
-        const { key, type, bytes, oversized } =
+        const { key, type, bytes, leastBytes, oversized } =
           size.oversized === null ? await readElements(client, size, show) : size
         if (oversized) inventory.refuseOversized(key, oversized)
-        else inventory.add(database, key, type, bytes)
+        else inventory.add(database, key, type, bytes, leastBytes)
       }
       await findMerged(client, inventory, database, admitted, counts.keys())
       seen += keys.length

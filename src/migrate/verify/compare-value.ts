@@ -46,7 +46,7 @@ function sizeOf(item: Plain): number {
 }
 
 /**
- * Cuts a page of the source into pieces that the target can send. A page is sized for average elements, so it may be huge.
+ * Cuts a page of the source into pieces that the target can send. Sized for average elements, it may be huge.
  *
  * @param width the items that make one element
  */

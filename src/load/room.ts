@@ -1,20 +1,45 @@
-// Whether the nodes of the target have the memory and the disk space for a restore.
+// Whether the nodes of the target have the memory and the disk space for a load.
 
-import { spellBytes } from '../../base/readable.ts'
-import { slotsIn } from '../../base/slot-ownership.ts'
-import type { MapReply } from '../../broker/admin/backup.ts'
-import type { TargetStatus } from '../../load/target.ts'
-import { ALL_SLOTS } from '../../machine/slot-states.ts'
-import type { Forecast } from './forecast.ts'
+import { getOrMake } from '../base/get-or-make.ts'
+import { spellBytes } from '../base/readable.ts'
+import { slotsIn } from '../base/slot-ownership.ts'
+import type { NodeId, ShardId, Slot } from '../base/types.ts'
+import { ALL_SLOTS } from '../machine/slot-states.ts'
+import type { TargetStatus } from './target.ts'
 
 /** What is in memory is also in a snapshot, and a node keeps room for the next one. */
 const SNAPSHOT_COPIES = 2
 
+/** Of keys: their memory, the most that one takes besides while it arrives, and what they take on disk beside it. */
+export type Size = { bytes: number; passing: number; stored: number }
+
+/** What a node says of itself: a part of `MapReply` (broker/admin/backup.ts). */
+type NodeRoom = {
+  readonly self: NodeId
+  readonly freeBytes: number | null
+  readonly room?: { readonly memoryBytes: number; readonly diskBytes: number }
+  readonly shards: readonly { readonly id: ShardId; readonly voters: readonly NodeId[] }[]
+}
+
+/** Asks the nodes that are up. @param collects they collect their garbage first. @throws OperationalError */
+export type AskNodes = (collects: boolean) => Promise<readonly NodeRoom[]>
+
 export type Fit = { readonly shortages: string[]; readonly warnings: string[] }
 
+export function addSize(
+  sizes: Map<Slot, Size>,
+  slot: Slot,
+  { bytes, passing, stored }: Size,
+): void {
+  const size = getOrMake(sizes, slot, () => ({ bytes: 0, passing: 0, stored: 0 }))
+  size.stored += stored
+  size.bytes += bytes
+  size.passing = Math.max(size.passing, passing)
+}
+
 export function fitOf(
-  sizes: Forecast['sizes'],
-  nodes: readonly MapReply[],
+  sizes: ReadonlyMap<Slot, Size>,
+  nodes: readonly NodeRoom[],
   { shards, hasSlots }: TargetStatus,
 ): Fit {
   const fit: Fit = { shortages: [], warnings: [] }
