@@ -17,6 +17,8 @@ import { until } from '../support/until.ts'
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/backup.md'), 'utf8')
 /** In three shards. Each keeps another number of finished jobs. */
 const QUEUES = { a: 0, b: 5, c: Infinity }
+/** Retries go ahead of new jobs, so ever more failing ones would keep the workers from all others. */
+const SLOW_BELOW = 15
 
 type Data = { readonly n: number; readonly isSlow?: boolean }
 
@@ -49,12 +51,14 @@ class Application {
     for (let i = 0; this.#isProducing; i += 1) {
       const n = this.#next++
       const options = { id: `${n}`, ...kinds[i % kinds.length] }
-      const adding = this.#client.queue<Data>(name).add({ n, isSlow: i % 5 === 4 }, options)
+      const adding = this.#client
+        .queue<Data>(name)
+        .add({ n, isSlow: i % 5 === 4 && i < SLOW_BELOW }, options)
       await adding.then(
         () => this.added.push(n),
         () => {},
       )
-      await sleep(30)
+      await sleep(60)
     }
   }
 
