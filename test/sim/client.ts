@@ -78,6 +78,8 @@ const RETRIED = new Set([...NOT_DONE, 'MOVED', 'INDOUBT'])
 const ANSWER_WITHIN: readonly [Us, Us] = [200_000, 3_000_000]
 const WORDS_TOLD = 30
 const RETRY_MEAN: Us = 60_000
+/** The part of a node's time that the retries of one client take in the end. */
+const RETRY_CPU_SHARE = 1 / 100
 
 type Flight = {
   readonly task: Task
@@ -279,7 +281,14 @@ export class Client {
     }
   }
 
-  #later(flight: Flight, mean: Us = RETRY_MEAN): void {
+  /** Without a backoff, the retries of a long refusal would take all the time of a node with a slow CPU. */
+  #backoff({ begun }: Flight): Us {
+    const { scheduler, knobs } = this.#world
+    const most = (this.#flights.size * knobs.eventCost) / RETRY_CPU_SHARE
+    return Math.max(RETRY_MEAN, Math.min((scheduler.now - begun) / 2, most))
+  }
+
+  #later(flight: Flight, mean: Us = this.#backoff(flight)): void {
     const { scheduler } = this.#world
     flight.connection = null
     const isPinned = flight.task.pinned !== undefined
