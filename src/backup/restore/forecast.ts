@@ -13,6 +13,7 @@ import type { Value } from '../../machine/keys/value.ts'
 import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { mostBytesToDisk } from '../../machine/stream/extents/resident.ts'
+import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
 import type { Placed, Target } from './placement.ts'
@@ -46,6 +47,10 @@ export type Forecast = {
   readonly sizes: Map<Slot, Size>
   /** Of the keys that stay as they are. */
   readonly keptNames: string[]
+  /** These are named last, or the `id` keys of one queue would hide all others. */
+  readonly keptCompanions: string[]
+  /** How many of the restored keys are streams that have never had an entry, in the backup and in the target. */
+  blanks: number
   /** Why the restore is refused, one sentence each. */
   readonly obstacles: string[]
   readonly warnings: string[]
@@ -66,6 +71,8 @@ const newForecast = (): Forecast => ({
   counts: { ...NO_COUNTS },
   sizes: new Map(),
   keptNames: [],
+  keptCompanions: [],
+  blanks: 0,
   obstacles: [],
   warnings: [],
 })
@@ -79,7 +86,7 @@ export async function forecastsOf(
   terms: ForecastTerms,
 ): Promise<Map<Slot, Forecast>> {
   const forecasts = new Map<Slot, Forecast>()
-  let named = 0
+  const named = { keptNames: 0, keptCompanions: 0 }
   for await (const key of keys) {
     const { record, name, fate } = key
     const forecast = getOrMake(forecasts, record.slot, newForecast)
@@ -91,10 +98,12 @@ export async function forecastsOf(
     forecast.counts.mergedEntries += key.entries ?? 0
     forecast.counts[fate] += 1
     if (fate === 'kept') {
-      named += 1
-      if (named <= KEPT_NAMED_MAX) forecast.keptNames.push(spelled(name))
+      const list = key.parent === null ? 'keptNames' : 'keptCompanions'
+      named[list] += 1
+      if (named[list] <= KEPT_NAMED_MAX) forecast[list].push(spelled(name))
       continue
     }
+    if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
     note(forecast.obstacles, misfit(key, target))
     addSize(forecast.sizes, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
     if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
@@ -113,9 +122,12 @@ export function totalOf(
         total.counts[name as keyof Counts] += count
       for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
       for (const name of each.keptNames) total.keptNames.push(name)
+      for (const name of each.keptCompanions) total.keptCompanions.push(name)
+      total.blanks += each.blanks
       for (const text of each.warnings) total.warnings.push(text)
       for (const text of each.obstacles) total.obstacles.push(text)
     }
+  for (const name of total.keptCompanions) total.keptNames.push(name)
   total.keptNames.splice(KEPT_NAMED_MAX)
   total.obstacles.splice(OBSTACLES_MAX)
   total.warnings.splice(OBSTACLES_MAX)

@@ -29,6 +29,8 @@ export type Placed = PastKey & {
   /** In the target, as latin1 text. */
   readonly name: string
   readonly fate: 'restored' | 'kept' | 'renamed' | 'replaced' | 'merged'
+  /** The target has a stream of this name that has never had an entry. Without `--keys`: of any name. */
+  readonly meetsBlank?: boolean
   /** Of a merged stream: how many come back. */
   readonly entries?: number
   /** Why the entries that a kept stream has lost cannot come back. */
@@ -52,12 +54,12 @@ export function placed(
   target: Target,
   conflict: Conflict | null,
 ): Iterable<Placed> | AsyncIterable<Placed> {
-  if (conflict === null) return allRestored(keys)
+  if (conflict === null) return allRestored(keys, target.keys > 0)
   return inOrder(keys, QUESTIONS_AT_ONCE, key => place(key, target, conflict))
 }
 
-function* allRestored(keys: Iterable<PastKey>): Generator<Placed> {
-  for (const key of keys) yield fated(key, 'restored')
+function* allRestored(keys: Iterable<PastKey>, meetsBlank: boolean): Generator<Placed> {
+  for (const key of keys) yield { ...fated(key, 'restored'), meetsBlank }
 }
 
 function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Placed {
@@ -76,7 +78,7 @@ async function place(key: PastKey, target: Target, conflict: Conflict): Promise<
   if (type === 'none') return fated(key, 'restored')
   const isAsked = type === 'stream' && target.hasJoins
   const live = isAsked ? await streamFacts(executor, target, key.database, key.record.key) : null
-  if (live?.isBlank === true) return fated(key, 'restored')
+  if (live?.isBlank === true) return { ...fated(key, 'restored'), meetsBlank: true }
   if (conflict === 'replace') return fated(key, 'replaced')
   if (typeof conflict === 'string') {
     if (type !== 'stream' || !(key.record.value instanceof Stream)) return fated(key, 'kept')

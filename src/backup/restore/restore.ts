@@ -19,17 +19,22 @@ import { NO_LINEAGE } from '../../machine/stream/lineage.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
-import { type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
+import { commandIdText } from './commands.ts'
+import { find } from './find.ts'
+import { type Counts, type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
 import { momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
 import { type KeyFilter, pastKeys } from './past-keys.ts'
 import { type Conflict, ifExistsOf, type Placed, placed, type Target } from './placement.ts'
 import { type Collection, commandsOf, isCollection } from './rebuild.ts'
+import { roundsOf, SeenKeys } from './rounds.ts'
 import { setUsers } from './users.ts'
 
 export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
   /** Patterns as latin1 text. Null: all keys, into an empty cluster. */
   readonly keys: { readonly patterns: readonly string[]; readonly conflict: Conflict } | null
+  /** Undoes each command of `before`, and not only the first of each shard (rounds.ts). */
+  readonly undoesEach?: boolean
   readonly withUsers: boolean
   /** The user of the tool, which must keep its rights. */
   readonly username?: string | undefined
@@ -53,10 +58,12 @@ export type RestorePorts = {
   readonly onLoad: (isOpen: boolean) => void
 }
 
-export type RestorePlan = Omit<Forecast, 'sizes' | 'obstacles'> & {
+export type RestorePlan = Omit<Forecast, 'sizes' | 'obstacles' | 'keptCompanions' | 'blanks'> & {
   readonly time: Ms
   readonly bytes: number
   readonly isResumed: boolean
+  /** It is the newest state of the target itself, which may be from after the mistake. */
+  readonly mayBeLate: boolean
   /** The patterns for which the backup has no key. */
   readonly unmatched: readonly string[]
 }
@@ -64,6 +71,8 @@ export type RestorePlan = Omit<Forecast, 'sizes' | 'obstacles'> & {
 /** `loaded`: the keys of all attempts. Null: no load was begun. */
 export type RestoreOutcome = RestorePlan & { readonly loaded: number | null }
 
+const REMOVALS = ['flushall', 'flushdb', 'del', 'unlink']
+const SEARCHED_MS: Ms = 3_600_000
 const NAME_DIGITS = 12
 /** A collection is large from this part of a node's free memory on, and from this size. */
 const LARGE_SHARE = 1 / 16
@@ -79,6 +88,7 @@ class Restore {
   readonly #state: TargetState
   readonly #target: Target
   readonly #conflict: Conflict | null
+  readonly #seen: SeenKeys | null
   readonly #part = new Writer(2 * PART_BYTES)
   /** A larger collection is sent as commands. Clients would see it grow, so only an empty target gets any. */
   #rebuiltFrom = Number.POSITIVE_INFINITY
@@ -91,7 +101,9 @@ class Restore {
     ports: RestorePorts,
     executor: Executor,
     state: TargetState,
+    seen: SeenKeys | null,
   ) {
+    this.#seen = seen
     this.#catalog = catalog
     this.#options = options
     this.#ports = ports
@@ -105,8 +117,7 @@ class Restore {
     const { at, before, keys } = this.#options
     const { load } = this.#state
     // The same command finds its load again, and the point of that load, even if the backup has gone on since.
-    const same = JSON.stringify([this.#catalog.cluster, at, before, keys])
-    const prefix = `${RESTORE_PREFIX}${sha256Of(Buffer.from(same)).slice(0, NAME_DIGITS)}-`
+    const prefix = prefixOf(this.#catalog, this.#options)
     const open = load?.state === 'open' ? load.name : ''
     const point = open.startsWith(prefix)
       ? Number.parseInt(open.slice(prefix.length), 10)
@@ -142,13 +153,14 @@ class Restore {
 
   async #plan(past: PastCluster, filter: KeyFilter, isResumed: boolean): Promise<RestorePlan> {
     const nodes = await this.#ports.nodes(false)
-    const { keys } = this.#options
+    const { keys, at, before } = this.#options
+    const isOwn = nodes[0]?.cluster === this.#catalog.cluster
     const free = nodes.reduce(
       (least, { freeBytes }) => Math.min(least, freeBytes ?? least),
       Infinity,
     )
     if (keys === null) this.#rebuiltFrom = Math.max(LARGE_BYTES_MIN, free * LARGE_SHARE)
-    else this.#withCode = keys.patterns.includes('*') && nodes[0]?.cluster !== this.#catalog.cluster
+    else this.#withCode = keys.patterns.includes('*') && !isOwn
     const terms = {
       now: nodes[0]?.time ?? filter.time,
       extentBytes: this.#state.hasExtents ? nodes[0]?.room?.extentBytes : 0,
@@ -157,12 +169,18 @@ class Restore {
     }
     const parts = await past.check(
       machine => {
-        const all = placed(pastKeys(machine, ALL_SLOTS, filter), this.#target, this.#conflict)
+        const found = pastKeys(machine, ALL_SLOTS, filter)
+        const all = placed(this.#seen?.newOf(found) ?? found, this.#target, this.#conflict)
         return forecastsOf(all, this.#target, terms)
       },
       done => this.#ports.onProgress('checking', done),
     )
-    const { sizes, obstacles, warnings, ...forecast } = totalOf(parts)
+    const { sizes, obstacles, warnings, counts, keptNames, blanks } = totalOf(parts)
+    const mayBeLate = isOwn && at === undefined && before === undefined
+    const isVoid = counts.restored + counts.renamed + counts.replaced + counts.merged === blanks
+    // Otherwise the restore of no key fails anyway, and names those that are left out.
+    if (mayBeLate && isVoid && !isResumed && (blanks > 0 || keys === null))
+      await this.#refuseAfterRemoval(filter.time)
     // A part of the keys is in the target already, and counts as used.
     let fit = fitOf(sizes, isResumed ? [] : nodes, this.#state)
     // What FLUSHALL has removed may not be collected yet.
@@ -177,13 +195,31 @@ class Restore {
       (_, i) => !filter.matched?.has(filter.patterns?.[i] as Glob),
     )
     return {
-      ...forecast,
+      counts,
+      keptNames,
+      mayBeLate,
       time: filter.time,
       bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
       isResumed,
       warnings: [...warnings, ...fit.warnings],
       unmatched: unmatched?.map(pattern => spellKey(Buffer.from(pattern, 'latin1'))) ?? [],
     }
+  }
+
+  /** The agent stores a mistake like any write, and with it the empty streams that workers make. @throws Refused */
+  async #refuseAfterRemoval(time: Ms): Promise<void> {
+    const search = {
+      since: time - SEARCHED_MS,
+      until: Infinity,
+      commands: REMOVALS,
+      key: null,
+      limit: 1,
+    }
+    const [removal] = (await find(this.#catalog, search)).found
+    if (removal !== undefined)
+      throw new Refused(
+        `Nothing is restored: the newest point is from after \`${removal.text}\`, and would bring no data back. \`slotcast backup find\` with --command ${removal.name.toUpperCase()} prints the restore that undoes it`,
+      )
   }
 
   /** After an error the load stays open, so that the same command can go on. */
@@ -238,7 +274,7 @@ class Restore {
       const keys = placed(pastKeys(machine, ranges, filter), this.#target, this.#conflict)
       for await (const key of keys) {
         offset += 1
-        if (key.fate === 'kept') continue
+        if (key.fate === 'kept' || this.#seen?.isNew(key) === false) continue
         const mark = { source: SOURCE, replid: SOURCE, offset, database: 0 }
         const size = key.name.length + wholeBytesOf(key.record.value, 1)
         const from = sent
@@ -310,6 +346,12 @@ class Restore {
   }
 }
 
+/** How the names of all loads of one command begin. */
+function prefixOf({ cluster }: Catalog, { at, before, keys }: RestoreOptions): string {
+  const same = JSON.stringify([cluster, at, before, keys])
+  return `${RESTORE_PREFIX}${sha256Of(Buffer.from(same)).slice(0, NAME_DIGITS)}-`
+}
+
 /** @throws Refused, and what `Load` and the store throw */
 export async function restore(
   catalog: Catalog,
@@ -317,6 +359,36 @@ export async function restore(
   ports: RestorePorts,
 ): Promise<RestoreOutcome> {
   const executor = await ports.database(0)
-  const state = await stateOf(executor)
-  return namingTimes(catalog, () => new Restore(catalog, options, ports, executor, state).run())
+  const run = async (round: RestoreOptions, seen: SeenKeys | null): Promise<RestoreOutcome> => {
+    const one = new Restore(catalog, round, ports, executor, await stateOf(executor), seen)
+    return namingTimes(catalog, () => one.run())
+  }
+  if (options.undoesEach !== true || options.before === undefined) return run(options, null)
+  const rounds = roundsOf(options.before).map(before => ({ ...options, before }))
+  const { load } = await stateOf(executor)
+  const open = rounds.findIndex(
+    round => load?.state === 'open' && load.name.startsWith(prefixOf(catalog, round)),
+  )
+  const outcomes: RestoreOutcome[] = []
+  const seen = new SeenKeys()
+  for (const round of rounds.slice(Math.max(0, open))) {
+    ports.say(`the state before ${round.before.map(commandIdText).join(' ')}`)
+    outcomes.push(await run(round, seen))
+    seen.round += 1
+  }
+  return outcomes.reduce(sumOf)
+}
+
+function sumOf(a: RestoreOutcome, b: RestoreOutcome): RestoreOutcome {
+  const counts = { ...a.counts }
+  for (const [name, count] of Object.entries(b.counts)) counts[name as keyof Counts] += count
+  return {
+    ...a,
+    counts,
+    bytes: a.bytes + b.bytes,
+    loaded: a.loaded === null ? b.loaded : a.loaded + (b.loaded ?? 0),
+    keptNames: [...new Set([...a.keptNames, ...b.keptNames])],
+    warnings: [...new Set([...a.warnings, ...b.warnings])],
+    unmatched: a.unmatched.filter(pattern => b.unmatched.includes(pattern)),
+  }
 }

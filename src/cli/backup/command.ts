@@ -101,6 +101,16 @@ function addRestoreCommand(program: Command): void {
     )
     .addOption(only('--replace', 'if a key exists, replace it', 'merge'))
     .option('--merge', 'if a stream exists, put the trimmed entries back in front of it')
+    .addOption(
+      only(
+        '--each',
+        'undo each command of --before, the latest first',
+        'rename',
+        'replace',
+        'merge',
+        'readOnly',
+      ),
+    )
     .option('--yes', 'do not ask before keys are replaced')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)

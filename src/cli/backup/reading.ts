@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { commandIdText } from '../../backup/restore/commands.ts'
 import { type Findings, find, isCommandName } from '../../backup/restore/find.ts'
+import { roundsOf } from '../../backup/restore/rounds.ts'
 import { verify } from '../../backup/restore/verify.ts'
 import { Catalog, type Verification } from '../../backup/store/catalog.ts'
 import { SPARSE } from '../../backup/store/format.ts'
@@ -124,9 +125,7 @@ export function findCommand(backup: Command, written: string, flags: FindFlags):
     const findings = await withCatalog(written, flags, { say }, catalog => find(catalog, search))
     const { found, hasMore, unread } = findings
     for (const text of unread) say(`not searched: ${text}`)
-    const before = [...Map.groupBy(found, ({ shard }) => shard).values()].flatMap(([first]) =>
-      first === undefined ? [] : commandIdText(first),
-    )
+    const before = (roundsOf(found).at(-1) ?? []).map(commandIdText)
     const commands = found.map(each => ({
       id: commandIdText(each),
       time: isoTime(each.time),
@@ -135,8 +134,7 @@ export function findCommand(backup: Command, written: string, flags: FindFlags):
     }))
     const undo = undoAdviceOf(found)
     const start = invocationOf(backup, `restore ${storeText(written, flags)}`, 'key')
-    const restore =
-      found.length === 0 ? null : `${start} ${undo.flags} --before ${before.join(' ')}`
+    const restore = found.length === 0 ? null : `${start} ${undo.flags}`
     const advice = [undo.note ?? [], `To restore the state before these: ${restore}`].flat()
     show(flags, { ok: true, commands, more: hasMore, before, restore, unread }, () =>
       findingsText(findings, advice),

@@ -35,6 +35,7 @@ type Flags = StoreFlags &
       | 'readOnly'
       | 'replace'
       | 'merge'
+      | 'each'
       | 'yes']?: boolean
   }
 
@@ -48,6 +49,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
     const options: RestoreOptions = {
       ...wantedOf(flags),
       keys: keysOf(flags),
+      undoesEach: flags.each === true,
       withUsers: flags.users === true,
       username: access.username,
       control,
@@ -97,7 +99,8 @@ export function restoreCommand(command: Command, written: string): Promise<void>
   })
 }
 
-function keysOf({ keys, rename, replace, merge }: Flags): RestoreOptions['keys'] {
+function keysOf({ keys, rename, replace, merge, each, before }: Flags): RestoreOptions['keys'] {
+  if (each && !(keys && before)) refuse('--each needs --keys and --before')
   if (keys === undefined) {
     if (rename !== undefined || replace || merge)
       refuse("--rename, --replace and --merge need --keys. For all keys, give --keys '*'")
@@ -141,9 +144,13 @@ function shortfallOf(outcome: RestoreOutcome): string | null {
     names.length === 0 ? '' : ` (${names.join(', ')}${count > names.length ? ', ...' : ''})`
   if (count > 0)
     texts.push(
-      `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them.`,
+      `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them, and --replace overwrites them.`,
     )
   if (texts.length === 0) return null
+  if (outcome.mayBeLate)
+    texts.push(
+      'This is the newest point: for the state before a mistake, see `slotcast backup find`.',
+    )
   return [hasFailed(outcome) ? 'Nothing is restored.' : 'Not all is restored.', ...texts].join(' ')
 }
 

@@ -4,6 +4,7 @@
 
 import { commandIdText } from '../../backup/restore/commands.ts'
 import type { Found } from '../../backup/restore/find.ts'
+import { roundsOf } from '../../backup/restore/rounds.ts'
 import { nameWord, shellWord } from '../ctl/shell-words.ts'
 
 const KEYS_NAMED_MAX = 20
@@ -15,28 +16,35 @@ const REMOVALS = 'del unlink delex getdel rename renamenx move xtrim'.split(' ')
 export type UndoAdvice = { readonly flags: string; readonly note: string | null }
 
 export function undoAdviceOf(found: readonly Found[]): UndoAdvice {
-  const merge = found.some(({ name }) => name === 'xtrim') ? ' --merge' : ''
-  const flushes = found.filter(({ name }) => FLUSHES.includes(name))
-  if (flushes.length > 0) return { flags: "--keys '*'", note: noteOnLater(flushes) }
-  const removals = found.filter(({ name }) => REMOVALS.includes(name))
-  if (removals.length > 0)
-    return { flags: keyFlagsOf(removals) + merge, note: noteOnLater(removals) }
+  const losses = found.filter(({ name }) => FLUSHES.includes(name) || REMOVALS.includes(name))
+  if (losses.length === 0)
+    return {
+      flags: `${keyFlagsOf(found)} --rename '{%k}:old' ${beforeFlagOf(roundsOf(found).at(-1))}`,
+      note: 'A key that exists gets its old value under a new name. To overwrite it, give --replace and not --rename.',
+    }
+  // The writes that were found with a loss are what it has removed, so the restore must not stop before them.
+  const flushes = losses.filter(({ name }) => FLUSHES.includes(name))
+  const undone = flushes.length > 0 ? flushes : losses
+  const keys = flushes.length > 0 ? "--keys '*'" : keyFlagsOf(losses)
+  const has = (command: string): boolean => undone.some(({ name }) => name === command)
+  const rounds = roundsOf(undone)
+  if (rounds.length > 1 && rounds.length <= ROUNDS_NAMED_MAX && !has('xtrim') && !has('swapdb'))
+    return { flags: `${keys} --each ${beforeFlagOf(undone)}`, note: null }
   return {
-    flags: `${keyFlagsOf(found)} --rename '{%k}:old'`,
-    note: 'A key that exists gets its old value under a new name. To overwrite it, give --replace and not --rename.',
+    flags: `${keys}${has('xtrim') ? ' --merge' : ''} ${beforeFlagOf(rounds.at(-1))}`,
+    note: noteOnLater(rounds.slice(0, -1)),
   }
 }
 
+function beforeFlagOf(commands: readonly Found[] = []): string {
+  return `--before ${commands.map(commandIdText).join(' ')}`
+}
+
 /** A shard stops before its first command, and so lacks what it got between that and the later ones. */
-function noteOnLater(found: readonly Found[]): string | null {
-  const byShard = [...Map.groupBy(found, ({ shard }) => shard).values()]
-  const rounds = byShard.reduce((most, { length }) => Math.max(most, length), 0)
-  if (rounds === 1) return null
-  const later = Array.from({ length: Math.min(rounds - 1, ROUNDS_NAMED_MAX) }, (_, i) => {
-    const commands = byShard.flatMap(own => own[rounds - 1 - i] ?? [])
-    return `--before ${commands.map(commandIdText).join(' ')}`
-  })
-  const more = later.length < rounds - 1 ? ', and so on' : ''
+function noteOnLater(rounds: readonly Found[][]): string | null {
+  if (rounds.length === 0) return null
+  const later = rounds.slice(0, ROUNDS_NAMED_MAX).map(beforeFlagOf)
+  const more = later.length < rounds.length ? ', and so on' : ''
   return `For what was written between these, first run the command below with ${later.join(', then with ')}${more}.`
 }
 

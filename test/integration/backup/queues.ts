@@ -93,14 +93,38 @@ export const QUEUES: Cases = {
       await Promise.race([worker.done, awaitReply(rig, 'XLEN q', 0)])
     }),
 
-  async 'find tells how to get what was added between two flushes'(_, rig) {
+  async 'the printed command undoes two flushes, and names what only one of them can give'(_, rig) {
     await rig.backUp()
-    await rig.lines('XADD s 1 n 1', 'FLUSHALL', 'XADD s 2 n 2', 'FLUSHALL', 'XADD s 3 n 3')
-    await rig.backUp()
-    const { stdout } = await command('backup', 'find', rig.store, '--command', 'FLUSHALL')
-    for (const flag of stdout.match(/--before [\d/+ ]+/g) ?? [])
-      await rig.restore('--keys', '*', ...flag.split(' '))
+    await rig.lines('XADD s 1 n 1', 'RPUSH l a', 'FLUSHALL')
+    await rig.lines('XADD s 2 n 2', 'RPUSH l b', 'FLUSHALL', 'XADD s 3 n 3')
+    assert.match((await undo(rig, 'FLUSHALL')).stdout, /Not all is restored.* 1 key \(l\)/)
     assert.deepEqual(await rig.values('s'), ['1', '2', '3'])
+    assert.deepEqual(await rig.lines('LRANGE l 0 -1'), ['b'])
+  },
+
+  async 'the printed command brings each key as it was when it was deleted'(rig) {
+    await rig.backUp()
+    await rig.lines('XADD a 1 n 1', 'XADD b 1 n 1', 'DEL a', 'XADD b 2 n 2', 'DEL b')
+    await rig.backUp()
+    const { code, stdout } = await pasted((await rig.find(...rig.address, '--key', '?')).restore)
+    assert.deepEqual([code, await rig.values('a'), await rig.values('b')], [0, ['1'], ['1', '2']])
+    assert.match(stdout, /^Restored 2 keys [^\n]*\n$/)
+  },
+
+  async 'a restore fails if the newest point has only what a worker made after the mistake'(rig) {
+    await rig.lines('XADD q * data 1')
+    await rig.backUp()
+    await rig.lines('FLUSHALL', 'XGROUP CREATE q workers 0 MKSTREAM')
+    await rig.backUp()
+    for (const flags of [[], ['--keys', '*'], ['--keys', 'q']])
+      assert.match(await rig.refusal(rig, 10, ...flags), /after `FLUSHALL`.*backup find/)
+  },
+
+  async 'the ids of a queue do not hide other keys that are left out'(rig) {
+    await rig.lines('XADD q * data 1', ...upTo(30).map(n => `SET {q}:id:${n} 1`), 'RPUSH {q}list a')
+    await rig.backUp()
+    const { stdout } = await command('restore', rig.store, ...rig.address, '--keys', '*')
+    assert.match(stdout, /32 keys \(q, \{q\}list, .*backup find/)
   },
 
   async 'a queue brings its ids, also if all its jobs are delayed'(rig) {
