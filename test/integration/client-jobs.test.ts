@@ -205,3 +205,19 @@ describe('consumers', TOGETHER, () => {
     )
   })
 })
+
+test('a worker outlasts a job that fails while its deleted queue is made again', async () => {
+  const queue = client.queue('remade')
+  await queue.add(1)
+  const failed = Promise.withResolvers()
+  const remake = `redis.call('DEL', KEYS[1])
+    redis.call('XGROUP', 'CREATE', KEYS[1], 'workers', '0', 'MKSTREAM')`
+  const handler = async () => {
+    await client.command('EVAL', remake, 1, 'remade')
+    throw new Error('late')
+  }
+  const worker = queue.work(handler, { onFailure: failed.resolve })
+  assert.equal((await failed.promise).message, 'late')
+  await worker.close()
+  await assert.doesNotReject(worker.done)
+})

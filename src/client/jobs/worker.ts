@@ -19,9 +19,9 @@ const AGAIN_BASE_MS = 100
 const AGAIN_CAP_MS = 2_000
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
-/** The queue was deleted, the node is full, or a load is under way. */
+/** The queue was deleted or is being made again, the node is full, or a load is under way. */
 const PASSING =
-  /^(?:NOGROUP|UNBLOCKED|OOM|LOADING|READONLY|ERR no such key|ERR The XGROUP subcommand requires the key)/
+  /^(?:NOGROUP|UNBLOCKED|OOM|LOADING|READONLY|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$)/
 
 export type CloseOptions = {
   /** Jobs that still run after this time get their `signal`, and go to another worker. Default: no limit. */
