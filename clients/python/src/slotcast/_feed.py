@@ -97,7 +97,9 @@ class Feed:
                 try:
                     await self._follow_leader()
                 except ReplyError as error:
-                    if error.code != "NOGROUP" or not self._create_group:
+                    # A group that another worker is making again has no settings yet, and refuses a nack.
+                    is_gone = error.code == "NOGROUP" or "a group with settings" in str(error)
+                    if not is_gone or not self._create_group:
                         raise
                     self._token = b""
                     self._ledger.abandon(error)
