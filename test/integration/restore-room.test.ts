@@ -121,3 +121,32 @@ test('a target with too little disk space is refused before the load', t =>
       }),
     ),
   ))
+
+/** Lua that adds element `n`. Such data fills the heap before `maxmemory`. */
+const TINY = {
+  'delayed jobs with ids': `redis.call('XADD', 'q', 'AT', '${LATE}', '*', 'data', n) redis.call('SET', '{q}:id:' .. n, n, 'PXAT', '${LATE}')`,
+  'tiny streams with groups':
+    "redis.call('XADD', n, '*', 'v', n) redis.call('XGROUP', 'CREATE', n, 'g', 0) redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', n, '>')",
+  'tiny collections':
+    "redis.call('RPUSH', 'l' .. n, n) redis.call('SADD', 's' .. n, n) redis.call('HSET', 'h' .. n, n, n) redis.call('ZADD', 'z' .. n, n, n)",
+}
+for (const [name, add] of IS_FULL ? Object.entries(TINY) : [])
+  test(`a node that is full of ${name} is restored with all keys`, () => {
+    const options = { ...USUAL, node: { memory_bytes: '256MiB' } }
+    return LocalCluster.run(options, async first => {
+      const source = await Rig.emptied(first)
+      const connection = await Connection.open(first.respPort(1))
+      const script = `for n = ARGV[1] + 1, ARGV[1] + 200 do ${add} end`
+      let reply = null
+      for (let n = 0; reply === null; n += 200)
+        reply = await connection.ask(['EVAL', script, 0, n], WITHIN_MS)
+      connection.close()
+      assert.equal(reply.word, 'OOM')
+      await source.backUp()
+      await LocalCluster.run(options, async second => {
+        const target = await Rig.emptied(second)
+        assert.equal((await jsonOf('restore', source.store, ...target.address)).complete, true)
+        assert.equal(await target.ask('DBSIZE'), await source.ask('DBSIZE'))
+      })
+    })
+  })

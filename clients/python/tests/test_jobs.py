@@ -200,3 +200,23 @@ def test_run_ends_at_a_signal(
             program.kill()
     assert (program.returncode, output) == (0, ("" if left else "finished\n", ""))
     assert client.command("XLEN", name) == left
+
+
+def test_a_worker_outlasts_a_job_that_fails_while_its_queue_is_made_again(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    remake = "redis.call('DEL', KEYS[1]) redis.call('XGROUP', 'CREATE', KEYS[1], 'workers', '0', 'MKSTREAM')"
+    seen: SimpleQueue[str] = SimpleQueue()
+
+    def handle(job: Job[Any]) -> None:
+        if job.data == "first":
+            client.command("EVAL", remake, 1, name)
+        seen.put(job.data)
+        if job.data == "first":
+            raise ValueError("late")
+
+    queue.add("first")
+    with queue.work(handle):
+        assert seen.get(timeout=10) == "first"
+        for data in ("second", "third"):
+            queue.add(data)
+            assert seen.get(timeout=10) == data
