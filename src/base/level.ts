@@ -57,6 +57,8 @@ export const LISTENERS_LEVEL: Level = 10
 export const STOPS_LEVEL: Level = 10
 /** From this level on streams know their origins, and a load joins old copies with them (machine/stream/join.ts). */
 export const JOIN_LEVEL: Level = 10
+/** From this level on a plain group can get ORDERBY while a few entries are pending. */
+export const LATE_ORDER_LEVEL: Level = 10
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -215,8 +215,10 @@ def test_a_worker_outlasts_a_job_that_fails_while_its_queue_is_made_again(client
             raise ValueError("late")
 
     queue.add("first")
-    with queue.work(handle):
+    # A job that was on its way when the nack failed comes again after its lease.
+    with queue.work(handle, lease=1, backoff=(0.01, 0.01)):
         assert seen.get(timeout=10) == "first"
         for data in ("second", "third"):
             queue.add(data)
-            assert seen.get(timeout=10) == data
+            while (got := seen.get(timeout=10)) != data:
+                assert got == "second"

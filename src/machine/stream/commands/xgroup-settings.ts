@@ -1,7 +1,7 @@
 // XGROUP CFGSET and XGROUP REDRIVE (docs/delivery.md).
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
@@ -12,6 +12,7 @@ import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, integer, OK, type Reply, syntaxError } from '../../replies/reply.ts'
 import { companionOf, noCompanion, ownDeadLetter } from '../delivery/companions.ts'
+import { hashOf } from '../delivery/delivery-filter.ts'
 import { NO_DEBT } from '../delivery/delivery-rate.ts'
 import {
   conflictOf,
@@ -27,7 +28,7 @@ import { Lanes } from '../delivery/lanes.ts'
 import { FOR_EVER, Management } from '../delivery/management.ts'
 import { redrive } from '../delivery/redrive.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { forecastRedrive } from '../extents/forecasts.ts'
+import { forecastOrder, forecastRedrive } from '../extents/forecasts.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
@@ -121,15 +122,35 @@ function parseChange(argv: Argv): Change | ErrorReply {
   return conflict === null ? change : fail(`ERR ${conflict}`)
 }
 
+/** While one worker makes a deleted queue again, another may take jobs from its group before that has settings. */
+function mayChangeOrder({ management, referenceCount }: Group, level: Level): boolean {
+  const isLate = management === null && level >= LATE_ORDER_LEVEL
+  return referenceCount <= (isLate ? limits.deliveryTasksMax : 0)
+}
+
+/** Lets later entries wait for those that were delivered before the group had an order. */
+function orderPending(
+  { stream, group: { pending } }: FoundGroup,
+  { lanes, settings }: Management,
+): void {
+  if (lanes === null) return
+  for (pending.first(); pending.valid; pending.next()) {
+    const entry = stream.get(pending.id())
+    const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
+    if (hash !== null) lanes.add(pending.id(), hash, 'taken')
+  }
+}
+
 /** Why the group cannot get `settings`, or null. @param settings null: it becomes plain */
 function refusalOf(
   { stream, group }: FoundGroup,
   key: string,
   name: string,
   settings: GroupSettings | null,
+  level: Level,
 ): ErrorReply | null {
   const orderBy = group.management?.settings.orderBy ?? ''
-  if ((settings?.orderBy ?? '') !== orderBy && group.referenceCount > 0) return orderInUse
+  if ((settings?.orderBy ?? '') !== orderBy && !mayChangeOrder(group, level)) return orderInUse
   if (settings === null) return null
   if (name.length > limits.keyBytesMax) return nameTooLong
   const { deadLetter, maxDeliveries } = settings
@@ -183,12 +204,13 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   const name = argv.latin1(3)
   const base = (resets ? null : group.management?.settings) ?? DEFAULT_SETTINGS
   const settings = resets && argv.count === FIRST_OPTION + 1 ? null : { ...base, ...given }
-  const refusal = refusalOf(found, key, name, settings)
+  const refusal = refusalOf(found, key, name, settings, at.level)
   if (refusal !== null) return refusal
   if (settings === null && group.management === null) return OK
   const full = state.shared.growth.tryTake(settings === null ? 0 : addedBytes(group, name, change))
   if (full !== null) return full
   const management = settings === null ? null : managementWith(group, settings, at)
+  if (management !== null && group.management === null) orderPending(found, management)
   const pause = change.pause ?? (resets ? 0 : null)
   if (management !== null && pause !== null)
     management.pausedUntil = pauseEnd(management, pause, at.now)
@@ -212,6 +234,9 @@ function parseRedrive(argv: Argv): { readonly argv: Argv; readonly count: number
 export const groupSettingsCommands: readonly CommandSpec[] = [
   command('xgroup|cfgset', {
     parse: parseChange,
+    forecast(state, argv, _at, { given }) {
+      if (given.orderBy) forecastOrder(state, argv)
+    },
     level: () => DELIVERY_LEVEL,
     moreKeys(argv) {
       const change = parseChange(argv)

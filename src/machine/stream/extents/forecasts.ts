@@ -119,6 +119,14 @@ export function forecastChange(state: Keyspace, argv: Argv, { now }: Forecasting
   foreseeStandingTrim(stream, now)
 }
 
+/** For XGROUP CFGSET with ORDERBY, which reads the pending entries of a plain group. */
+export function forecastOrder(state: Keyspace, argv: Argv): void {
+  const stream = storedAt(state, argv.key(2))
+  const group = stream?.groups.get(argv.key(3))
+  if (stream !== null && group?.management === null)
+    foreseeRows(stream, group.pending, MIN_ID, limits.deliveryTasksMax)
+}
+
 export function forecastRedrive(state: Keyspace, argv: Argv): void {
   const [key, name] = [argv.key(2), argv.key(3)]
   const value = state.inspect(key)
