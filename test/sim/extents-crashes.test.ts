@@ -157,3 +157,17 @@ test('activated-while-away: a node that was down when the level rose gets the sa
   assert.equal(failure, null, `${scenario.join('\n')}\n${failure}`)
   assert.ok((counts.get('extents closed') ?? 0) > 0)
 })
+
+test('a read of several entries whose lanes have become free loads them all beforehand', () => {
+  const story = new ExtentScenario('freed lanes')
+  const read = () => story.run('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', STREAM, '>')
+  story.run('XGROUP', 'CREATE', STREAM, 'g', '0', 'MKSTREAM')
+  story.run('XGROUP', 'CFGSET', STREAM, 'g', 'ORDERBY', 'k')
+  for (let i = 0; i < 72; i += 1)
+    story.run('XADD', STREAM, idOf(i + 1), 'k', `${Math.floor(i / 24)}`.padEnd(100, '.'))
+  story.pass(2_000)
+  read()
+  assert.equal(story.run('XACK', STREAM, 'g', ...[1, 25, 49].map(idOf)), 3)
+  assert.deepEqual(JSON.stringify(read()).match(/\d+-1/g), [2, 26, 50].map(idOf))
+  assert.equal(story.node(LEADER).extents.cache.counts.unforeseen, 0)
+})

@@ -51,6 +51,14 @@ export class Lanes {
     return this.#ready.valid ? this.#ready.id() : null
   }
 
+  /** The lowest ready IDs. */
+  ready(count: number): StreamId[] {
+    const rows = this.#ready
+    const ids: StreamId[] = []
+    for (rows.first(); rows.valid && ids.length < count; rows.next()) ids.push(rows.id())
+    return ids
+  }
+
   /** null: the entry is in no lane. */
   stateOf(id: StreamId): LaneState | null {
     return this.#byId.seek(id) ? this.#stateHere() : null

@@ -175,8 +175,8 @@ function foreseeKnown(
     for (const { id } of group.order.leases(0, now - minIdle, Math.min(count, IDS_MAX)))
       foreseeEntry(stream, id)
   for (const id of group.order.ready(now, Math.min(count, IDS_MAX))) foreseeEntry(stream, id)
-  const freed = group.management.lanes?.firstReady() ?? null
-  if (freed !== null) foreseeEntry(stream, freed)
+  for (const id of group.management.lanes?.ready(Math.min(count, IDS_MAX)) ?? [])
+    foreseeEntry(stream, id)
 }
 
 function foreseeNew(
@@ -188,10 +188,10 @@ function foreseeNew(
 ): void {
   const { management, lastId } = group
   const from = nextId(lastId)
-  // FILTER and ORDERBY pass over entries.
+  // FILTER, ORDERBY and the skips of a restore pass over entries.
   const passes =
     management !== null && (management.lanes !== null || management.settings.filterField !== '')
-  const more = passes ? limits.deliveryTasksMax : 0
+  const more = passes || stream.lineage.skips.size > 0 ? limits.deliveryTasksMax : 0
   const takesOutlines = !asked && management === null && stream.delivery === null
   if (from !== null) stream.foresee({ from, count: count + more, bytesMax, takesOutlines })
 }
