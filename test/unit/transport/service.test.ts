@@ -16,10 +16,12 @@ import {
   PeerServiceClient,
 } from '../../../src/gen/slotcast/peer/v1/peer.ts'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
+import { HELLO_MS } from '../../../src/transport/caller.ts'
 import { CertificateAuth } from '../../../src/transport/certificate-auth.ts'
 import { helloOf } from '../../../src/transport/hello.ts'
 import { Authority } from '../../support/authority.ts'
 import { freePorts } from '../../support/ports.ts'
+import { until } from '../../support/until.ts'
 import { append, End } from './end.ts'
 
 const [port = 0, absent = 0] = await freePorts(2)
@@ -62,14 +64,16 @@ test('any other protocol ends the connection', async () => {
   for (const text of [
     'GET / HTTP/1.1\r\n\r\n',
     '*1\r\n$4\r\nPING\r\n',
-    'slotcast',
+    // Its first byte is that of the older protocol between nodes.
+    'slotcast, but not its protocol',
     '\x16\x03\x01',
   ]) {
     const socket = connectTcp(port, '127.0.0.1')
     socket.on('error', () => {})
     socket.resume()
-    socket.end(text)
-    await once(socket, 'close')
+    // Either `end()` or the handshake's timeout would close it even if the server took the protocol.
+    socket.write(text)
+    await until(() => socket.closed, `${JSON.stringify(text)} is refused`, HELLO_MS - 1_000)
   }
 })
 
