@@ -1,6 +1,7 @@
-// Runs one suite of tests: `scripts/test.mjs SUITE [flags of node --test]`. docs/internals/testing.md describes them.
+// Runs one suite of tests: `scripts/test.mjs SUITE [--full] [flags of node --test]`.
+// docs/internals/testing.md describes them.
 
-import { globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 
@@ -10,7 +11,23 @@ const within = (...folders) => folders.map(folder => `test/${folder}/**/*.test.t
 const withLongTests = () =>
   globSync(within('.')).filter(path => readFileSync(path, 'utf8').includes('@long'))
 
-/** `minutes` limits each test. `jobs` files run at once, one by default. */
+/** Whether a file reads the switch of the full run, or imports a file of test/ that does. */
+function hasFullForm(path, seen = new Set()) {
+  const isTest = path.startsWith(resolve('test')) && !path.includes('/support/report/')
+  if (!isTest || seen.has(path) || !existsSync(path)) return false
+  seen.add(path)
+  const text = readFileSync(path, 'utf8')
+  const imports = [...text.matchAll(/(?:from|import) '(\.[^']+)'/g)]
+  return (
+    text.includes('SLOTCAST_TEST_FULL') ||
+    imports.some(([, name]) => hasFullForm(resolve(path, '..', name), seen))
+  )
+}
+
+/**
+ * `minutes` limits each test. `jobs` files run at once, one by default. Where `files` has some of support/together,
+ * `singly` has the same tests file by file.
+ */
 const SUITES = {
   quick: {
     // support/together runs the four large folders, in one process each.
@@ -18,6 +35,7 @@ const SUITES = {
       ...within('support/together', 'golden', 'smoke', 'unit/!(broker|control|machine|replica)'),
       'test/tidy.test.ts',
     ],
+    singly: within('unit', 'golden', 'smoke'),
     minutes: 5,
     jobs: CORES,
     flags: ['--test-skip-pattern=@long'],
@@ -26,6 +44,7 @@ const SUITES = {
   unit: { files: within('unit'), minutes: 5, jobs: Math.max(1, CORES - 1) },
   simulated: {
     files: ['test/support/together/simulated.ts', 'test/fuzz/released-logs.test.ts'],
+    singly: within('fuzz', 'sim'),
     minutes: 5,
   },
   integration: { files: within('integration'), jobs: 3 },
@@ -37,6 +56,7 @@ const SUITES = {
   console: { files: within('console'), jobs: 3 },
   conformance: {
     files: ['test/support/together/oracles.ts', 'test/compat/conformance/!(oracle*).test.ts'],
+    singly: within('compat/conformance'),
     minutes: 60,
     jobs: 3,
   },
@@ -52,11 +72,21 @@ if (!Object.hasOwn(SUITES, name)) {
   console.error(`there is no suite '${name}'; there are ${Object.keys(SUITES).join(', ')}`)
   process.exit(2)
 }
-const { files, minutes = 20, jobs = 1, flags = [] } = SUITES[name]
+const { files, singly, minutes = 20, jobs = 1, flags = [] } = SUITES[name]
 
 process.chdir(resolve(import.meta.dirname, '..'))
 // Thousands of processes load the same TypeScript, and only the first must compile it. `npm ci` empties the cache.
 process.env.NODE_COMPILE_CACHE ??= resolve('node_modules/.cache/compiled')
+let paths = typeof files === 'function' ? files() : files
+if (given.includes('--full')) {
+  process.env.SLOTCAST_TEST_FULL = '1'
+  paths = globSync(singly ?? paths).filter(path => hasFullForm(resolve(path)))
+  // Without files, the runner would take all that it finds.
+  if (paths.length === 0) {
+    console.log(`the full run adds nothing to '${name}'`)
+    process.exit(0)
+  }
+}
 // This process becomes the test runner, so signals reach it.
 process.execve(
   process.execPath,
@@ -68,8 +98,8 @@ process.execve(
     `--test-timeout=${minutes * MINUTE_MS}`,
     `--test-concurrency=${jobs}`,
     ...flags,
-    ...given,
-    ...(typeof files === 'function' ? files() : files),
+    ...given.filter(flag => flag !== '--full'),
+    ...paths,
   ],
   process.env,
 )

@@ -1,6 +1,6 @@
 // BullMQ works in database 1 of three replicas without slots, until a FLUSHALL. A restored node finishes its jobs.
 //
-// It needs the packages of the frameworks, so it runs only with SLOTCAST_BACKUP_ALL=1.
+// It needs the packages of the frameworks, so it runs only with SLOTCAST_TEST_FULL=1.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,18 +12,18 @@ import { asking, runLines, WITHIN_MS } from '../support/backup/asking.ts'
 import { jsonOf } from '../support/backup/command-line.ts'
 import { contentsOf, SAMPLE_KEYS, SAMPLES } from '../support/backup/samples.ts'
 import { startForwarder } from '../support/forwarder.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'
 
-const skip = !process.env['SLOTCAST_BACKUP_ALL'] && 'set SLOTCAST_BACKUP_ALL=1'
 const JOBS = 200
 /** Every second job waits so long, and so is still to be done at the FLUSHALL. */
 const DELAY_MS = 15_000
 
 test('BullMQ finishes its jobs after a FLUSHALL is undone, and all databases are back', {
-  skip,
+  skip: ONLY_FULL,
 }, async t => {
   const [bullmq] = PARTICIPANTS
   assert.ok(bullmq?.name === 'bullmq' && (await bullmq.install()) === false)

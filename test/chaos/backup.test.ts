@@ -1,7 +1,7 @@
 // One cluster is backed up through a FLUSHALL, slot moves and kills, and then destroyed. Both the newest state and
 // that before the FLUSHALL are restored into a cluster of another size.
 //
-// SLOTCAST_BACKUP_ALL=1 adds more targets.
+// SLOTCAST_TEST_FULL=1 adds more targets.
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { DirectoryStore } from '../../src/objects/directory-store.ts'
 import type { Ask } from '../compat/migrate/every-type.ts'
 import { Program, run, SLOTCAST } from '../integration/ctl-process.ts'
 import { asking, moveSlot, WITHIN_MS } from '../support/backup/asking.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { until } from '../support/until.ts'
@@ -21,7 +22,6 @@ import { NarrowGate } from './backup/narrow-gate.ts'
 import { type ClusterOptions, LocalCluster } from './cluster.ts'
 import { fieldOf } from './connection.ts'
 
-const skip = !process.env['SLOTCAST_BACKUP_ALL'] && 'set SLOTCAST_BACKUP_ALL=1'
 /** In the shards 1, 2 and 3 at first. */
 const TAGS = ['{b}', '{c}', '{a}']
 /** A load has 2 MiB in flight for a shard. So when `GATE_BYTES` have passed, some of these are there, and some are not. */
@@ -139,7 +139,7 @@ const TARGETS: Readonly<Record<string, ClusterOptions>> = {
 }
 for (const [name, options] of Object.entries(TARGETS))
   for (const restore of [restoreNewest, undoFlush])
-    test(`${name}: ${restore.name}`, { skip }, t =>
+    test(`${name}: ${restore.name}`, { skip: ONLY_FULL }, t =>
       LocalCluster.run(options, async target => {
         await restore(t, target.grpcAddress(1), asking(target))
       }),

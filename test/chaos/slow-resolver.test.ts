@@ -1,11 +1,12 @@
 // Nodes that know each other by name, and talk over TLS, find each other although lookups take seconds.
-// With RESOLVER_JOIN=1 a fourth node joins too.
+// With SLOTCAST_TEST_FULL=1 a fourth node joins too.
 
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse, stringify } from 'yaml'
+import { IS_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { ctl } from './elastic-steps.ts'
@@ -72,7 +73,7 @@ test('a slow resolver keeps no nodes apart', { timeout: 180_000 }, async t => {
     assert.match(await readiness.text(), /looking up .*n3.test takes \d+ s: check the name servers/)
     assert.match(await cluster.metrics(1), /^slotcast_peer_lookups_slow\S* 2$/m)
 
-    if (process.env.RESOLVER_JOIN === undefined) return
+    if (!IS_FULL) return
     setNames(cluster, SLOW, SLOW, SLOW)
     n3.start()
     await cluster.awaitReady()

@@ -13,7 +13,9 @@ test('all features work at once under faults, and a restore equals its source', 
   const { code, text } = await chaos(`--soak 0.3 --seed ${SLOTCAST_SEED}`)
   assert.equal(code, 0, text)
   assert.match(text, /restore: all \d\d keys equal/)
-  for (const line of text.match(/\S+ is left out.*|faults: .*/g) ?? []) t.diagnostic(line)
+  for (const [, fault, skip] of text.matchAll(/(\S+) is left out: (.*)/g))
+    await t.test(fault, { skip })
+  t.diagnostic(`${text.match(/faults: .*/)}`)
 })
 
 test('a wrong option ends the command with the cause', async () => {

@@ -1,10 +1,11 @@
 // Backups and restores through the command line, on two nodes that all cases share. The cases are in backup/.
 //
-// SLOTCAST_BACKUP_ALL=1 adds the largest values.
+// SLOTCAST_TEST_FULL=1 adds the largest values.
 
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { DAY_MS } from '../support/backup/samples.ts'
+import { IS_FULL } from '../support/full.ts'
 import { SMALL_EXTENTS } from '../support/long-stream.ts'
 import { LARGE } from './backup/large.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
@@ -22,7 +23,7 @@ const CASES = {
   ...QUEUES,
   ...WHOLE,
   ...LONG_STREAMS,
-  ...(process.env['SLOTCAST_BACKUP_ALL'] && LARGE),
+  ...(IS_FULL && LARGE),
 }
 
 const PLAIN = {

@@ -47,7 +47,7 @@ async function makeQueues(ask: Ask): Promise<void> {
 function assertClean(t: TestContext, text: string): void {
   assert.deepEqual(metricsFaults(text), [])
   const run = spawnSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' })
-  if (run.error !== undefined) t.diagnostic('no promtool here')
+  if (run.error !== undefined) void t.test('promtool', { skip: 'no promtool' })
   else assert.equal(`${run.status} ${run.stdout}${run.stderr}`, '0 ')
 }
 

@@ -12,6 +12,7 @@ import { UnrecoverableError } from '../../src/client/errors.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { asking, WITHIN_MS } from '../support/backup/asking.ts'
 import { pasted } from '../support/backup/command-line.ts'
+import { IS_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/backup.md'), 'utf8')
@@ -131,7 +132,7 @@ async function drill(cluster: LocalCluster, client: Client, app: Application): P
 }
 
 test('after a FLUSHALL and the loss of the cluster, the steps of the manual get every job done', () =>
-  LocalCluster.run({ nodes: process.env['SLOTCAST_TEST_FULL'] ? 3 : 1 }, async cluster => {
+  LocalCluster.run({ nodes: IS_FULL ? 3 : 1 }, async cluster => {
     const client = await connect({ seeds: [cluster.grpcAddress(1)] })
     const app = new Application(client)
     await drill(cluster, client, app).finally(() => app.stop().then(() => client.close()))

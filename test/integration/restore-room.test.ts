@@ -13,9 +13,10 @@ import { Prng } from '../sim/prng.ts'
 import { WITHIN_MS } from '../support/backup/asking.ts'
 import { jsonOf } from '../support/backup/command-line.ts'
 import { contentsOf, DAY_MS, LATE } from '../support/backup/samples.ts'
+import { IS_FULL } from '../support/full.ts'
 import { Rig } from './backup/rig.ts'
 
-const { SLOTCAST_TEST_FULL: IS_FULL, SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_SEED = '1' } = process.env
 const MIB = 1024 * 1024
 const SMALL = { nodes: 1, noSlots: true, settings: { limits: { memory_bytes_max: '64MiB' } } }
 const USUAL = { nodes: 1, noSlots: true, node: { memory_bytes: '384MiB' } }

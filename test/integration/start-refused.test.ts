@@ -87,13 +87,19 @@ test('any port of any node that another program has, on any address', patience, 
   }
 })
 
-test('a data directory that is none, or may not be written', patience, async () => {
+test('a data directory that is none', patience, async () => {
   const port = await freePortBase(3)
   const file = join(root, 'file')
   writeFileSync(file, '')
   assert.match(await refusal(file, port), /cannot keep data in .*file: it is a file/)
   assert.match(await refusal(join(file, 'below'), port), /a part of this path is a file/)
-  if (process.getuid?.() === 0) return
+})
+
+test('a data directory that may not be written', {
+  ...patience,
+  skip: process.getuid?.() === 0 && 'root may write anywhere',
+}, async () => {
+  const port = await freePortBase(3)
   const closed = join(root, 'closed')
   mkdirSync(closed, { mode: 0o555 })
   assert.match(await refusal(closed, port), /may not write there/)

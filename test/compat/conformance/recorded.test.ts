@@ -5,7 +5,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, suite, test } from 'node:test'
-import { machineTable } from '../../../src/machine/commands/table.ts'
 import { SlotcastProcess } from '../../integration/slotcast-process.ts'
 import { freePortBase } from '../../support/ports.ts'
 import { type RecordedDifference, recorded } from './differences.ts'
@@ -13,10 +12,6 @@ import { playRecording, recordings, recordingsMissing } from './recording.ts'
 import { ServerTarget } from './server-target.ts'
 
 const GROUPS = ['xadd', 'xadd idmp', 'xread', 'xinfo', 'xnack', 'xdelex xackdel']
-/** What a recording needs besides streams. */
-const hasStrings = machineTable.named('set') !== null
-
-if (recordingsMissing !== false) test('recordings', { skip: recordingsMissing }, () => {})
 
 suite('recordings of a newest Redis', { skip: recordingsMissing }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'slotcast-recorded-'))
@@ -39,9 +34,7 @@ suite('recordings of a newest Redis', { skip: recordingsMissing }, () => {
 
   for (const each of recordingsMissing === false ? recordings() : []) {
     if (!GROUPS.includes(each.group)) continue
-    const usesStrings = each.cmds.some(line => line.startsWith('SET '))
-    const skip = usesStrings && !hasStrings ? 'needs strings, which are not there yet' : false
-    test(`${each.group}`, { skip }, async () => {
+    test(each.group, async () => {
       for (const protocol of [2, 3] as const) {
         const target = new ServerTarget('127.0.0.1', port, protocol)
         await target.ask(['FLUSHALL'])

@@ -1,10 +1,11 @@
 // The flows of frameworks, against a real Redis and each form of Slotcast.
 //
-// Without settings, the short flows of the most used frameworks run. `FRAMEWORKS=all` runs all flows of all frameworks,
+// Without settings, the short flows of the most used frameworks run. SLOTCAST_TEST_FULL=1 runs all flows of all of them,
 // and `FRAMEWORKS=bull,asynq` those of some. `TARGETS=redis,node` and `FLOWS=delay,priority` leave out the others.
 
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
+import { IS_FULL } from '../../support/full.ts'
 import { RedisServer } from '../conformance/server-target.ts'
 import { CATALOGUE } from './catalogue.ts'
 import type { Framework } from './framework.ts'
@@ -35,7 +36,7 @@ const askedFlows = namesIn('FLOWS', CATALOGUE.flatMap(allFlowsOf))
 
 function flowsOf(framework: Framework): readonly string[] {
   if (askedFrameworks?.includes(framework.name) === false) return []
-  const flows = askedFrameworks === undefined ? framework.flows : allFlowsOf(framework)
+  const flows = askedFrameworks === undefined && !IS_FULL ? framework.flows : allFlowsOf(framework)
   return flows.filter(flow => askedFlows?.includes(flow) ?? true)
 }
 

@@ -8,11 +8,10 @@ import { LocalCluster } from '../../chaos/cluster.ts'
 import { fieldOf } from '../../chaos/connection.ts'
 import { asking, moveSlot, runLines, WITHIN_MS } from '../../support/backup/asking.ts'
 import { jsonOf } from '../../support/backup/command-line.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { JobProgram } from './job-program.ts'
 import { chosenLanguages } from './languages.ts'
-
-const skip = !process.env['SLOTCAST_TEST_FULL'] && 'it needs SLOTCAST_TEST_FULL=1'
 
 async function loseAndRestore(cluster: LocalCluster, programs: readonly JobProgram[]) {
   const store = [join(cluster.directory, 'store'), '--address', cluster.grpcAddress(1)]
@@ -65,7 +64,10 @@ async function loseAndRestore(cluster: LocalCluster, programs: readonly JobProgr
   }
 }
 
-test('workers do the jobs of a restored cluster', { skip, timeout: 600_000 }, async t => {
+test('workers do the jobs of a restored cluster', {
+  skip: ONLY_FULL,
+  timeout: 600_000,
+}, async t => {
   const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
     Object.entries(jobCommands?.() ?? {}),
   )

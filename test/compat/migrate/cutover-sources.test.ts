@@ -1,10 +1,11 @@
-// A cut-over of each kind of source, under random writes. It runs only with SLOTCAST_TEST_CUTOVER=1.
+// A cut-over of each kind of source, under random writes. It runs only with SLOTCAST_TEST_FULL=1.
 
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Client } from '../../../src/client/client.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { Prng } from '../../sim/prng.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { REDIS_6, REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { eventually } from '../../support/until.ts'
 import { migrate } from './command-line.ts'
@@ -20,7 +21,7 @@ const SOURCES = [
 ] as const
 
 describe('a cut-over', {
-  skip: !process.env['SLOTCAST_TEST_CUTOVER'] && 'set SLOTCAST_TEST_CUTOVER=1',
+  skip: ONLY_FULL,
 }, () => {
   let cluster: TestCluster
   let target: Client

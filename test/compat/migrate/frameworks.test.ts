@@ -1,11 +1,12 @@
 // BullMQ and Celery run under load on a real Redis, are cut over, and finish on Slotcast.
 //
-// It needs their packages and up to two minutes, so it runs only with SLOTCAST_TEST_CUTOVER=1.
+// It needs their packages and up to two minutes, so it runs only with SLOTCAST_TEST_FULL=1.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { startForwarder } from '../../support/forwarder.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { Scratch } from '../../support/rdb-files.ts'
 import { eventually, until } from '../../support/until.ts'
 import { RedisServer } from '../conformance/server-target.ts'
@@ -20,8 +21,7 @@ const JOBS_A_SECOND = 40
 const STAGE_JOBS = 100
 /** Over the time after which the frameworks deliver the job of a lost worker again. */
 const DRAIN_MS = 240_000
-const skip =
-  RedisServer.missing || (!process.env['SLOTCAST_TEST_CUTOVER'] && 'set SLOTCAST_TEST_CUTOVER=1')
+const skip = RedisServer.missing || ONLY_FULL
 
 test('BullMQ and Celery lose no job in a cut-over', { skip }, async t => {
   const participants = PARTICIPANTS.filter(({ name }) => name === 'bullmq' || name === 'celery')

@@ -18,6 +18,7 @@ import { isEqual, verify } from '../../../src/migrate/verify/verify.ts'
 import { Watch } from '../../../src/migrate/verify/watch.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { Authority } from '../../support/authority.ts'
+import { IS_FULL, variants } from '../../support/full.ts'
 import { freePorts } from '../../support/ports.ts'
 import { REDIS_6, REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
@@ -154,7 +155,7 @@ test('Redis 6.2.6 is refused until its writers are stopped, and then loses nothi
   await writers.assertArrived()
 })
 
-for (const program of [REDIS_6, REDIS_7, REDIS_8, VALKEY])
+for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
   test(`${program.name}: missing rights are found before anything changes`, {
     skip: program.missing,
   }, async t => {
@@ -221,9 +222,7 @@ test('cutover changes nothing for a user who may not make the trial writes', {
   assert.equal(await askTarget('GET', 'open'), '1')
 })
 
-for (const program of process.env.SLOTCAST_TEST_FULL
-  ? [REDIS_6, REDIS_7, REDIS_8, VALKEY]
-  : [REDIS_7])
+for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
   test(`${program.name}: check finds one oversized element among small ones`, {
     skip: program.missing,
   }, async t => {
@@ -251,7 +250,7 @@ test('verify compares a run of large elements that the samples of Redis miss', {
 }, async t => {
   const rig = await rigOf(t, REDIS_7)
   const fill = `local large = string.rep(string.rep('x', 1000), 1000)
-    for i = 1, 2000 do redis.call('RPUSH', 'jobs', i > ${process.env.SLOTCAST_TEST_FULL ? 1930 : 1993} and large or string.rep('y', 50)) end
+    for i = 1, 2000 do redis.call('RPUSH', 'jobs', i > ${IS_FULL ? 1930 : 1993} and large or string.rep('y', 50)) end
     for i = 1, 2000 do
       local v = i > 1993 and large .. i or i
       redis.call('XADD', 's', i, 'f', v) redis.call('ZADD', 'z', i, v) redis.call('HSET', 'h', i, v)

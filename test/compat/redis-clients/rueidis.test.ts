@@ -2,6 +2,7 @@
 
 import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { missingGo } from '../../support/go.ts'
 import { binaryPath, programPath, run } from './client.ts'
 import { Program } from './program.ts'
@@ -9,8 +10,8 @@ import { Program } from './program.ts'
 const MODULE = programPath('rueidis')
 const BINARY = binaryPath('rueidis')
 const STEP_MS_MAX = 60_000
-const { SLOTCAST_RUEIDIS: isAsked } = process.env
-const skip = isAsked ? missingGo(MODULE) : 'it is slow to compile: set SLOTCAST_RUEIDIS=1'
+// It is slow to compile.
+const skip = ONLY_FULL || missingGo(MODULE)
 
 async function livesThroughKill(cluster: LocalCluster, keys: string[], nodes: number[]) {
   const addresses = nodes.map(node => `127.0.0.1:${cluster.respPort(node)}`)

@@ -1,13 +1,14 @@
 // Interaction traces: the core must do, message by message, what each trace says.
 //
 // Our own traces are in scenarios/ and always run. The traces of etcd's raft library are not part of this
-// repository. They run if ETCD_TRACES names a copy of the library's testdata: a folder with interaction/, quorum/
-// and confchange/.
+// repository. The full run fetches them as a Go module.
 
 import assert from 'node:assert/strict'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
+import { ONLY_FULL } from '../../support/full.ts'
 import { adapter } from './adapter.ts'
+import { fetchEtcdRaft } from './etcd.ts'
 import type * as trace from './tool/adapter.d.ts'
 
 /** The result of a file of cases: those in which this core's arithmetic differs. */
@@ -25,8 +26,8 @@ const { checkConfChange, checkQuorum, checkTrace, listTraces }: Tool = await imp
 
 const here = import.meta.dirname
 const scenarios = join(here, 'scenarios')
-const { ETCD_TRACES: upstream = '' } = process.env
-const skip = upstream === '' ? "set ETCD_TRACES to run the traces of etcd's library" : false
+const skip = ONLY_FULL
+const upstream = skip ? '' : fetchEtcdRaft()
 
 function runTraces(set: string, folder: string): void {
   const files = listTraces(folder)
@@ -46,13 +47,13 @@ function runTraces(set: string, folder: string): void {
 }
 
 runTraces('scenario', scenarios)
-if (skip === false) runTraces('etcd', join(upstream, 'interaction'))
+if (skip === false) runTraces('etcd', join(upstream, 'testdata'))
 else test("the traces of etcd's library", { skip }, () => {})
 
 test("quorums are those that etcd's cases expect", { skip }, async () => {
   const { quorum } = adapter
   assert.ok(quorum)
-  const results = await checkQuorum(join(upstream, 'quorum'), quorum)
+  const results = await checkQuorum(join(upstream, 'quorum/testdata'), quorum)
   assert.ok(results.reduce((cases, r) => cases + r.cases, 0) >= 200)
   assert.deepEqual(
     results.flatMap(r => r.mismatches),
@@ -63,7 +64,7 @@ test("quorums are those that etcd's cases expect", { skip }, async () => {
 test("configuration changes have the results that etcd's cases expect", { skip }, async () => {
   const { confChange } = adapter
   assert.ok(confChange)
-  const results = await checkConfChange(join(upstream, 'confchange'), confChange)
+  const results = await checkConfChange(join(upstream, 'confchange/testdata'), confChange)
   assert.ok(results.reduce((cases, r) => cases + r.cases, 0) >= 50)
   assert.deepEqual(
     results.flatMap(r => r.mismatches),

@@ -7,13 +7,12 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
 import { SlotcastProcess } from '../slotcast-process.ts'
 import { makeNodes, runTool, WAIT_MS } from './nodes.ts'
 
-/** `export` tries for half a minute before it says why it fails. */
-const IS_LONG = 'SLOTCAST_TEST_SLOW_TOOLS' in process.env
 const patience = { timeout: 180_000 }
 
 /** A proxy that refuses everything. */
@@ -84,7 +83,8 @@ test('only the named listener has addresses that work', {
   await Promise.all([
     fails('ctl add a n=1'),
     fails(`backup now ${store}`),
-    IS_LONG && fails(`export --out ${file}.2`),
+    // It tries for half a minute before it says why it fails.
+    IS_FULL && fails(`export --out ${file}.2`),
     fails(`restore ${store}`),
     fails(`migrate import ${file}`),
     fails(`bench --address ${seed}`),

@@ -4,6 +4,7 @@ import type { TestEvent } from 'node:test/reporters'
 import { shortPath, sourcePlaces } from './source-places.ts'
 
 type FailData = Extract<TestEvent, { type: 'test:fail' }>['data']
+type Written = Pick<FailData, 'file' | 'line'>
 
 /** Of a long message, so many lines are kept at each end: that of a script or a log tells what failed. */
 const END_LINES = 20
@@ -27,6 +28,7 @@ function quoted(text: string): string {
 /** Runs one top-level test of a file, or the whole file. */
 function command(file: string, name?: string): string {
   const args = ['bin/node', '--test']
+  if (process.env['SLOTCAST_TEST_FULL']) args.unshift('SLOTCAST_TEST_FULL=1')
   if (name !== undefined) {
     const pattern = name.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
     args.push(`--test-name-pattern=${quoted(`^${pattern}$`)}`)
@@ -41,14 +43,26 @@ export function failedTest(names: readonly string[], file: string, data: FailDat
   const cause: unknown = error.cause ?? error
   const stack = cause instanceof Error ? (cause.stack ?? '') : ''
   const text = cause instanceof Error ? cause.message || cause.name : String(cause)
+  return { ...testAt(names, file, data), message: text, thrownAt: sourcePlaces(stack) }
+}
+
+export function forbiddenSkip(
+  names: readonly string[],
+  file: string,
+  at: Written,
+  reason: string,
+): Failure {
+  const message = `it was skipped, and the list of allowed skips lacks the reason: ${reason}`
+  return { ...testAt(names, file, at), message, thrownAt: [] }
+}
+
+function testAt(names: readonly string[], file: string, data: Written) {
   // test/support/together runs other files, as suites that are named by their paths.
   const [outermost, inner] = names
   const isFile = outermost?.endsWith('.test.ts') === true
   return {
     names,
     place: `${shortPath(data.file ?? file)}:${data.line}`,
-    message: text,
-    thrownAt: sourcePlaces(stack),
     command: isFile ? command(outermost, inner) : command(file, outermost),
   }
 }

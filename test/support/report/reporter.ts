@@ -6,8 +6,9 @@
 import { resolve } from 'node:path'
 import type { TestEvent } from 'node:test/reporters'
 import { styleText } from 'node:util'
-import { type Failure, failedFile, failedTest, failureLines } from './failure.ts'
+import { type Failure, failedFile, failedTest, failureLines, forbiddenSkip } from './failure.ts'
 import { SilenceWatch } from './silence-watch.ts'
+import { isAllowedSkip } from './skips.ts'
 import { shortPath } from './source-places.ts'
 import { TestFile } from './test-file.ts'
 
@@ -84,24 +85,34 @@ class Report {
     return file
   }
 
-  #pass(file: TestFile, { name, skip, details }: Data<'test:pass'>): void {
-    if (details.type === 'suite') return
-    if (skip !== undefined) {
-      file.skipped += 1
-      const why = typeof skip === 'string' && skip !== '' ? skip : 'no reason given'
-      this.#skipped.set(why, (this.#skipped.get(why) ?? 0) + 1)
-      return
-    }
+  #pass(file: TestFile, data: Data<'test:pass'>): void {
+    const { name, details } = data
+    if (this.#noteSkip(file, data) || details.type === 'suite') return
     file.passed += 1
     this.#passed += 1
     this.#slow.push({ what: `${name}  (${shortPath(file.path)})`, ms: details.duration_ms })
+  }
+
+  /** @returns whether the test or suite was skipped, or is still to do */
+  #noteSkip(file: TestFile, data: Data<'test:pass' | 'test:fail'>): boolean {
+    const given = data.skip ?? data.todo
+    if (given === undefined) return false
+    const why = typeof given === 'string' && given !== '' ? given : 'no reason given'
+    file.skipped += 1
+    const times = this.#skipped.get(why) ?? 0
+    this.#skipped.set(why, times + 1)
+    if (isAllowedSkip(why)) return true
+    file.failed += 1
+    // One missing tool skips hundreds of tests.
+    if (times === 0) this.#failures.push(forbiddenSkip([...file.names], file.path, data, why))
+    return true
   }
 
   #fail(file: TestFile, data: Data<'test:fail'>): void {
     const { error } = data.details
     // A test around one that failed says nothing new, and one that is still to do may fail.
     if ('failureType' in error && error.failureType === TESTS_FAILED) return
-    if (data.todo !== undefined) return
+    if (data.todo !== undefined && this.#noteSkip(file, data)) return
     file.failed += 1
     this.#failures.push(failedTest([...file.names], file.path, data))
   }
@@ -122,7 +133,7 @@ class Report {
   #fileEnded(file: TestFile, { details }: Data<'test:complete'>): string {
     this.#running.delete(file.path)
     const error = details.error as { failureType?: string; exitCode?: number; signal?: string }
-    const passed = details.passed && file.finished
+    const passed = details.passed && file.finished && file.failed === 0
     const crashed = !file.finished || (error !== undefined && error.failureType !== TESTS_FAILED)
     if (details.passed && !file.finished) this.#cutShort += 1
     if (crashed) {
@@ -175,7 +186,7 @@ class Report {
 
   #end({ counts, duration_ms }: Data<'test:summary'>): string {
     const cut = [...this.#unreported].map(([file, data]) => this.#fileEnded(file, data)).join('')
-    if (this.#cutShort > 0) process.exitCode = 1
+    if (this.#failures.length > 0) process.exitCode = 1
     // The type package does not know it.
     const { failed } = counts as typeof counts & { readonly failed: number }
     const slow = this.#slow

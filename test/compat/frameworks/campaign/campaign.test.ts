@@ -16,7 +16,7 @@ test('no job is lost or run twice, and no lock has two owners, while leaders fai
   const participants: Participant[] = []
   for (const participant of PARTICIPANTS.filter(({ name }) => NAMES.includes(name))) {
     const missing = await participant.install()
-    if (missing) context.diagnostic(`without ${participant.name}: ${missing}`)
+    if (missing) await context.test(participant.name, { skip: missing })
     else participants.push(participant)
   }
   if (participants.length === 0) return context.skip('no framework can be had')

@@ -13,6 +13,10 @@ const REPORTER = join(import.meta.dirname, '../../../support/report/reporter.ts'
 const folder = mkdtempSync(join(tmpdir(), 'slotcast report-'))
 after(() => rmSync(folder, { recursive: true, force: true }))
 
+// CI sets them for the run of this file.
+delete process.env['ALLOWED_SKIPS']
+delete process.env['SLOTCAST_TEST_FULL']
+
 /** Runs a file for each source and returns what is printed, and the exit code. */
 function run(sources: Record<string, string>, ...options: string[]) {
   const files = Object.entries(sources).map(([name, source]) => {
@@ -136,6 +140,36 @@ test('a run without failures ends with the counts', () => {
   assert.equal(status, 0)
   assert.match(text, /^ok +good\.test\.mjs/m)
   assert.match(text, /1 {2}no engine[\s\S]*All tests passed\.\n\n# tests 2\n/)
+})
+
+test('with a list of allowed skips, any other skip fails the run', t => {
+  const list = join(folder, 'allowed.txt')
+  writeFileSync(list, '# Why.\n\nlisted\n')
+  process.env['ALLOWED_SKIPS'] = list
+  t.after(() => {
+    delete process.env['ALLOWED_SKIPS']
+    delete process.env['SLOTCAST_TEST_FULL']
+  })
+  const allowed = `test('a', { skip: 'listed' })
+test('full', { skip: 'it needs SLOTCAST_TEST_FULL=1' })`
+  assert.equal(run({ 'allowed.test.mjs': allowed }).status, 0)
+
+  process.env['SLOTCAST_TEST_FULL'] = '1'
+  const { text, status } = run({
+    'skips.test.mjs': `${allowed}
+test.suite('suite', { skip: 'no Redis' }, () => {})
+test('late', t => t.skip('no disk'))
+test('bare', { skip: true })
+test('to do', { todo: 'later' }, () => { throw new Error() })`,
+  })
+  assert.equal(status, 1)
+  assert.match(text, /^FAILED skips/m)
+  assert.match(failure(text, 'suite'), /lacks the reason: no Redis/)
+  for (const name of ['full', 'late', 'bare', 'to do']) assert.match(failure(text, name), /skipped/)
+})
+
+test('a file that registers no test fails', () => {
+  assert.equal(run({ 'empty.test.mjs': '' }).status, 1)
 })
 
 test('files that run side by side are reported like others', () => {

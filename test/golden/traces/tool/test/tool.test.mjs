@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { IS_FULL } from '../../../../support/full.ts'
+import { fetchEtcdRaft } from '../../etcd.ts'
 import {
   Comparison,
   checkTrace,
@@ -21,7 +23,7 @@ import { quote } from '../lib/render.mjs'
 
 const here = dirname(fileURLToPath(import.meta.url))
 const dirs = [
-  process.env.ETCD_TRACES && join(process.env.ETCD_TRACES, 'interaction'),
+  IS_FULL && join(fetchEtcdRaft(), 'testdata'),
   join(here, '..', '..', 'scenarios'),
 ].filter(d => d && existsSync(d))
 

@@ -1,0 +1,83 @@
+# Installs what the stages of .ci/run need. Each function says why if it fails.
+
+# install_debian_packages [full]
+install_debian_packages() {
+  local wanted=()
+  [[ -n ${REDIS_SERVER:-} || -x /usr/bin/redis-server ]] || wanted+=(redis-server)
+  command -v curl >/dev/null || wanted+=(curl)
+  command -v redis-cli >/dev/null || wanted+=(redis-tools)
+  command -v redis-sentinel >/dev/null || wanted+=(redis-sentinel)
+  command -v haproxy >/dev/null || wanted+=(haproxy)
+  command -v sidekiq >/dev/null || wanted+=(ruby ruby-sidekiq)
+  command -v protoc >/dev/null || wanted+=(protobuf-compiler)
+  command -v grpc_python_plugin >/dev/null || wanted+=(protobuf-compiler-grpc)
+  # google/protobuf/*.proto: the compiler only recommends it.
+  [[ -e /usr/include/google/protobuf/duration.proto ]] || wanted+=(libprotobuf-dev)
+  /usr/bin/python3 -c 'import grpc' 2>/dev/null || wanted+=(python3-grpcio)
+  command -v prometheus >/dev/null || wanted+=(prometheus)
+  command -v chromium >/dev/null || wanted+=(chromium)
+  command -v tclsh >/dev/null || wanted+=(tcl)
+  command -v zsh >/dev/null || wanted+=(zsh)
+  command -v fish >/dev/null || wanted+=(fish)
+  command -v javac >/dev/null || wanted+=(default-jdk-headless)
+  command -v mvn >/dev/null || wanted+=(maven)
+  php --ri redis >/dev/null 2>&1 || wanted+=(php-cli php-redis)
+  /usr/bin/python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3-pip)
+  /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || wanted+=(python3-protobuf)
+  if [[ -n ${1:-} ]]; then
+    command -v nats-server >/dev/null || wanted+=(nats-server)
+    php test/compat/frameworks/programs/php/laravel_flows.php >/dev/null 2>&1 ||
+      wanted+=(php-illuminate-queue php-illuminate-redis php-ramsey-uuid php-predis)
+  fi
+  ((${#wanted[@]})) || return 0
+  if ! command -v apt-get >/dev/null || ((EUID != 0)); then
+    echo "These Debian packages are missing, and installing them needs apt-get and root: ${wanted[*]}"
+    return 1
+  fi
+  # Installed as tools, not as services.
+  local deny=/usr/sbin/policy-rc.d made=
+  [[ -e $deny ]] || { printf '#!/bin/sh\nexit 101\n' >"$deny" && chmod +x "$deny" && made=1; }
+  apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -qq --no-install-recommends "${wanted[@]}" >/dev/null
+  local status=$?
+  [[ -n $made ]] && rm -f "$deny"
+  ((status == 0)) || echo "apt-get did not install: ${wanted[*]}"
+  return $status
+}
+
+check_redis() {
+  local path=${REDIS_SERVER:-/usr/bin/redis-server}
+  "$path" --version >/dev/null && return
+  echo "Redis is unavailable: $path does not run. REDIS_SERVER can name another Redis 7.0."
+  return 1
+}
+
+# The other servers that tests compare with, migrate from and back up to. Their packages do not fit into one environment.
+install_servers() {
+  local each variable folder package program prefix
+  for each in REDIS_8_SERVER:redis:redis-server=8.8:redis-server REDIS_6_SERVER:redis6:redis-server=6.2.6:redis-server \
+    VALKEY_SERVER:valkey:valkey-server=9.1:valkey-server SEAWEEDFS_SERVER:seaweedfs:seaweedfs=4.18:weed; do
+    IFS=: read -r variable folder package program <<<"$each"
+    prefix=$PWD/.tmp/servers/$folder
+    [[ -x ${!variable:-$prefix/bin/$program} ]] && continue
+    [[ -z ${!variable:-} ]] && micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$package" && continue
+    echo "$package is unavailable. It needs micromamba, or the path of $program in $variable."
+    return 1
+  done
+}
+
+# On a machine without a container engine, a script beside the checkout may start one.
+engine_tool=../shared/tools/container-engine
+if [[ -x $engine_tool ]] && ((EUID == 0)) && [[ $("$engine_tool" env) == *"DOCKER_HOST=${DOCKER_HOST:-}"* ]]; then
+  eval "$("$engine_tool" env)"
+else
+  engine_tool=
+fi
+
+start_engine() {
+  docker version >/dev/null 2>&1 && return
+  [[ -n $engine_tool ]] && "$engine_tool" up && return
+  docker version >/dev/null
+  echo 'Docker is unavailable: no container engine answers, and the stage compose needs one.'
+  return 1
+}
