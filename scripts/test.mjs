@@ -30,9 +30,10 @@ function hasFullForm(path, seen = new Set()) {
  */
 const SUITES = {
   quick: {
-    // support/together runs the four large folders, in one process each.
+    // support/together runs the folders that are left out here, in a few processes.
     files: [
-      ...within('support/together', 'golden', 'smoke', 'unit/!(broker|control|machine|replica)'),
+      ...within('support/together', 'golden/!(formats)', 'smoke'),
+      ...within('unit/!(base|broker|control|machine|raft|replica|sim|storage|topology)'),
       'test/tidy.test.ts',
     ],
     singly: within('unit', 'golden', 'smoke'),
@@ -63,7 +64,13 @@ const SUITES = {
   migrate: { files: within('compat/migrate'), jobs: 2 },
   contract: { files: within('compat/grpc-clients') },
   clients: { files: within('compat/redis-clients') },
-  frameworks: { files: ['test/compat/frameworks/frameworks.test.ts'], minutes: 60 },
+  frameworks: {
+    files: [
+      'test/compat/frameworks/frameworks.test.ts',
+      'test/compat/frameworks/campaign/verdict.test.ts',
+    ],
+    minutes: 60,
+  },
   campaign: { files: within('compat/frameworks/campaign') },
 }
 

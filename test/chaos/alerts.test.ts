@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Authority } from '../support/authority.ts'
+import { fullTest } from '../support/full.ts'
 import { dashboard, lacks, rules } from '../support/monitoring-files.ts'
 import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
@@ -192,33 +192,37 @@ async function provokeAll(
 
 const options = { timeout: 600_000, skip: lacks('prometheus') }
 
-test('each alert fires for its cause and not before, and each panel has data', options, async t => {
-  const authority = await Authority.make()
-  const tls = { ...(await authority.sign('node')), ca: authority.ca }
-  const expiring = await authority.sign('node', [], 3)
-  const expire = (): void => {
-    for (const file of ['certificate', 'key'] as const) renameSync(expiring[file], tls[file])
-  }
-  // The other disks are in memory too, so that the machine's own disk provokes nothing.
-  await withSmallDisk(t, 2_048, (_, parent) =>
-    withSmallDisk(t, 96, (third, directory) => {
-      const flags = [
-        `--import=${import.meta.resolve('./slow-disk.ts')}?${encodeURIComponent(parent)}`,
-        `--import=data:text/javascript,${encodeURIComponent(BUG)}`,
-      ]
-      const dataDirs = { 3: join(directory, 'n3') }
-      return LocalCluster.run({ settings, parent, dataDirs, flags, tls }, async cluster => {
-        const targets = cluster.nodes.map(({ number }) => `127.0.0.1:${cluster.httpPort(number)}`)
-        const agent = `127.0.0.1:${await freePort()}`
-        const prometheus = await Prometheus.start(cluster.directory, targets, agent)
-        const story = new Story(cluster, prometheus)
-        try {
-          await provokeAll(story, third, expire, agent)
-        } finally {
-          void story.endLoops()
-          await prometheus.stop()
-        }
-      })
-    }),
-  )
-})
+fullTest(
+  'each alert fires for its cause and not before, and each panel has data',
+  options,
+  async t => {
+    const authority = await Authority.make()
+    const tls = { ...(await authority.sign('node')), ca: authority.ca }
+    const expiring = await authority.sign('node', [], 3)
+    const expire = (): void => {
+      for (const file of ['certificate', 'key'] as const) renameSync(expiring[file], tls[file])
+    }
+    // The other disks are in memory too, so that the machine's own disk provokes nothing.
+    await withSmallDisk(t, 2_048, (_, parent) =>
+      withSmallDisk(t, 96, (third, directory) => {
+        const flags = [
+          `--import=${import.meta.resolve('./slow-disk.ts')}?${encodeURIComponent(parent)}`,
+          `--import=data:text/javascript,${encodeURIComponent(BUG)}`,
+        ]
+        const dataDirs = { 3: join(directory, 'n3') }
+        return LocalCluster.run({ settings, parent, dataDirs, flags, tls }, async cluster => {
+          const targets = cluster.nodes.map(({ number }) => `127.0.0.1:${cluster.httpPort(number)}`)
+          const agent = `127.0.0.1:${await freePort()}`
+          const prometheus = await Prometheus.start(cluster.directory, targets, agent)
+          const story = new Story(cluster, prometheus)
+          try {
+            await provokeAll(story, third, expire, agent)
+          } finally {
+            void story.endLoops()
+            await prometheus.stop()
+          }
+        })
+      }),
+    )
+  },
+)

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, Dropped, entriesOf, type Plain, Refused, textOf } from './connection.ts'
 import { Load } from './load.ts'
@@ -88,38 +89,42 @@ class Filler {
   }
 }
 
-test(`a cluster with ${ENTRIES} entries comes back from kill -9 with all of them`, {
-  timeout: 120_000 + ENTRIES,
-}, async () => {
-  await LocalCluster.run({}, async cluster => {
-    const keys = await cluster.keyOfEach('big')
-    const fillers: Filler[] = []
-    for (const [i, key] of keys.entries())
-      fillers.push(new Filler(key, await Connection.open(cluster.respPort(i + 1))))
-    const each = Math.ceil(ENTRIES / keys.length)
-    await Promise.all(fillers.map(filler => filler.fill(each)))
-    // Again without an end, so that the nodes die while they write.
-    const more = Promise.all(fillers.map(filler => filler.fill(Number.POSITIVE_INFINITY)))
-    await sleep(300)
-    await killAll(cluster)
-    await more
-    for (const node of cluster.nodes) node.start()
-    const ready = await cluster.awaitReady()
-    // A shard that returns to its home meanwhile would redirect the reads.
-    await cluster.awaitHome()
-    let found = 0
-    for (const filler of fillers) {
-      const leader = await cluster.leaderOf(filler.key)
-      const connection = await Connection.open(cluster.respPort(leader))
-      found += await verify(connection, filler)
-      connection.close()
-    }
-    const acknowledged = fillers.reduce((sum, { ids }) => sum + ids.length, 0)
-    console.log(
-      `all killed with ${acknowledged} acknowledged entries: ready after ${Math.round(ready)} ms with ${found}`,
-    )
-  })
-})
+fullTest(
+  `a cluster with ${ENTRIES} entries comes back from kill -9 with all of them`,
+  {
+    timeout: 120_000 + ENTRIES,
+  },
+  async () => {
+    await LocalCluster.run({}, async cluster => {
+      const keys = await cluster.keyOfEach('big')
+      const fillers: Filler[] = []
+      for (const [i, key] of keys.entries())
+        fillers.push(new Filler(key, await Connection.open(cluster.respPort(i + 1))))
+      const each = Math.ceil(ENTRIES / keys.length)
+      await Promise.all(fillers.map(filler => filler.fill(each)))
+      // Again without an end, so that the nodes die while they write.
+      const more = Promise.all(fillers.map(filler => filler.fill(Number.POSITIVE_INFINITY)))
+      await sleep(300)
+      await killAll(cluster)
+      await more
+      for (const node of cluster.nodes) node.start()
+      const ready = await cluster.awaitReady()
+      // A shard that returns to its home meanwhile would redirect the reads.
+      await cluster.awaitHome()
+      let found = 0
+      for (const filler of fillers) {
+        const leader = await cluster.leaderOf(filler.key)
+        const connection = await Connection.open(cluster.respPort(leader))
+        found += await verify(connection, filler)
+        connection.close()
+      }
+      const acknowledged = fillers.reduce((sum, { ids }) => sum + ids.length, 0)
+      console.log(
+        `all killed with ${acknowledged} acknowledged entries: ready after ${Math.round(ready)} ms with ${found}`,
+      )
+    })
+  },
+)
 
 /** Every acknowledged entry stands at its ID, in order. @returns how many entries there are */
 async function verify(connection: Connection, filler: Filler): Promise<number> {

@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { isInstalled } from '../../bench/processes.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { nats } from './compare/nats.ts'
 import { redis } from './compare/redis.ts'
 import { type Plan, runRound } from './compare/round.ts'
@@ -75,7 +76,7 @@ function doubling(system: System): System {
   }
 }
 
-describe('real servers', { concurrency: true }, () => {
+describe('real servers', { concurrency: true, skip: ONLY_FULL }, () => {
   test('Slotcast loses nothing that a paused replica missed; a planted double is found', async () => {
     const { acknowledged, lost, doubled } = await runRound(doubling(slotcast()), 'pause', SHORT)
     assert.ok(acknowledged > 0)

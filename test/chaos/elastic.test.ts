@@ -4,8 +4,8 @@
 // The latencies of writes are printed for each step. SLOTCAST_CHAOS_CALM_SECONDS=20 gives a warm one to compare with.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { ctl, elasticSteps, running, startLoad } from './elastic-steps.ts'
 
@@ -18,7 +18,7 @@ function describe(latencies: readonly number[]): string {
   return `${sorted.length} writes, p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, longest ${at(1)} ms`
 }
 
-test('three-to-five-to-three-under-load', { timeout: 600_000 }, async context => {
+fullTest('three-to-five-to-three-under-load', { timeout: 600_000 }, async context => {
   await LocalCluster.run({}, async cluster => {
     const load = await startLoad(cluster, PAUSE_MS)
     const step = async (what: string, work: () => Promise<unknown>): Promise<void> => {

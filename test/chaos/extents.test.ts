@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { slotOf } from '../../src/base/slot.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { Writer } from './actors.ts'
 import { LocalCluster, type LocalNode } from './cluster.ts'
@@ -114,7 +115,7 @@ async function checkFigures(cluster: LocalCluster): Promise<void> {
   }
 }
 
-test('kills, damaged extents and a move lose no entry', { timeout: 300_000 }, async () => {
+fullTest('kills, damaged extents and a move lose no entry', { timeout: 300_000 }, async () => {
   await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
     const load = new Load(cluster, [KEY])
     const large = new Writer(cluster, load.notes, KEY, 5, 4 * KiB)

@@ -10,6 +10,7 @@ import type { PeerAuth } from '../../src/transport/auth.ts'
 import { CertificateAuth } from '../../src/transport/certificate-auth.ts'
 import { keysIn, SecretAuth } from '../../src/transport/secret-auth.ts'
 import { Authority, type CertificateAndKey } from '../support/authority.ts'
+import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { intrude } from './intruder.ts'
@@ -47,33 +48,37 @@ async function resist(cluster: LocalCluster, auths: readonly (PeerAuth | null)[]
   console.log(`with intruders: ${await load.judge()}`)
 }
 
-test('without the secret one reads nothing and costs nobody a write; a stolen node is shut out', {
-  timeout: 240_000,
-}, async () => {
-  const fileOf = (directory: string, node: number): string => join(directory, `secret-${node}`)
-  const peer = (node: number, directory: string): Record<string, unknown> => {
-    writeFileSync(fileOf(directory, node), SECRET)
-    return { secret_file: fileOf(directory, node) }
-  }
-  await LocalCluster.run({ peer }, async cluster => {
-    const other = { current: keysIn(OTHER), onChange: () => {} }
-    await resist(cluster, [null, new SecretAuth(other, false)])
-    const { directory } = cluster
-    const reads = (node: number): number =>
-      cluster.node(node).log.split('a changed file is in use').length
-    for (const [i, secrets] of [`${SECRET}\n${NEXT}`, `${NEXT}\n${SECRET}`, NEXT].entries()) {
-      for (const node of [1, 2]) writeFileSync(fileOf(directory, node), secrets)
-      await eventually(() => reads(1) > i + 1 && reads(2) > i + 1)
+fullTest(
+  'without the secret one reads nothing and costs nobody a write; a stolen node is shut out',
+  {
+    timeout: 240_000,
+  },
+  async () => {
+    const fileOf = (directory: string, node: number): string => join(directory, `secret-${node}`)
+    const peer = (node: number, directory: string): Record<string, unknown> => {
+      writeFileSync(fileOf(directory, node), SECRET)
+      return { secret_file: fileOf(directory, node) }
     }
-    await said(() => cluster.readiness(3), /./)
-    const load = new Load(cluster, await cluster.keyOfEachShard('after'))
-    await load.start()
-    await load.stop()
-    assert.equal(await cluster.readiness(1), null)
-    writeFileSync(fileOf(directory, 3), NEXT)
-    await cluster.awaitReady()
-  })
-})
+    await LocalCluster.run({ peer }, async cluster => {
+      const other = { current: keysIn(OTHER), onChange: () => {} }
+      await resist(cluster, [null, new SecretAuth(other, false)])
+      const { directory } = cluster
+      const reads = (node: number): number =>
+        cluster.node(node).log.split('a changed file is in use').length
+      for (const [i, secrets] of [`${SECRET}\n${NEXT}`, `${NEXT}\n${SECRET}`, NEXT].entries()) {
+        for (const node of [1, 2]) writeFileSync(fileOf(directory, node), secrets)
+        await eventually(() => reads(1) > i + 1 && reads(2) > i + 1)
+      }
+      await said(() => cluster.readiness(3), /./)
+      const load = new Load(cluster, await cluster.keyOfEachShard('after'))
+      await load.start()
+      await load.stop()
+      assert.equal(await cluster.readiness(1), null)
+      writeFileSync(fileOf(directory, 3), NEXT)
+      await cluster.awaitReady()
+    })
+  },
+)
 
 test('an expired, a foreign, and a removed certificate open nothing', {
   timeout: 240_000,

@@ -6,6 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { LocalCluster, type LocalNode } from './cluster.ts'
 import { Load } from './load.ts'
 
@@ -27,7 +28,7 @@ function restore({ dataDir }: LocalNode): void {
   execFileSync('cp', ['-a', `${dataDir}.old`, dataDir])
 }
 
-for (const old of [[1], [1, 2]]) {
+for (const old of variants<number[]>([[1, 2], [1]])) {
   const names = old.map(number => `n${number}`).join(' and ')
   test(`${names} with an old copy, started before the only one who knows better: nothing is forgotten`, {
     timeout: 180_000,
@@ -58,19 +59,23 @@ for (const old of [[1], [1, 2]]) {
   })
 }
 
-test('all directories copied after a stop, and put back, serve again', {
-  timeout: 180_000,
-}, async () => {
-  await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
-    const load = new Load(cluster, await cluster.keyOfEach('orders'))
-    await load.start()
-    await sleep(1_500)
-    await load.stop()
-    for (const node of cluster.nodes) await node.terminate()
-    for (const node of cluster.nodes) copyOf(node)
-    for (const node of cluster.nodes) restore(node)
-    for (const node of cluster.nodes) node.start()
-    await cluster.awaitReady()
-    console.log(`all went to copies: ${await load.judge()}`)
-  })
-})
+fullTest(
+  'all directories copied after a stop, and put back, serve again',
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
+      const load = new Load(cluster, await cluster.keyOfEach('orders'))
+      await load.start()
+      await sleep(1_500)
+      await load.stop()
+      for (const node of cluster.nodes) await node.terminate()
+      for (const node of cluster.nodes) copyOf(node)
+      for (const node of cluster.nodes) restore(node)
+      for (const node of cluster.nodes) node.start()
+      await cluster.awaitReady()
+      console.log(`all went to copies: ${await load.judge()}`)
+    })
+  },
+)

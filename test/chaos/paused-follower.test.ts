@@ -3,6 +3,7 @@
 
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { variants } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { formatGaps, gaps } from './verdict.ts'
@@ -10,7 +11,7 @@ import { formatGaps, gaps } from './verdict.ts'
 const PAUSE_MS = 10_000
 const RESTART_MS = 3_000
 
-for (const order of ['before', 'after'] as const) {
+for (const order of variants(['after', 'before'])) {
   test(`nothing is lost when a paused follower goes on ${order} its leader is killed`, {
     timeout: 180_000,
   }, async () => {

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { IS_FULL } from '../support/full.ts'
 import { Writer } from './actors.ts'
 import { LocalCluster } from './cluster.ts'
 import { fieldOf } from './connection.ts'
@@ -13,7 +14,7 @@ import { type CuttableDisk, withCuttableDisk } from './cuttable-disk.ts'
 import { Load } from './load.ts'
 import { awaitExtents, extentFigure } from './long-stream.ts'
 
-const { SLOTCAST_POWER_CUTS: CUTS = '2' } = process.env
+const { SLOTCAST_POWER_CUTS: CUTS = IS_FULL ? '2' : '1' } = process.env
 const KEY = 'orders'
 const KiB = 1024
 /** Snapshots soon replace the log, so most entries are only in their extents. */

@@ -6,12 +6,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { slotOf } from '../../src/base/slot.ts'
+import { IS_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, fieldOf, listOf, type Plain, Refused } from './connection.ts'
 import { Load } from './load.ts'
 
-const { SLOTCAST_CHAOS_MOVES = '3' } = process.env
+const { SLOTCAST_CHAOS_MOVES = IS_FULL ? '3' : '1' } = process.env
 const ROUNDS = Number(SLOTCAST_CHAOS_MOVES)
 /** In shard 2 at first. */
 const KEY = '{c}orders'

@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { Client } from './client.ts'
 import { LocalCluster } from './cluster.ts'
@@ -32,7 +33,7 @@ async function gauge(cluster: LocalCluster, node: number, name: string) {
   return Number(new RegExp(`^${name} (.*)`, 'm').exec(await cluster.metrics(node))?.[1])
 }
 
-test(
+fullTest(
   'a full node, leader of one shard and follower of another, is paused and catches up',
   patience,
   t =>

@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { IS_FULL } from '../support/full.ts'
 import type { Seen } from './client.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { formatGaps, gaps } from './verdict.ts'
 
-const STOPS = 3
+const STOPS = IS_FULL ? 3 : 1
 const STOP_MS_MAX = 5_000
 const ALLOWED = ['MOVED']
 

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Cluster } from 'ioredis'
 import { askAt } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import { eventually, until } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
 import { assertNoExit } from './exits.ts'
@@ -162,7 +163,7 @@ test(
   },
 )
 
-test('a node that hangs is unhealthy, and healthy once it goes on', patience, async () => {
+fullTest('a node that hangs is unhealthy, and healthy once it goes on', patience, async () => {
   // Asked once: each call of compose takes a core from the cluster of the other file.
   const id = compose('ps', '-q', 'node-3').trim()
   const docker = (...args: string[]): string =>

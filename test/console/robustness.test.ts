@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { segmentOf } from '../../src/api/address.ts'
+import { fullTest } from '../support/full.ts'
 import {
   cells,
   confirm,
@@ -176,7 +177,7 @@ test(
     }),
 )
 
-test('eight visible tabs stay live, and a hidden one asks nothing', needsChromium, () =>
+fullTest('eight visible tabs stay live, and a hidden one asks nothing', needsChromium, () =>
   stage().visit('streams/plain', async page => {
     const tabs = [page]
     while (tabs.length < 8) tabs.push(await page.context().newPage())
@@ -280,7 +281,7 @@ test('a live tail of a fast stream has the newest entries, and no more', needsCh
   }),
 )
 
-test(
+fullTest(
   'of 100,000 streams a page is searched once, and then only its rows are read',
   needsChromium,
   async () => {

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { after, test } from 'node:test'
 import type { Page } from 'playwright-core'
+import { fullTest } from '../support/full.ts'
 import {
   cells,
   confirm,
@@ -60,7 +61,7 @@ test('the entries of a dead worker go to the living ones', needsChromium, () =>
   }),
 )
 
-test('a poison entry is viewed and rejected, and the group catches up', needsChromium, () =>
+fullTest('a poison entry is viewed and rejected, and the group catches up', needsChromium, () =>
   stage().visit('', async page => {
     const { groups, streams } = stage().client
     await finding(page, /shop:payments \/ ledger.*was delivered/)

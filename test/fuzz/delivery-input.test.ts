@@ -12,12 +12,13 @@ import { Prng } from '../sim/prng.ts'
 import { deliveredOf, itemsOf, wordsOf } from '../support/delivery/answers.ts'
 import { Followers } from '../support/delivery/followers.ts'
 import { Leader, shown } from '../support/delivery/leader.ts'
+import { IS_FULL } from '../support/full.ts'
 import { recordsOf } from '../unit/machine/run.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { assertSound } from '../unit/machine/soundness.ts'
 
 /** One in so many changes is tried. */
-const { SLOTCAST_FORGERY_STRIDE = '12', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_FORGERY_STRIDE = IS_FULL ? '12' : '48', SLOTCAST_SEED = '1' } = process.env
 const CHECKSUM_BYTES = 4
 
 /** Leaves something in each part of the state. Each command succeeds. */

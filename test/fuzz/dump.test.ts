@@ -10,11 +10,12 @@ import { dump, isDump } from '../../src/machine/encoding/dump.ts'
 import { crc64 } from '../../src/machine/encoding/rdb/crc64.ts'
 import type { Keyspace } from '../../src/machine/keys/keyspace.ts'
 import { VALUE_TYPES, type Value } from '../../src/machine/keys/value.ts'
+import { IS_FULL } from '../support/full.ts'
 import { plain, Runner, recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { assertSound } from '../unit/machine/soundness.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 
-const { SLOTCAST_DUMPS = '60' } = process.env
+const { SLOTCAST_DUMPS = IS_FULL ? '60' : '20' } = process.env
 const CHECKSUM_BYTES = 4
 /** A version and a checksum. */
 const REDIS_FOOT_BYTES = 10

@@ -18,12 +18,13 @@ import { closeBlocks } from '../../src/machine/stream/extents/closing.ts'
 import { hasOutlines } from '../../src/machine/stream/extents/extent-file.ts'
 import { Prng } from '../sim/prng.ts'
 import { payloadOf } from '../support/delivery/leader.ts'
+import { IS_FULL } from '../support/full.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
 import { runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES, type Make } from './families.ts'
 
-const { SLOTCAST_EXTENT_LOGS = '16', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_EXTENT_LOGS = IS_FULL ? '16' : '8', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 300
 const KEYS = ['s', 's', 's', 's', 't', '{s}:later', '{s}x', '{s}:dead:g0']
 

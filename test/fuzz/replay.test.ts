@@ -19,6 +19,7 @@ import { machineTable } from '../../src/machine/commands/table.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import { calendar } from '../../src/system/calendar.ts'
+import { IS_FULL } from '../support/full.ts'
 import {
   markedBytes,
   markOf,
@@ -41,7 +42,7 @@ import {
 } from './arguments.ts'
 
 /** Shrinking a failure takes a minute, so it is optional. */
-const { SLOTCAST_REPLAYS = '100', SLOTCAST_SHRINK } = process.env
+const { SLOTCAST_REPLAYS = IS_FULL ? '100' : '50', SLOTCAST_SHRINK } = process.env
 
 /** One item of an entry. */
 type Item =

@@ -17,11 +17,12 @@ import type { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
 import { Prng } from '../sim/prng.ts'
+import { IS_FULL } from '../support/full.ts'
 import { CALL, runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES, type Make } from './families.ts'
 
-const { SLOTCAST_REPLICA_LOGS = '25', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_REPLICA_LOGS = IS_FULL ? '25' : '10', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 1000
 /** Number of commands that a failure prints. */
 const SHOWN = 80

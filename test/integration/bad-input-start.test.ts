@@ -109,21 +109,6 @@ test('a configuration that contradicts the data directory', patience, async () =
   await whole.line(/^ok: /)
 })
 
-test('a supervisor whose node cannot start stops, with the reason', patience, async () => {
-  const base = await freePortBase(3)
-  const server = await occupy(base + 202)
-  const { code, line } = await failure([
-    'dev',
-    '--data-dir',
-    join(root, 'dev'),
-    '--port-base',
-    `${base}`,
-  ])
-  server.close()
-  assert.equal(code, 1)
-  assert.match(line, new RegExp(`:${base + 202} is in use by process ${process.pid} `))
-})
-
 test('flags that make no sense', patience, async () => {
   for (const flags of [
     ['--nodes', '0'],

@@ -14,6 +14,7 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, Refused } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 
 const MiB = 1024 * 1024
 const BUDGET = 64 * MiB
@@ -127,7 +128,7 @@ test('a reply that would be larger than there is room for is refused and not mad
   })
 })
 
-test('a transaction has room for its replies as a whole', async () => {
+fullTest('a transaction has room for its replies as a whole', async () => {
   await bounded(async ({ port, client }) => {
     await client.ask(['RPUSH', 'l', ...new Array<string>(1_000).fill(word(10_000))])
     // Very many are refused before they begin, for the time that they would take.
@@ -178,7 +179,7 @@ test('transactions that nobody finishes cost a bounded sum', async () => {
   })
 })
 
-test('a long pipeline is sent whole before its first reply is read', async () => {
+fullTest('a long pipeline is sent whole before its first reply is read', async () => {
   await bounded(async ({ port, client }) => {
     const count = 500_000
     const socket = await deaf(port, repeated(count, 'XADD', 's', '*', 'field', 'value'))
@@ -195,7 +196,7 @@ test('a long pipeline is sent whole before its first reply is read', async () =>
   })
 })
 
-test('a pipeline in one transaction may have hundreds of thousands of commands', async () => {
+fullTest('a pipeline in one transaction may have hundreds of thousands of commands', async () => {
   await bounded(async ({ port, client }) => {
     const commands = [encode(['MULTI']), repeated(200_000, 'XADD', 's', '*', 'f', 'v')]
     const socket = await deaf(port, Buffer.concat([...commands, encode(['EXEC'])]))
@@ -271,7 +272,7 @@ test('gRPC messages that become much longer when they are inflated cost a bounde
   })
 })
 
-test('gRPC calls that say nothing but long headers cost a bounded sum', async () => {
+fullTest('gRPC calls that say nothing but long headers cost a bounded sum', async () => {
   await bounded(async ({ grpc, client }) => {
     const long = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`x-${i}`, word(1500)]))
     const sessions = Array.from({ length: 5 }, () => grpcSession(grpc))

@@ -12,6 +12,7 @@ import { CommandServiceClient } from '../../src/gen/slotcast/v1/command_service.
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { Prng } from '../sim/prng.ts'
+import { IS_FULL } from '../support/full.ts'
 import { commandsOf, extremesOf, LEFT_OUT, optionExtremes, send } from './extremes.ts'
 
 const { SLOTCAST_EXTREMES = '1', SLOTCAST_SEED = '1' } = process.env
@@ -19,6 +20,9 @@ const STANDALONE = { enabled: false, shards: 1, replicas_per_shard: 1 }
 const STALL_MS_MAX = 100
 const TRIES = 4
 const ELEMENTS = 20_000
+
+/** All commands in the full run, and otherwise every fourth. */
+const isTried = (_: unknown, i: number) => IS_FULL || (i + Number(SLOTCAST_SEED)) % 4 === 0
 
 /** Milliseconds that the first thread of a process has run. */
 function ranMs(pid: number): number {
@@ -70,7 +74,7 @@ async function tryAll(cluster: LocalCluster, count: number): Promise<readonly st
   const prng = new Prng(`extremes ${SLOTCAST_SEED}`)
   const slow: string[] = []
   const commands = (await commandsOf(connection)).filter(({ name }) => !LEFT_OUT.test(name))
-  const batches = commands.map(command => extremesOf(command, prng, count))
+  const batches = commands.filter(isTried).map(command => extremesOf(command, prng, count))
   for (const batch of [...batches, optionExtremes(prng, count)]) {
     for (const request of batch) {
       // What the engine collects, and what is left of the request before, strikes once.

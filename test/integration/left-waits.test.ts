@@ -7,8 +7,9 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, listOf, type Plain } from '../chaos/connection.ts'
+import { IS_FULL } from '../support/full.ts'
 
-const ROUNDS = 40
+const ROUNDS = IS_FULL ? 40 : 8
 /** Processes are dear to start. */
 const KILLS = 5
 const SOON_MS = 10_000

@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive } from './slotcast-process.ts'
@@ -66,7 +67,7 @@ async function isGone({ supervisor, node, port }: Running): Promise<boolean> {
   })
 }
 
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGKILL'] as const) {
+for (const signal of variants(['SIGINT', 'SIGKILL', 'SIGTERM', 'SIGHUP'], 2)) {
   test(`${signal} to npm leaves no process and no port`, patience, async () => {
     const running = await run('exec npm start -- $OPTIONS')
     running.child.kill(signal)
@@ -74,11 +75,11 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGKILL'] as const) {
   })
 }
 
-for (const command of [
+for (const command of variants([
   'nohup npm start -- $OPTIONS &',
   // Here npm ends, too, as it was told to.
   "npm exec -c 'nohup bin/slotcast dev $OPTIONS & exit 0'",
-]) {
+])) {
   test(`goes on in the background: ${command}`, patience, async () => {
     const running = await run(command)
     await eventually(() => running.child.exitCode === 0)

@@ -1,6 +1,6 @@
 // What a node has accepted is restored whole into an equal one, also if it was full.
 //
-// SLOTCAST_TEST_FULL=1 adds more mixes, each kind of data alone, and the full size of the 100 streams.
+// SLOTCAST_TEST_FULL=1 adds more mixes, each kind of data alone, and 100 long streams.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
@@ -13,7 +13,7 @@ import { Prng } from '../sim/prng.ts'
 import { WITHIN_MS } from '../support/backup/asking.ts'
 import { jsonOf } from '../support/backup/command-line.ts'
 import { contentsOf, DAY_MS, LATE } from '../support/backup/samples.ts'
-import { IS_FULL } from '../support/full.ts'
+import { fullTest, IS_FULL } from '../support/full.ts'
 import { Rig } from './backup/rig.ts'
 
 const { SLOTCAST_SEED = '1' } = process.env
@@ -97,13 +97,13 @@ function isRestoredWhole(options: ClusterOptions, fill: (rig: Rig) => Promise<vo
   })
 }
 
-test('entries that can go to disk do not count as memory', () =>
-  isRestoredWhole(IS_FULL ? USUAL : SMALL, async ({ ask }) => {
+fullTest('entries that can go to disk do not count as memory', () =>
+  isRestoredWhole(USUAL, async ({ ask }) => {
     const add = "for i = 1, 20 do redis.call('XADD', KEYS[1], '*', 'v', ARGV[1]) end"
     for (let round = 0; round < 30; round += 1)
-      for (let n = 0; n < (IS_FULL ? 100 : 22); n += 1)
-        await ask('EVAL', add, 1, `s${n}`, 'x'.repeat(4_000))
-  }))
+      for (let n = 0; n < 100; n += 1) await ask('EVAL', add, 1, `s${n}`, 'x'.repeat(4_000))
+  }),
+)
 
 const NAMES = Object.keys(KINDS)
 const MIXES = IS_FULL ? [NAMES, NAMES, ...NAMES.map(name => [name])] : [NAMES]

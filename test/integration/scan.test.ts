@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, listOf, textOf } from '../chaos/connection.ts'
+import { IS_FULL } from '../support/full.ts'
 
 const STANDALONE = { enabled: false, shards: 1, replicas_per_shard: 1 }
 
@@ -68,7 +69,7 @@ test('a whole scan returns all that stays, while others come and go', { timeout:
           for (const name of stays) assert.ok(seen.has(name), `${word} missed ${name}`)
           for (const name of seen) assert.ok(may.has(name), `${word} invented ${name}`)
         }),
-        { seed: 71, numRuns: 60 },
+        { seed: 71, numRuns: IS_FULL ? 60 : 10 },
       )
     }
     connection.close()

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { Redis } from 'ioredis'
 import { startCluster, type TestCluster } from '../../src/testing/cluster.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive } from './slotcast-process.ts'
@@ -44,7 +45,7 @@ test('clusters of every form run side by side, and survive killLeader', async ()
   )
 })
 
-test('killLeader kills the node that serves the key, also twice at once', async () => {
+fullTest('killLeader kills the node that serves the key, also twice at once', async () => {
   await using cluster = await startCluster()
   const servers = async (key: string) => {
     const ports = cluster.nodes.map(({ port }) => port)

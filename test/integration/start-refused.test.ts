@@ -6,6 +6,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive, SlotcastProcess } from './slotcast-process.ts'
@@ -47,7 +48,7 @@ test('a second start names the process that has the directory', patience, async 
   const node = Number(readFileSync(join(home, 'n1/node.pid'), 'utf8'))
   const { mtimeMs } = statSync(join(home, 'cluster.yaml'))
   const elsewhere = await freePortBase(3)
-  for (const flags of [['--nodes', '1'], ['--nodes', '3'], ['--no-restart']]) {
+  for (const flags of variants([['--nodes', '1'], ['--nodes', '3'], ['--no-restart']])) {
     for (const port of [base, elsewhere]) {
       const line = await refusal(home, port, ...flags)
       assert.match(

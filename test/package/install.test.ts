@@ -10,6 +10,7 @@ import { after, before, suite, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connect } from '../../src/client/index.ts'
 import { isAlive } from '../integration/slotcast-process.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Newcomer, ROOT } from './newcomer.ts'
@@ -109,7 +110,7 @@ async function checkReadOnly(folder: string): Promise<void> {
 }
 
 function globally(): void {
-  test('a cluster for development', async () => {
+  fullTest('a cluster for development', async () => {
     await checkDev('slotcast', user.folder('global tarball'))
   })
 
@@ -161,7 +162,7 @@ function inProject(): void {
     assert.match(await user.run(command, folder), /^# pass 2$/m)
   })
 
-  test('a project with Vitest uses slotcast/testing, with types', async () => {
+  fullTest('a project with Vitest uses slotcast/testing, with types', async () => {
     // Only now, or their dependencies could hide one that the package lacks.
     await user.run('npm install vitest@4 ioredis@5', folder)
     const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
@@ -223,7 +224,7 @@ suite('the package is installed', { concurrency: 2 }, () => {
     suite('in a project', inProject)
   })
 
-  test('from a git URL', async () => {
+  fullTest('from a git URL', async () => {
     const folder = await project('git', gitUrl)
     await checkDev('npx slotcast', folder)
     const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`

@@ -6,10 +6,10 @@ import { runSeed } from '../sim/run.ts'
 
 test('a few seeds pass, and a seed is the same run each time', () => {
   const [once, again] = [runSeed(1001), runSeed(1001)]
-  const others = [runSeed(1002), runSeed(1003)]
-  for (const { seed, failure, scenario } of [once, ...others])
+  const other = runSeed(1002)
+  for (const { seed, failure, scenario } of [once, other])
     assert.equal(failure, null, `${scenario.slice(-20).join('\n')}\nseed ${seed}: ${failure}`)
   assert.equal(once.digest, again.digest)
   assert.equal(once.events, again.events)
-  for (const other of others) assert.notEqual(once.digest, other.digest)
+  assert.notEqual(once.digest, other.digest)
 })

@@ -5,6 +5,7 @@
 
 import { suite, test } from 'node:test'
 import fc from 'fast-check'
+import { IS_FULL } from '../../support/full.ts'
 import { Duel } from './duel.ts'
 import { withPair } from './pair.ts'
 import { transactionScripts } from './random-transactions.ts'
@@ -14,7 +15,7 @@ import type { Protocol } from './wire.ts'
 
 type ArgvBuilder = readonly string[]
 
-const { SLOTCAST_WAITING_SCRIPTS = '100', SLOTCAST_SEED = '41' } = process.env
+const { SLOTCAST_WAITING_SCRIPTS = IS_FULL ? '100' : '30', SLOTCAST_SEED = '41' } = process.env
 
 const ENDING: readonly ArgvBuilder[] = [
   ...['l', 'm', 'n', 's', 't', 'x'].map(key => ['TYPE', key]),

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import fc from 'fast-check'
+import { IS_FULL } from '../../support/full.ts'
 import { isRefusedOtherwise } from './differences.ts'
 import { type Pair, withPair } from './pair.ts'
 import { growing } from './random-commands.ts'
@@ -18,7 +19,7 @@ import type { Protocol, Wire } from './wire.ts'
 
 type ArgvBuilder = readonly string[]
 
-const { SLOTCAST_SCRIPTS = '300', SLOTCAST_SEED = '31' } = process.env
+const { SLOTCAST_SCRIPTS = IS_FULL ? '300' : '100', SLOTCAST_SEED = '31' } = process.env
 
 /** Commands whose replies are of the clock, or of another version: compared elsewhere (oracle.test.ts). */
 const ELSEWHERE = new Set(['XINFO', 'XPENDING', 'XREADGROUP', 'XGROUP', 'XCLAIM', 'XAUTOCLAIM'])

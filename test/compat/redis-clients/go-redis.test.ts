@@ -7,9 +7,12 @@ import { livesThrough } from './scenario.ts'
 const MODULE = programPath('go-redis')
 const BINARY = binaryPath('go-redis')
 
-livesThrough({
-  name: 'go-redis',
-  missing: () => missingGo(MODULE),
-  build: () => run(MODULE, 'go', 'build', '-o', BINARY, '.'),
-  command: [BINARY],
-})
+livesThrough(
+  {
+    name: 'go-redis',
+    missing: () => missingGo(MODULE),
+    build: () => run(MODULE, 'go', 'build', '-o', BINARY, '.'),
+    command: [BINARY],
+  },
+  'killed for good',
+)

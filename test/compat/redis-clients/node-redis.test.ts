@@ -7,16 +7,19 @@ import { programPath } from './client.ts'
 import { readsFromReplicas } from './replicas.ts'
 import { livesThrough } from './scenario.ts'
 
-livesThrough({
-  name: 'node-redis',
-  missing: () => false,
-  build: () => {},
-  command: [process.execPath, programPath('node-redis.ts')],
-  besides: async cluster => {
-    await oneNode(cluster)
-    await usesReplicas(cluster)
+livesThrough(
+  {
+    name: 'node-redis',
+    missing: () => false,
+    build: () => {},
+    command: [process.execPath, programPath('node-redis.ts')],
+    besides: async cluster => {
+      await oneNode(cluster)
+      await usesReplicas(cluster)
+    },
   },
-})
+  'ended in order and back at once',
+)
 
 async function oneNode(cluster: LocalCluster): Promise<void> {
   const [key = ''] = await cluster.keyOfEachShard('one')

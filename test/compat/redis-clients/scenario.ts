@@ -1,10 +1,12 @@
 // What every client goes through, on a cluster of three: all it has, then the leader of its first key ends, and it
-// must get on. It does so three times, since a node ends in several ways.
+// must get on. In the full run it does so three times, since a node ends in several ways.
 
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster, type LocalNode } from '../../chaos/cluster.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { checkTlsWasUsed } from '../../support/tls-clients.ts'
 import { type RedisClient, STEPS } from './client.ts'
 import { Program } from './program.ts'
@@ -40,8 +42,10 @@ const ENDINGS: readonly Ending[] = [
   },
 ]
 
-/** Registers the test of a client. */
-export function livesThrough(client: RedisClient): void {
+/** Registers the test of a client. @param usual the one ending of the default run */
+export function livesThrough(client: RedisClient, usual = 'killed and back at once'): void {
+  const endings = ENDINGS.filter(({ name }) => IS_FULL || name === usual)
+  assert.ok(endings.length > 0, `there is no ending '${usual}'`)
   test(`${client.name} does all it can, and gets on when a leader is killed`, {
     timeout: SCENARIO_MS_MAX,
     skip: client.missing(),
@@ -54,7 +58,7 @@ export function livesThrough(client: RedisClient): void {
       // A node that leads all shards is nobody's replica.
       await cluster.awaitHome()
       await client.besides?.(cluster)
-      for (const [i, ending] of ENDINGS.entries()) {
+      for (const [i, ending] of endings.entries()) {
         const act = () =>
           t.test(ending.name, async subtest => {
             const keys = await cluster.keyOfEachShard(`act${i}-`)

@@ -10,6 +10,7 @@ import { LocalCluster, SENTINEL_PORT_OFFSET } from '../../chaos/cluster.ts'
 import { askAt, Connection, listOf } from '../../chaos/connection.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { missingGo } from '../../support/go.ts'
 import { buildMaven, missingMaven } from '../../support/maven.ts'
 import { until } from '../../support/until.ts'
@@ -46,21 +47,22 @@ const CLIENTS: readonly RedisClient[] = [
   },
   {
     name: 'jedis',
-    missing: () => missingMaven(JEDIS),
+    missing: () => ONLY_FULL || missingMaven(JEDIS),
     build: () => buildMaven(JEDIS),
     command: ['java', '-XX:TieredStopAtLevel=1', '-cp', `${JEDIS}/target/program.jar`, 'Sentinel'],
   },
   {
     name: 'lettuce',
-    missing: () => missingMaven(LETTUCE),
+    missing: () => ONLY_FULL || missingMaven(LETTUCE),
     build: () => buildMaven(LETTUCE),
     command: ['java', '-XX:TieredStopAtLevel=1', '-jar', `${LETTUCE}/target/program.jar`],
   },
   {
     name: 'redis-rs',
     missing: () =>
-      !has('cargo', 'fetch', '--locked', '--manifest-path', `${REDIS_RS}/Cargo.toml`) &&
-      'there is no cargo, or it does not get the crates',
+      ONLY_FULL ||
+      (!has('cargo', 'fetch', '--locked', '--manifest-path', `${REDIS_RS}/Cargo.toml`) &&
+        'there is no cargo, or it does not get the crates'),
     build: () => run(REDIS_RS, 'cargo', 'build', '--locked', '--target-dir', REDIS_RS_TARGET),
     command: [`${REDIS_RS_TARGET}/debug/redis-rs-sentinel`],
   },

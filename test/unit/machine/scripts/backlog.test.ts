@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKLOG_LEVEL, type Level } from '../../../../src/base/level.ts'
+import { fullTest, variants } from '../../../support/full.ts'
 import { runOf, shaOf, withScripts } from '../../../support/scripts.ts'
 import { Runner, restored, snapshotBytes } from '../run.ts'
 
@@ -53,7 +54,7 @@ function workAtStop(r: Runner, text: string): number {
   return Number(/after (\d+) units/.exec(reply)?.[1])
 }
 
-for (const [name, text, count, bytes] of [
+for (const [name, text, count, bytes] of variants([
   ['all at once', MOVE_ALL, 70_000, 800],
   ['all at once', MOVE_ALL, 200_000, 200],
   ['all at once', MOVE_ALL, 500, 100_000],
@@ -62,7 +63,7 @@ for (const [name, text, count, bytes] of [
   ['after a pop', MOVE_POPPED, 200_000, 40],
   ['after a pop', MOVE_POPPED, 100, 600_000],
   ['with garbage', MOVE_CHANGED, 50_000, 900],
-] as const)
+]))
   test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name} @long`, () => {
     const r = withJobs(count, bytes)
     assert.equal(evaluate(r, text), null)
@@ -89,7 +90,7 @@ test('a write raises the bound on memory for its own run only', () => {
   assert.match(String(evaluate(r, fill)), /not enough memory/)
 })
 
-test('a script that takes jobs may return what it has read @long', () => {
+fullTest('a script that takes jobs may return what it has read @long', () => {
   const read = "local jobs = redis.call('ZRANGE', 'due', 0, -1)"
   const r = withJobs(300_000, 165)
   assert.match(String(evaluate(r, `${read} return jobs`)), /larger than 16777216 bytes/)
