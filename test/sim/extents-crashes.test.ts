@@ -171,3 +171,17 @@ test('a read of several entries whose lanes have become free loads them all befo
   assert.deepEqual(JSON.stringify(read()).match(/\d+-1/g), [2, 26, 50].map(idOf))
   assert.equal(story.node(LEADER).extents.cache.counts.unforeseen, 0)
 })
+
+test('a read with NOACK loads the entries that it frees in a lane beforehand', () => {
+  const story = new ExtentScenario('lane without acks')
+  const read = (...more) =>
+    story.run('XREADGROUP', 'GROUP', 'g', 'c', ...more, 'STREAMS', STREAM, '>')
+  story.run('XGROUP', 'CREATE', STREAM, 'g', '0', 'MKSTREAM')
+  story.run('XGROUP', 'CFGSET', STREAM, 'g', 'ORDERBY', 'k')
+  for (let i = 1; i <= 72; i += 1) story.run('XADD', STREAM, idOf(i), 'k', '.'.repeat(100))
+  story.pass(2_000)
+  read()
+  assert.equal(story.run('XACK', STREAM, 'g', idOf(1)), 1)
+  assert.equal(JSON.stringify(read('NOACK')).match(/\d+-1/g).length, 71)
+  assert.equal(story.node(LEADER).extents.cache.counts.unforeseen, 0)
+})

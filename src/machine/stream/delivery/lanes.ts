@@ -59,6 +59,21 @@ export class Lanes {
     return ids
   }
 
+  /** The lowest IDs of the lanes that have a ready entry, among the next `scanMax` of all lanes. */
+  unblocked(count: number, scanMax: number): StreamId[] {
+    const rows = this.#byId
+    const hashes = new Set<number>()
+    const ids: StreamId[] = []
+    const first = this.firstReady()
+    if (first === null) return ids
+    rows.seek(first)
+    for (let left = scanMax; left > 0 && rows.valid && ids.length < count; left -= 1, rows.next()) {
+      if (this.#stateHere() === 'ready') hashes.add(rows.word(HASH))
+      if (hashes.has(rows.word(HASH))) ids.push(rows.id())
+    }
+    return ids
+  }
+
   /** null: the entry is in no lane. */
   stateOf(id: StreamId): LaneState | null {
     return this.#byId.seek(id) ? this.#stateHere() : null

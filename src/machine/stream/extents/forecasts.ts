@@ -149,7 +149,7 @@ export function forecastGroupRead(
     const after = args.after[i]
     if (stream === null || group === undefined || after === undefined) continue
     if (after === 'new') {
-      foreseeKnown(stream, group, count, args.minIdle, now)
+      foreseeKnown(stream, group, count, args, now)
       foreseeNew(stream, group, count, Math.min(args.maxSize, taking.left), asked)
       continue
     }
@@ -164,19 +164,22 @@ function foreseeKnown(
   stream: Stream,
   group: Group,
   count: number,
-  minIdle: Ms | null,
+  { minIdle, noAck }: Pick<ReadArgs<unknown>, 'minIdle' | 'noAck'>,
   now: Ms,
 ): void {
   if (minIdle !== null) foreseeRows(stream, group.pending, MIN_ID, count)
   foreseeTasks(stream, now)
   if (group.management === null) return
   foreseeLeases(stream, group, now)
+  const { lanes } = group.management
+  const most = Math.min(count, IDS_MAX)
+  const foresee = noAck ? foreseeRemoval : foreseeEntry
   if (minIdle !== null)
-    for (const { id } of group.order.leases(0, now - minIdle, Math.min(count, IDS_MAX)))
-      foreseeEntry(stream, id)
-  for (const id of group.order.ready(now, Math.min(count, IDS_MAX))) foreseeEntry(stream, id)
-  for (const id of group.management.lanes?.ready(Math.min(count, IDS_MAX)) ?? [])
-    foreseeEntry(stream, id)
+    for (const { id } of group.order.leases(0, now - minIdle, most)) foresee(stream, id)
+  for (const id of group.order.ready(now, most)) foresee(stream, id)
+  for (const id of lanes?.ready(most) ?? []) foresee(stream, id)
+  // Each delivery settles its entry, which frees the next one of its lane.
+  if (noAck) for (const id of lanes?.unblocked(most, IDS_MAX) ?? []) foresee(stream, id)
 }
 
 function foreseeNew(
