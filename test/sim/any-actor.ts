@@ -8,6 +8,7 @@ import { isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import { keysOf } from '../../src/machine/keys-of.ts'
 import { Machine } from '../../src/machine/machine.ts'
+import { Unreadable } from '../../src/machine/stream/extents/extent-table.ts'
 import { type ArgvBuilder, filled, reads, writes } from '../fuzz/arguments.ts'
 import { Actor, type Stage } from './actor.ts'
 import type { Task } from './client.ts'
@@ -120,8 +121,13 @@ export class Anyone extends Actor {
       const shard = node?.map().ownerOf(slot)
       for (const { shard: id, machine } of node?.replicas() ?? []) {
         if (id !== shard || process === null || !(machine instanceof Machine)) continue
-        const all = filled(machine, args, process.now())
-        return all.map(word => (typeof word === 'string' ? word : Buffer.from(word as Uint8Array)))
+        try {
+          const all = filled(machine, args, process.now())
+          return all.map(word => (typeof word === 'string' ? word : Buffer.from(word)))
+        } catch (error) {
+          // This replica has a damaged extent, and the next one may not.
+          if (!(error instanceof Unreadable)) throw error
+        }
       }
     }
     return [...args]
