@@ -125,7 +125,8 @@ export class ShardReports implements Reports {
     const { self, ownStatus, map } = this.#ports
     const status = ownStatus()
     this.#statuses.set(self, status)
-    return map().level >= PAUSE_LEVEL ? status : undefined
+    // A peer's status proves the level too. A full node may have no room for the map that would tell it.
+    return map().level >= PAUSE_LEVEL || this.#statuses.size > 1 ? status : undefined
   }
 
   onStatus(from: NodeId, status: NodeStatus): void {

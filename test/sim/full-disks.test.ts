@@ -225,6 +225,22 @@ test('a node that returns with too little room for its snapshot is paused', () =
   story.mendAndEnd()
 })
 
+test('a full node that has lost its slot map holds up no shard', () => {
+  const story = new Story('no map')
+  const { cluster } = story
+  cluster.crash(FOLLOWER, 'kill')
+  const disk = story.disk(FOLLOWER)
+  for (const path of disk.paths()) if (path.includes('/snapshots/0-')) disk.flipBit(path, 1_000)
+  cluster.machine(FOLLOWER).damaged = true
+  cluster.invariants.damaged(FOLLOWER)
+  cluster.start(FOLLOWER)
+  story.crowd(FOLLOWER, 0)
+  story.crowd(FOLLOWER, 0)
+  assert.equal(story.node(FOLLOWER).map().epoch, 0)
+  assert.equal(story.attempt('RPUSH', LIST, 'v'), '1')
+  story.mendAndEnd()
+})
+
 test('with pause_full_after_ms 0, one full disk stops a shard with extents', () => {
   const story = new Story('disabled', { pauseFullAfterMs: 0 })
   story.crowd(FOLLOWER, 0)
