@@ -196,3 +196,25 @@ test('nobody moves when all disks are equally slow, or for one slow write', () =
   assert.equal(term(), before)
   assert.equal(scenario.read(client, KEY).length, 120)
 })
+
+test('a slow leader steps down if its followers would need many reads of its disk', () => {
+  const storage = { ...PLAIN_KNOBS.storage, cacheBytes: 0 }
+  const raft = { ...PLAIN_KNOBS.raft, appendBytesMax: 1 }
+  const scenario = new Scenario('slow and ahead', { storage, raft })
+  const { network } = scenario.cluster
+  const client = scenario.client()
+  const leader = scenario.leader()
+  network.partition([leader], scenario.followers())
+  for (let i = 0; i < 60; i += 1) {
+    scenario.addLater(client)
+    scenario.pass(5)
+  }
+  slow(scenario, leader, 700)
+  network.heal()
+  for (let i = 0; i < 16; i += 1) {
+    scenario.addLater(client)
+    scenario.pass(500)
+  }
+  assert.notEqual(scenario.leader(), leader)
+  assert.ok(addAll(scenario, scenario.client(), 3) < 100)
+})

@@ -99,13 +99,21 @@ export class Handover {
           : Math.min(tried.pause * 2, transferTimeoutMs * PAUSE_MAX)
       this.#tried.set(replica.shard, { successor, at: now, pause })
       shards.push(replica.shard)
-      // The successor may lack entries that only this node's disk has.
-      if (conditions.own === 'stuck' && tried !== undefined) replica.stepDown()
+      if (tried !== undefined && this.#delaysTransfer(replica, ranked)) replica.stepDown()
       else replica.transferLeader(successor, 'unfit')
     }
     if (shards.length === 0) return
     const fields = { condition: conditions.own, shards: shards.join() }
     logger.warn(fields, 'this node hands its shards to nodes that are eligible to lead')
+  }
+
+  /** Whether a transfer would wait for this node's sick disk, which has entries that the successors lack. */
+  #delaysTransfer(replica: Leading, successors: readonly NodeId[]): boolean {
+    const { self, conditions } = this.#ports
+    if (conditions.own !== 'slow') return conditions.own === 'stuck'
+    const { progress } = replica.raft.status()
+    const matches = new Map([...progress].map(([id, { match }]) => [nodeOf(id), match]))
+    return successors.every(peer => (matches.get(peer) ?? 0) < (matches.get(self) ?? 0))
   }
 
   /**
