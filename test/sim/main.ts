@@ -3,11 +3,11 @@
 //   --seed N [--trace]        repeats one run exactly; --trace tells the whole story
 //   --seeds A..B              runs many on two processes; a failure prints its seed and last events
 //   --plant NAME              with a planted bug (planted.ts), together with either of the above
-//   --planted [--plant NAME]  every planted bug in turn, or one: each must be caught
+//   --planted [--plant A,B]   every planted bug in turn, or some: each must be caught
 //   --operator                every seed has an operator, who changes the cluster (operator.ts)
 //   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
 //   --extents                 every seed has streams with tiny extents
-//   --workers N               processes for --seeds
+//   --workers N               processes for --seeds and --planted
 //   --stop                    ends at the first failure
 //
 // Exits with 1 when anything failed.
@@ -60,7 +60,7 @@ type Report = Omit<RunResult, 'counts'> & {
 async function main(): Promise<number> {
   if (values.planted) {
     const { runPlanted } = await import('./planted-gate.ts')
-    return runPlanted(values.plant === undefined ? [] : [values.plant])
+    return runPlanted(values.plant?.split(',') ?? [], Number(values.workers))
   }
   if (values.plant !== undefined) {
     const { plant } = await import('./plant.ts')

@@ -9,6 +9,8 @@
 
 import { readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
+import { beforeEach } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { PLANTED } from './planted.ts'
 import type { Planted } from './planted-bug.ts'
@@ -53,4 +55,8 @@ function patched(source: string, edits: readonly Planted['edits'][number][]): st
 
 const { PLANT: wanted } = process.env
 const isImported = pathToFileURL(process.argv[1] ?? '').href !== import.meta.url
-if (wanted !== undefined && isImported) plant(wanted)
+if (wanted !== undefined && isImported) {
+  plant(wanted)
+  // Tests that never wait would hold back the report of the first failure until the last has run.
+  beforeEach(() => setTimeout(1))
+}

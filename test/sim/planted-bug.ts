@@ -7,6 +7,11 @@ export type Planted = {
   readonly edits: readonly { readonly file: string; readonly from: string; readonly to: string }[]
   /** Seeds of which at least one fails, or tests of which at least one fails. */
   readonly caughtBy:
-    | { readonly seeds: string; readonly flags?: readonly string[] }
+    | {
+        readonly seeds: string
+        /** Tried first, to save time. A change to the product can make it pass. */
+        readonly likely?: number
+        readonly flags?: readonly string[]
+      }
     | { readonly tests: string }
 }

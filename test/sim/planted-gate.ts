@@ -1,7 +1,8 @@
-// Shows that each planted bug is caught: runs what the table names for it, and expects a failure.
+// Shows that each planted bug is caught: runs what the table names for it, up to the first failure.
 
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { globSync } from 'node:fs'
+import { createInterface } from 'node:readline'
 import { PLANTED } from './planted.ts'
 import type { Planted } from './planted-bug.ts'
 
@@ -9,61 +10,81 @@ const MAIN = 'test/sim/main.ts'
 /** A replacement that no longer fits the code fails every test, and so shows nothing. */
 const OUTDATED = /ReferenceError|SyntaxError|has the text to be replaced/
 
+type Verdict = { readonly caught: boolean; readonly by: string }
+type Seeds = Extract<Planted['caughtBy'], { seeds: string }>
+
 /** @returns the process's exit code: 0 when every bug was caught */
-export function runPlanted(only: readonly string[]): number {
+export async function runPlanted(only: readonly string[], workers: number): Promise<number> {
+  const unknown = only.filter(name => !PLANTED.some(bug => bug.name === name))
+  if (unknown.length > 0) throw new Error(`there is no planted bug ${unknown.join(', ')}`)
   const missed: string[] = []
   const bugs = PLANTED.filter(bug => only.length === 0 || only.includes(bug.name))
-  for (const bug of bugs) {
-    const { caught, command, by } = tryOne(bug)
-    console.log(`${caught ? 'caught' : 'MISSED'}  ${bug.name}: ${bug.what}`)
-    console.log(`        ${command}${by === '' ? '' : `\n        ${by}`}`)
-    if (!caught) missed.push(bug.name)
+  const left = bugs.values()
+  const work = async (): Promise<void> => {
+    for (const { name, what, caughtBy } of left) {
+      const { caught, by } =
+        'seeds' in caughtBy ? await trySeeds(name, caughtBy) : await tryTests(name, caughtBy.tests)
+      console.log(`${caught ? 'caught' : 'MISSED'}  ${name}: ${what}\n        ${by.slice(0, 240)}`)
+      if (!caught) missed.push(name)
+    }
   }
+  await Promise.all(Array.from({ length: workers }, work))
   console.log(`${bugs.length - missed.length} of ${bugs.length} planted bugs caught`)
   if (missed.length > 0) console.log(`missed: ${missed.join(', ')}`)
   return missed.length > 0 ? 1 : 0
 }
 
-type Verdict = { readonly caught: boolean; readonly command: string; readonly by: string }
+/** The output of a Node.js process, which ends when the reader leaves. */
+async function* linesOf(args: readonly string[], env = {}): AsyncGenerator<string> {
+  const child = spawn(process.execPath, args, {
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  try {
+    yield* createInterface({ input: child.stdout })
+  } finally {
+    child.kill('SIGKILL')
+  }
+}
 
-function tryOne(bug: Planted): Verdict {
-  return 'seeds' in bug.caughtBy
-    ? trySeeds(bug.name, bug.caughtBy.seeds, bug.caughtBy.flags ?? [])
-    : tryTests(bug.name, bug.caughtBy.tests)
+async function* runsOf(seeds: string, flags: readonly string[]) {
+  for await (const line of linesOf([MAIN, '--seeds', seeds, '--part', '0/1', ...flags]))
+    yield JSON.parse(line) as { seed: number; failure: string | null }
+}
+
+/** Seeds, with their flags, that are known to pass without a bug. */
+const passing = new Set<string>()
+
+async function passes(seed: number, flags: readonly string[]): Promise<boolean> {
+  const key = `${seed} ${flags}`
+  if (!passing.has(key))
+    for await (const { failure } of runsOf(`${seed}..${seed}`, flags))
+      if (failure === null) passing.add(key)
+  return passing.has(key)
 }
 
 /** A seed counts only if it passes without the bug. */
-function trySeeds(name: string, seeds: string, flags: readonly string[]): Verdict {
-  const command = `npm run sim -- --plant ${name} --seeds ${seeds} ${['--stop', ...flags].join(' ')}`
-  const [first = 1, last = 1] = seeds.split('..').map(Number)
-  let from = first
-  let by = 'all seeds pass'
-  while (from <= last) {
-    const args = ['--plant', name, '--seeds', `${from}..${last}`, '--stop', ...flags]
-    const run = spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' })
-    const found = run.stdout.match(/^seed (\d+) FAILED.*$/m)
-    if (found === null) {
-      if (run.status !== 0) by = run.stderr.slice(0, 300)
-      break
+async function trySeeds(name: string, { seeds, likely, flags = [] }: Seeds): Promise<Verdict> {
+  for (const range of likely === undefined ? [seeds] : [`${likely}..${likely}`, seeds])
+    for await (const { seed, failure } of runsOf(range, ['--plant', name, ...flags])) {
+      if (failure === null) continue
+      const by = `${['--seed', seed, ...flags].join(' ')}: ${failure.split('\n')[0]}`
+      if (OUTDATED.test(failure)) return { caught: false, by }
+      if (await passes(seed, flags)) return { caught: true, by }
     }
-    by = found[0].slice(0, 200)
-    if (OUTDATED.test(run.stdout)) break
-    const clean = spawnSync(process.execPath, [MAIN, '--seed', found[1] ?? '', ...flags], {
-      encoding: 'utf8',
-    })
-    if (clean.status === 0) return { caught: true, command, by }
-    by = `seed ${found[1]} fails without the bug, too`
-    from = Number(found[1]) + 1
-  }
-  return { caught: false, command, by }
+  return { caught: false, by: `none of the seeds ${seeds} fails only with the bug` }
 }
 
-function tryTests(name: string, tests: string): Verdict {
-  const args = ['--import', './test/sim/plant.ts', '--test', ...globSync(tests)]
-  const env = { ...process.env, PLANT: name }
-  const run = spawnSync(process.execPath, args, { encoding: 'utf8', env })
-  const by = run.stdout.match(/^✖ .*$/m)?.[0] ?? run.stderr.slice(0, 300)
-  const command = `PLANT=${name} node --import ./test/sim/plant.ts --test '${tests}'`
-  const caught = run.status === 1 && by.startsWith('✖') && !OUTDATED.test(run.stdout)
-  return { caught, command, by }
+async function tryTests(name: string, tests: string): Promise<Verdict> {
+  for (const file of globSync(tests)) {
+    const args = ['--import', './test/sim/plant.ts', '--test-reporter=tap', file]
+    let report = ''
+    for await (const line of linesOf(args, { PLANT: name, SLOTCAST_TEST_FULL: '1' })) {
+      if (report === '' && !/^\s*not ok /.test(line)) continue
+      report += `${line.trim()}\n`
+      if (line.trim() === '...')
+        return { caught: !OUTDATED.test(report), by: `${file}: ${report.split('\n')[0]}` }
+    }
+  }
+  return { caught: false, by: `no test of ${tests} fails` }
 }

@@ -15,7 +15,7 @@ export const sickBugs: readonly Planted[] = [
         to: 'this.planted ??= this.broker.makeObserver()',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 13 },
   },
   {
     name: 'full-voter-is-not-paused',
@@ -27,7 +27,7 @@ export const sickBugs: readonly Planted[] = [
         to: 'const mayPause = false',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 3 },
   },
   {
     name: 'recovered-node-stays-slow',
@@ -39,7 +39,7 @@ export const sickBugs: readonly Planted[] = [
         to: "if (this.#has('slow')) return 'slow'",
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 55 },
   },
   {
     name: 'damage-stops-snapshots',
@@ -51,6 +51,6 @@ export const sickBugs: readonly Planted[] = [
         to: 'extent.isLostForGood',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 265 },
   },
 ]
