@@ -3,9 +3,9 @@
 // Without settings, the short flows of the most used frameworks run. SLOTCAST_TEST_FULL=1 runs all flows of all of them,
 // and `FRAMEWORKS=bull,asynq` those of some. `TARGETS=redis,node` and `FLOWS=delay,priority` leave out the others.
 
+import { IS_FULL } from '../../support/full.ts'
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
-import { IS_FULL } from '../../support/full.ts'
 import { RedisServer } from '../conformance/server-target.ts'
 import { CATALOGUE } from './catalogue.ts'
 import type { Framework } from './framework.ts'
@@ -48,22 +48,30 @@ const chosen = CATALOGUE.filter(framework => flowsOf(framework).length > 0).map(
 // Programs have process groups of their own, which get no Ctrl-C. They are ended when this process exits.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
-describe('frameworks', { concurrency: CONCURRENCY }, () => {
+function register(isWanted: (flow: string) => boolean): void {
   const servers = new Servers()
   after(() => servers.stop())
 
   for (const target of TARGETS.filter(({ name }) => askedTargets?.includes(name) ?? true)) {
     for (const { framework, install } of chosen) {
       if (target.mode === 'cluster' && !framework.modes.includes('cluster')) continue
+      const flows = flowsOf(framework).filter(isWanted)
+      if (flows.length === 0) continue
       const skip = target.server === 'redis' && RedisServer.missing
       test(`${framework.name} on ${target.name}`, { skip }, async context => {
         const missing = await install()
         if (missing) return context.skip(`${framework.name}: ${missing}`)
         const address = await servers.addressOf(target, framework)
         const environment = environmentOf(address, `${framework.name}-${target.name}`)
-        const faults = await runFlows(framework.command, flowsOf(framework), environment)
+        const faults = await runFlows(framework.command, flows, environment)
         if (faults.length > 0) assert.fail(faults.join('\n'))
       })
     }
   }
-})
+}
+
+const isBulk = (flow: string): boolean => /^(bulk|backlog)/.test(flow)
+
+describe('frameworks', { concurrency: CONCURRENCY }, () => register(flow => !isBulk(flow)))
+// Their scripts hold a shard for longer than the leases of other flows last, and their keys slow down every SCAN.
+describe('bulk operations', () => register(isBulk))
