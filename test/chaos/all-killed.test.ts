@@ -3,7 +3,6 @@
 // SLOTCAST_CHAOS_ENTRIES says with how many entries of 128 bytes the second story is told.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fullTest } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
@@ -22,33 +21,37 @@ async function killAll(cluster: LocalCluster): Promise<void> {
   await Promise.all(cluster.nodes.map(node => node.ended()))
 }
 
-test('nothing acknowledged is missing when all nodes were killed at once', {
-  timeout: 300_000,
-}, async () => {
-  await LocalCluster.run({}, async cluster => {
-    const keys = await cluster.keyOfEach('orders')
-    const load = new Load(cluster, keys)
-    const producers = keys.map(key => new SessionProducer(cluster, load.notes, key))
-    await load.start()
-    for (const producer of producers) producer.start()
-    const ready: number[] = []
-    for (let round = 0; round < ROUNDS; round += 1) {
+fullTest(
+  'nothing acknowledged is missing when all nodes were killed at once',
+  {
+    timeout: 300_000,
+  },
+  async () => {
+    await LocalCluster.run({}, async cluster => {
+      const keys = await cluster.keyOfEach('orders')
+      const load = new Load(cluster, keys)
+      const producers = keys.map(key => new SessionProducer(cluster, load.notes, key))
+      await load.start()
+      for (const producer of producers) producer.start()
+      const ready: number[] = []
+      for (let round = 0; round < ROUNDS; round += 1) {
+        await sleep(1_500)
+        await killAll(cluster)
+        for (const node of cluster.nodes) node.start()
+        ready.push(Math.round(await cluster.awaitReady()))
+      }
       await sleep(1_500)
-      await killAll(cluster)
-      for (const node of cluster.nodes) node.start()
-      ready.push(Math.round(await cluster.awaitReady()))
-    }
-    await sleep(1_500)
-    for (const producer of producers) await producer.stop()
-    await load.stop()
-    const line = await load.judge()
-    const repeated = producers.reduce((sum, producer) => sum + producer.repeated, 0)
-    assert.ok(repeated > 0, 'producers repeated what was open')
-    console.log(
-      `all killed ${ROUNDS} times: ${line}; ${repeated} calls repeated by producer sessions; ready after ${ready.join(', ')} ms`,
-    )
-  })
-})
+      for (const producer of producers) await producer.stop()
+      await load.stop()
+      const line = await load.judge()
+      const repeated = producers.reduce((sum, producer) => sum + producer.repeated, 0)
+      assert.ok(repeated > 0, 'producers repeated what was open')
+      console.log(
+        `all killed ${ROUNDS} times: ${line}; ${repeated} calls repeated by producer sessions; ready after ${ready.join(', ')} ms`,
+      )
+    })
+  },
+)
 
 /** Appends to one stream as fast as it goes, until it has `count` entries or its node dies. */
 class Filler {

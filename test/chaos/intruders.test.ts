@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { parseCertificate } from '../../src/tls/certificate.ts'
 import type { PeerAuth } from '../../src/transport/auth.ts'
 import { CertificateAuth } from '../../src/transport/certificate-auth.ts'
@@ -80,32 +79,36 @@ fullTest(
   },
 )
 
-test('an expired, a foreign, and a removed certificate open nothing', {
-  timeout: 240_000,
-}, async () => {
-  const authority = await Authority.make()
-  const foreign = await Authority.make()
-  const removed = await authority.sign('n3')
-  const refused = join(authority.directory, 'refused')
-  writeFileSync(refused, new X509Certificate(readFileSync(removed.certificate)).fingerprint256)
-  const own = await Promise.all(['n1', 'n2', 'n3'].map(name => authority.sign(name)))
-  const peer = (node: number): Record<string, unknown> => ({
-    tls: { ...own[node - 1], ca: authority.ca, refused },
-  })
-  const authOf = (made: CertificateAndKey): PeerAuth => {
-    const texts = {
-      certificate: readFileSync(made.certificate),
-      key: readFileSync(made.key),
-      ca: readFileSync(authority.ca),
+fullTest(
+  'an expired, a foreign, and a removed certificate open nothing',
+  {
+    timeout: 240_000,
+  },
+  async () => {
+    const authority = await Authority.make()
+    const foreign = await Authority.make()
+    const removed = await authority.sign('n3')
+    const refused = join(authority.directory, 'refused')
+    writeFileSync(refused, new X509Certificate(readFileSync(removed.certificate)).fingerprint256)
+    const own = await Promise.all(['n1', 'n2', 'n3'].map(name => authority.sign(name)))
+    const peer = (node: number): Record<string, unknown> => ({
+      tls: { ...own[node - 1], ca: authority.ca, refused },
+    })
+    const authOf = (made: CertificateAndKey): PeerAuth => {
+      const texts = {
+        certificate: readFileSync(made.certificate),
+        key: readFileSync(made.key),
+        ca: readFileSync(authority.ca),
+      }
+      const current = parseCertificate({ ...made, ca: authority.ca }, texts)
+      return new CertificateAuth({ current, onChange: () => {} }, null, false)
     }
-    const current = parseCertificate({ ...made, ca: authority.ca }, texts)
-    return new CertificateAuth({ current, onChange: () => {} }, null, false)
-  }
-  await LocalCluster.run({ peer }, async cluster => {
-    await resist(cluster, [
-      authOf(await authority.sign('n3', [], -1)),
-      authOf(await foreign.sign('n3')),
-      authOf(removed),
-    ])
-  })
-})
+    await LocalCluster.run({ peer }, async cluster => {
+      await resist(cluster, [
+        authOf(await authority.sign('n3', [], -1)),
+        authOf(await foreign.sign('n3')),
+        authOf(removed),
+      ])
+    })
+  },
+)

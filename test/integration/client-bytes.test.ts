@@ -166,7 +166,7 @@ test('clients that do not read cost a bounded sum, and who has most is cut first
   })
 })
 
-test('transactions that nobody finishes cost a bounded sum', async () => {
+fullTest('transactions that nobody finishes cost a bounded sum', async () => {
   await bounded(async ({ port, client }) => {
     const sockets: Socket[] = []
     const set = encode(['SET', 'k', word(MiB)])
@@ -260,17 +260,20 @@ test('gRPC messages of which the end never comes cost a bounded sum', async () =
   })
 })
 
-test('gRPC messages that become much longer when they are inflated cost a bounded sum', async () => {
-  await bounded(async ({ grpc, client }) => {
-    const bomb = grpcMessage(gzipSync(Buffer.alloc(30 * MiB)), undefined, true)
-    const session = grpcSession(grpc)
-    for (let i = 0; i < 200; i += 1) {
-      const call = grpcCall(session, SET, { 'grpc-encoding': 'gzip' })
-      call.write(bomb)
-    }
-    await cutClients(client, 1)
-  })
-})
+fullTest(
+  'gRPC messages that become much longer when they are inflated cost a bounded sum',
+  async () => {
+    await bounded(async ({ grpc, client }) => {
+      const bomb = grpcMessage(gzipSync(Buffer.alloc(30 * MiB)), undefined, true)
+      const session = grpcSession(grpc)
+      for (let i = 0; i < 200; i += 1) {
+        const call = grpcCall(session, SET, { 'grpc-encoding': 'gzip' })
+        call.write(bomb)
+      }
+      await cutClients(client, 1)
+    })
+  },
+)
 
 fullTest('gRPC calls that say nothing but long headers cost a bounded sum', async () => {
   await bounded(async ({ grpc, client }) => {

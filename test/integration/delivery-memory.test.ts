@@ -1,10 +1,10 @@
 // No sequence of delivery commands takes a node far beyond `maxmemory`, and what does not fit is refused or waits.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, listOf, type Plain, Refused, textOf } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 
 const MiB = 1024 * 1024
 const LIMIT = 200 * MiB
@@ -21,7 +21,7 @@ function times<T>(count: number, make: (i: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i))
 }
 
-test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
+fullTest('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
   await LocalCluster.run({ nodes: 1, noSlots: true }, async cluster => {
     const node = await Connection.open(cluster.respPort(1))
     const ask = (line: string, ...more: string[]) =>

@@ -6,6 +6,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { fullTest } from '../support/full.ts'
 import { outside } from '../support/outside.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
@@ -156,21 +157,25 @@ test('data without a password is not served to others either', options, async ()
   await stop(cluster)
 })
 
-test('a node that refuses others leads nothing while other nodes serve them', options, async () => {
-  base = await freePortBase(3)
-  const cluster = dev('one shut', '0.0.0.0', { SLOTCAST_NODE_SECURITY_OPEN: 'true' }, 3)
-  await cluster.line(/^ready/)
-  // The first node is the home of this key.
-  const isLed = async (reply: RegExp): Promise<boolean> =>
-    reply.test(await say(LOOPBACK, 'SET b 1'))
-  await eventually(() => isLed(/^\+OK/))
-  assert.match(await say(LOOPBACK, 'CONFIG SET protected-mode yes'), /^\+OK/)
-  assert.match(await say(far, 'SET b 1'), /^-DENIED /)
-  await eventually(() => isLed(/^-MOVED /))
-  assert.match(await say(LOOPBACK, 'CONFIG SET protected-mode no'), /^\+OK/)
-  await eventually(() => isLed(/^\+OK/))
-  await stop(cluster)
-})
+fullTest(
+  'a node that refuses others leads nothing while other nodes serve them',
+  options,
+  async () => {
+    base = await freePortBase(3)
+    const cluster = dev('one shut', '0.0.0.0', { SLOTCAST_NODE_SECURITY_OPEN: 'true' }, 3)
+    await cluster.line(/^ready/)
+    // The first node is the home of this key.
+    const isLed = async (reply: RegExp): Promise<boolean> =>
+      reply.test(await say(LOOPBACK, 'SET b 1'))
+    await eventually(() => isLed(/^\+OK/))
+    assert.match(await say(LOOPBACK, 'CONFIG SET protected-mode yes'), /^\+OK/)
+    assert.match(await say(far, 'SET b 1'), /^-DENIED /)
+    await eventually(() => isLed(/^-MOVED /))
+    assert.match(await say(LOOPBACK, 'CONFIG SET protected-mode no'), /^\+OK/)
+    await eventually(() => isLed(/^\+OK/))
+    await stop(cluster)
+  },
+)
 
 test('a node may be open on purpose, and says so everywhere', options, async () => {
   base = await freePortBase(1)

@@ -9,11 +9,11 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, type Plain } from '../chaos/connection.ts'
 import { Prng } from '../sim/prng.ts'
+import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { garbage, pipeline } from './garbage.ts'
 
@@ -197,7 +197,7 @@ function residentBytes(pid: string): number {
 
 const seconds = Number(SLOTCAST_FUZZ_SECONDS)
 
-test(`${seconds} s of any bytes`, { timeout: (seconds + 120) * 1000 }, async t => {
+fullTest(`${seconds} s of any bytes`, { timeout: (seconds + 120) * 1000 }, async t => {
   await LocalCluster.run({ nodes: 1, settings: STANDALONE, heapMiB: HEAP_MIB }, async cluster => {
     const port = cluster.respPort(1)
     const connection = await Connection.open(port)

@@ -1,6 +1,6 @@
 // What a node has accepted is restored whole into an equal one, also if it was full.
 //
-// SLOTCAST_TEST_FULL=1 adds more mixes, each kind of data alone, and 100 long streams.
+// Filling a node takes long, so only the full run does that.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
@@ -106,10 +106,12 @@ fullTest('entries that can go to disk do not count as memory', () =>
 )
 
 const NAMES = Object.keys(KINDS)
-const MIXES = IS_FULL ? [NAMES, NAMES, ...NAMES.map(name => [name])] : [NAMES]
+const MIXES = [NAMES, NAMES, ...NAMES.map(name => [name])]
 for (const [i, names] of MIXES.entries())
-  test(`a node that is full of ${names.length > 1 ? `mix ${i}` : names} is restored whole`, () =>
-    isRestoredWhole(SMALL, rig => fillUp(rig, names, new Prng(`${SLOTCAST_SEED}/${i}`))))
+  fullTest(
+    `a node that is full of ${names.length > 1 ? `mix ${i}` : names} is restored whole`,
+    () => isRestoredWhole(SMALL, rig => fillUp(rig, names, new Prng(`${SLOTCAST_SEED}/${i}`))),
+  )
 
 test('a target with too little disk space is refused before the load', t =>
   withSmallDisk(t, 64, (_, directory) =>

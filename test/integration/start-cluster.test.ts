@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { Redis } from 'ioredis'
 import { startCluster, type TestCluster } from '../../src/testing/cluster.ts'
-import { fullTest } from '../support/full.ts'
+import { fullTest, variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive } from './slotcast-process.ts'
@@ -27,7 +27,7 @@ test('clusters of every form run side by side, and survive killLeader', async ()
     { nodes: 1, slots: true },
   ] as const
   await Promise.all(
-    forms.map(async form => {
+    variants(forms, 2).map(async form => {
       await using cluster = await startCluster(form)
       const client = await cluster.connect()
       await client.streams.append('orders', { item: 'book' })

@@ -3,9 +3,9 @@
 // Without settings, the short flows of the most used frameworks run. SLOTCAST_TEST_FULL=1 runs all flows of all of them,
 // and `FRAMEWORKS=bull,asynq` those of some. `TARGETS=redis,node` and `FLOWS=delay,priority` leave out the others.
 
-import { IS_FULL } from '../../support/full.ts'
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
+import { IS_FULL } from '../../support/full.ts'
 import { RedisServer } from '../conformance/server-target.ts'
 import { CATALOGUE } from './catalogue.ts'
 import type { Framework } from './framework.ts'
@@ -34,6 +34,8 @@ const askedFrameworks = namesIn('FRAMEWORKS', CATALOGUE.map(nameOf))
 const askedTargets = namesIn('TARGETS', TARGETS.map(nameOf))
 const askedFlows = namesIn('FLOWS', CATALOGUE.flatMap(allFlowsOf))
 
+const isUsual = (target: string): boolean => IS_FULL || !['redis', 'replicas-db1'].includes(target)
+
 function flowsOf(framework: Framework): readonly string[] {
   if (askedFrameworks?.includes(framework.name) === false) return []
   const flows = askedFrameworks === undefined && !IS_FULL ? framework.flows : allFlowsOf(framework)
@@ -52,7 +54,9 @@ function register(isWanted: (flow: string) => boolean): void {
   const servers = new Servers()
   after(() => servers.stop())
 
-  for (const target of TARGETS.filter(({ name }) => askedTargets?.includes(name) ?? true)) {
+  for (const target of TARGETS.filter(
+    ({ name }) => askedTargets?.includes(name) ?? isUsual(name),
+  )) {
     for (const { framework, install } of chosen) {
       if (target.mode === 'cluster' && !framework.modes.includes('cluster')) continue
       const flows = flowsOf(framework).filter(isWanted)

@@ -3,13 +3,15 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import type { LocalCluster } from '../../chaos/cluster.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { has, programPath } from './client.ts'
 import { portsHaveRoles, readsSeeWrites } from './replica-port.ts'
 import { livesThrough } from './scenario.ts'
 
 livesThrough({
   name: 'redis-cli',
-  missing: () => (has('redis-cli', '--version') ? false : 'redis-cli is not installed'),
+  missing: () =>
+    ONLY_FULL || (has('redis-cli', '--version') ? false : 'redis-cli is not installed'),
   build: () => {},
   command: [process.execPath, programPath('redis-cli.ts')],
   besides: sessionsFromEachNode,

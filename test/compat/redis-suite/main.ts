@@ -8,7 +8,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Skip, skipsOf } from './skip-list.ts'
+import { IS_FULL } from '../../support/full.ts'
+import { IS_LONG, type Skip, skipsOf } from './skip-list.ts'
 import { type Source, sourcesAt, sourcesFromDebian } from './sources.ts'
 import {
   type Outcome,
@@ -24,8 +25,11 @@ const NOTHING_TO_RUN = 3
 const MEMORY_DISK = '/dev/shm'
 const { SLOTCAST_REDIS_SOURCES: named = '' } = process.env
 const given = process.argv.slice(2)
-/** Files of the suite as words on the command line, else all. */
-const units = given.length > 0 ? given : UNITS
+/** The slowest files whose commands the conformance suite compares too. */
+const SLOW = ['unit/type/string', 'unit/type/zset', 'unit/acl', 'unit/introspection-2']
+const usual = IS_FULL || IS_LONG ? UNITS : UNITS.filter(unit => !SLOW.includes(unit))
+/** Words on the command line name files of the suite. */
+const units = given.length > 0 ? given : usual
 
 function count(outcomes: readonly Outcome[], kind: Outcome['kind']): number {
   return outcomes.filter(outcome => outcome.kind === kind).length
