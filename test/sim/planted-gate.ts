@@ -9,6 +9,7 @@ import type { Planted } from './planted-bug.ts'
 const MAIN = 'test/sim/main.ts'
 /** A replacement that no longer fits the code fails every test, and so shows nothing. */
 const OUTDATED = /ReferenceError|SyntaxError|has the text to be replaced/
+const NO_RUN = 'the simulator has ended without a result'
 
 type Verdict = { readonly caught: boolean; readonly by: string }
 type Seeds = Extract<Planted['caughtBy'], { seeds: string }>
@@ -47,32 +48,41 @@ async function* linesOf(args: readonly string[], env = {}): AsyncGenerator<strin
   }
 }
 
-async function* runsOf(seeds: string, flags: readonly string[]) {
-  for await (const line of linesOf([MAIN, '--seeds', seeds, '--part', '0/1', ...flags]))
-    yield JSON.parse(line) as { seed: number; failure: string | null }
+type Outcome = { readonly seed: number; readonly failure: string | null }
+
+/** The first of the seeds that fails, or else the last that has run. */
+async function runSeeds(from: number, to: number, flags: readonly string[]): Promise<Outcome> {
+  let outcome: Outcome | undefined
+  const args = [MAIN, '--seeds', `${from}..${to}`, '--part', '0/1', ...flags]
+  for await (const line of linesOf(args)) {
+    outcome = JSON.parse(line) as Outcome
+    if (outcome.failure !== null) break
+  }
+  return outcome ?? { seed: from, failure: NO_RUN }
 }
 
-/** Seeds, with their flags, that are known to pass without a bug. */
-const passing = new Set<string>()
+/** Runs without a bug, by seed and flags. Many bugs fail the same seed. */
+const cleanRuns = new Map<string, Outcome>()
 
 async function passes(seed: number, flags: readonly string[]): Promise<boolean> {
   const key = `${seed} ${flags}`
-  if (!passing.has(key))
-    for await (const { failure } of runsOf(`${seed}..${seed}`, flags))
-      if (failure === null) passing.add(key)
-  return passing.has(key)
+  const outcome = cleanRuns.get(key) ?? (await runSeeds(seed, seed, flags))
+  cleanRuns.set(key, outcome)
+  return outcome.failure === null
 }
 
 /** A seed counts only if it passes without the bug. */
 async function trySeeds(name: string, { seeds, likely, flags = [] }: Seeds): Promise<Verdict> {
-  for (const range of likely === undefined ? [seeds] : [`${likely}..${likely}`, seeds])
-    for await (const { seed, failure } of runsOf(range, ['--plant', name, ...flags])) {
-      if (failure === null) continue
-      const by = `${['--seed', seed, ...flags].join(' ')}: ${failure.split('\n')[0]}`
-      if (OUTDATED.test(failure)) return { caught: false, by }
-      if (await passes(seed, flags)) return { caught: true, by }
-    }
-  return { caught: false, by: `none of the seeds ${seeds} fails only with the bug` }
+  const ranges = [...(likely === undefined ? [] : [[likely, likely]]), seeds.split('..').map(Number)]
+  for (const [first = 1, last = 1] of ranges) {
+    const { seed, failure } = await runSeeds(first, last, ['--plant', name, ...flags])
+    if (failure === null) continue
+    const by = `${['--seed', seed, ...flags].join(' ')}: ${failure.split('\n')[0]}`
+    if (failure === NO_RUN || OUTDATED.test(failure)) return { caught: false, by }
+    const caught = await passes(seed, flags)
+    return { caught, by: caught ? by : `seed ${seed} fails without the bug, too` }
+  }
+  return { caught: false, by: `none of the seeds ${seeds} fails` }
 }
 
 async function tryTests(name: string, tests: string): Promise<Verdict> {
