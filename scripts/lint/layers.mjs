@@ -4,7 +4,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 
-/** What each folder may import. src/node and src/main.ts compose all of them. */
+/** What each folder may import. src/node and src/program.ts compose all of them. */
 const IMPORTS = {
   base: '',
   raft: 'base',
