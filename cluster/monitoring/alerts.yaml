@@ -240,7 +240,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The backup has a new gap, whose times cannot be restored.
-          action: "`slotcast backup list` shows the times and the cause. The backup goes on by itself."
+          action: "`slotcast backup list` shows the times and the cause. The backup resumes automatically."
           runbook: docs/monitoring.md#slotcastbackupgap
 
       - alert: SlotcastBackupDamaged

@@ -11,7 +11,7 @@ export const CURES = {
   paused:
     'Free or enlarge its volume, or let workers drain the backlog. It then catches up by itself. Until then, stop no other node (docs/sizing.md)',
   'small-memory':
-    'Give it as much memory as the others (node.memory_bytes), or delete data. Stopping it lets the others go on (docs/sizing.md)',
+    'Give it as much memory as the others (node.memory_bytes), or delete data. Stopping it lets the others resume (docs/sizing.md)',
   slow: 'Check its disk and the load on its machine, or replace the node (docs/recovery.md)',
   extents:
     'Check its disk, and start the nodes that are down. See "Damaged entries of a stream" in docs/recovery.md',

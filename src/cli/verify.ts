@@ -103,7 +103,7 @@ function print(report: Report, directory: string): string {
   lines.push(
     damaged === 0 && report.faults.length === 0
       ? 'ok: all records and snapshots are intact'
-      : `damaged: ${damaged} of ${report.shards.length} shards; starting the node repairs them if another replica has a sound copy`,
+      : `damaged: ${damaged} of ${report.shards.length} shards; starting the node repairs them if another replica has an intact copy`,
   )
   return `${lines.join('\n')}\n`
 }

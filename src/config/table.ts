@@ -249,7 +249,7 @@ export const OPTIONS = {
     kind: 'duration',
     default: 3_000,
     range: [0, 3_600_000],
-    doc: 'How long a replica’s disk may be full before its shard [goes on without it](../sizing.md#a-full-disk). There is no wait once it falls behind or has used half of its reserve. 0 means never.',
+    doc: 'How long a replica’s disk may be full before its shard [continues without it](../sizing.md#a-full-disk). There is no wait once it falls behind or has used half of its reserve. 0 means never.',
   },
   'cluster.storage.extent_bytes': {
     kind: 'size',

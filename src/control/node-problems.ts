@@ -30,7 +30,7 @@ export class NodeProblems {
     this.#symptoms = symptoms
     metrics.series({
       name: 'node_problem',
-      help: '1 while this node has a problem of this kind. The labels name the node and the cure.',
+      help: '1 while this node has a problem of this kind. The labels name the node and the fix.',
       read: () => {
         const found = new Set(this.all.map(({ kind }) => kind))
         return Object.entries(CURES).map(([kind, cure]) => [

@@ -382,7 +382,7 @@ function hasPassed(feed: Feed, mark: Mark | undefined): boolean {
 }
 
 function refusalOf(text: string): LoadRefused {
-  const old = `${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`
+  const old = `${TOO_OLD}. To continue, ${HOW_TO_UPGRADE}`
   return new LoadRefused(NOT_UPGRADED.matches(text) ? old : `the target refuses the load: ${text}`)
 }
 

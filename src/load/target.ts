@@ -246,7 +246,7 @@ export async function inspectTarget(
     const isOld =
       error instanceof LoadError &&
       clientErrorOf(`ERR ${error.message}`).reason === 'UNKNOWN_SUBCOMMAND'
-    throw isOld ? new LoadRefused(`${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`) : error
+    throw isOld ? new LoadRefused(`${TOO_OLD}. To continue, ${HOW_TO_UPGRADE}`) : error
   })
   const shards = await Promise.all(status.shards.map(shard => shardStatus(target, shard)))
   return {

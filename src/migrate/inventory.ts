@@ -161,7 +161,7 @@ export class Inventory {
     const { selection } = this.options
     for (const database of selection.only)
       if (!this.isRefused && !this.databases.has(selection.databaseOf(database)))
-        this.warn(`--only-db names database ${database}, from which no key comes along`)
+        this.warn(`--only-db names database ${database}, from which no key is migrated`)
   }
 
   /** Call it after the last key. A target with keys cannot tell what will be free. @returns the new warnings */
@@ -202,7 +202,7 @@ export function spellRefusals(refusals: readonly Refusal[]): string {
       text,
       ...keys.map(key => `    ${key}`),
       ...(keys.length > 0 && count > keys.length ? [`    and ${count - keys.length} more`] : []),
-      `  To go on, ${remedy}.`,
+      `  To continue, ${remedy}.`,
     ])
     .join('\n')
 }

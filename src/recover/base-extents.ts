@@ -50,16 +50,16 @@ export class BaseExtents {
   refuseUnless(forgotten: readonly string[]): void {
     const needless = forgotten.find(name => this.lost.every(lost => lost.name !== name))
     if (needless !== undefined) {
-      const text = `--forget-extent ${needless}: it has a sound copy, or no snapshot needs it. Leave it out`
+      const text = `--forget-extent ${needless}: it has an intact copy, or no snapshot needs it. Leave it out`
       throw new OperationalError('CONFIG', text)
     }
     const left = this.lost.filter(({ name }) => !forgotten.includes(name))
     if (left.length === 0) return
     const lines = left.map(lost => `  shard ${lost.shard}: ${lostText(lost)}`)
     const text = [
-      'no directory has a sound copy of:',
+      'no directory has an intact copy of:',
       ...lines,
-      `To go on without, add ${this.flags}`,
+      `To continue without them, add ${this.flags}`,
     ]
     throw new OperationalError('CONFIG', text.join('\n'))
   }

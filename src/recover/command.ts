@@ -33,7 +33,7 @@ function say(text: string): void {
 export function addRecoverCommand(program: Command): void {
   const recover = program
     .command('recover')
-    .description('restore a cluster that cannot start by itself (docs/recovery.md)')
+    .description('recover a cluster that cannot start by itself (docs/recovery.md)')
   recover
     .command('plan')
     .description(
@@ -58,7 +58,7 @@ export function addRecoverCommand(program: Command): void {
     .option('--skip <shard/index>', 'skip a log entry that no node can apply', parseEntry)
     .option(
       '--forget-extent <name>',
-      'drop the entries of an extent that has no sound copy; may be repeated',
+      'drop the entries of an extent that has no intact copy; may be repeated',
       addExtent,
     )
     .option(

@@ -64,7 +64,7 @@ function printFinding(finding: ShardFinding, lost: readonly LostExtent[]): strin
       (copy, i) => `  n${copy.node}${i === 0 ? ', the best copy' : ''}: ${printCopy(copy)}`,
     ),
     ...missing.map(node => `  n${node}: no directory was given`),
-    ...lost.map(each => `  no sound copy of ${lostText(each)}`),
+    ...lost.map(each => `  no intact copy of ${lostText(each)}`),
   ].join('\n')
 }
 
@@ -80,6 +80,6 @@ function verdictOf(shards: readonly ShardFinding[], extents: BaseExtents): strin
   const what = isServed ? 'have lost entries' : 'cannot serve again by themselves'
   return [
     `These nodes ${what}. If any other directory or copy is left, add it: it may have more.`,
-    `To go on without what is missing: slotcast recover apply ${flags} --out NEW_DIR DIR...`,
+    `To continue without what is missing: slotcast recover apply ${flags} --out NEW_DIR DIR...`,
   ].join('\n')
 }

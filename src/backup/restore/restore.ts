@@ -144,7 +144,7 @@ class Restore {
     const state = this.#state
     const { keys, control, isReadOnly } = this.#options
     const busy = obstacleOf({ ...state, keys: 0 }, name, control)
-    if (busy !== null) throw new Refused(`${busy.text}. To go on, ${busy.remedy}`)
+    if (busy !== null) throw new Refused(`${busy.text}. To continue, ${busy.remedy}`)
     const used = keys !== null || (state.isBlank && state.hasJoins) ? null : obstacleOf(state, name)
     if (used === null) return
     const beside = `add --keys '*'${isReadOnly ? ' and leave out --read-only' : ''}`

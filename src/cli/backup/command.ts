@@ -14,7 +14,7 @@ const collect = (value: string, previous: readonly string[] = []): string[] => [
 export function addBackupCommands(program: Command): void {
   // These flags may stand before or after the command.
   const backup = addAccessFlags(addAddressFlags(program.command('backup')))
-    .description('back up a running cluster, and look into a backup')
+    .description('back up a running cluster, and inspect backups')
     .option('--json', 'print JSON')
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(slotcast backup --help shows the commands)')
@@ -27,21 +27,22 @@ export function addBackupCommands(program: Command): void {
 function addAgentCommands(backup: Command): void {
   const load = () => import('./backing-up.ts')
   addAgentFlags(backup.command('now <store>'))
-    .description('store all that was acknowledged until now')
-    .option('--keep <duration>', 'then remove what no restore of so long a time needs')
+    .description('back up all acknowledged writes, and exit')
+    .option('--keep <duration>', 'retention: afterwards, prune what only older restores need')
     .option('--full', 'store all data again, so that the new point needs no earlier object')
     .action(async (store: string, _, command: Command) =>
       (await load()).nowCommand(backup, store, command.optsWithGlobals()),
     )
   addAgentFlags(backup.command('run <store>'))
-    .description('go on storing new writes, until Ctrl-C')
+    .description('back up continuously, until Ctrl-C')
     .option('--every <duration>', 'time between two rounds', '10s')
     .addOption(
-      new Option('--cron <rule>', "in place of --every, as in '0 3 * * * Europe/Berlin'").conflicts(
-        'every',
-      ),
+      new Option(
+        '--cron <rule>',
+        "a schedule instead of --every, as in '0 3 * * * Europe/Berlin'",
+      ).conflicts('every'),
     )
-    .option('--keep <duration>', 'how far back a restore can go', '7d')
+    .option('--keep <duration>', 'retention: how far back a restore can go', '7d')
     .option('--verify-every <duration>', 'check the store with a replay; 0: never', '24h')
     .option('--metrics <host:port>', 'serve /metrics for Prometheus')
     .action(async (store: string, _, command: Command) =>
@@ -65,9 +66,9 @@ function addReadingCommands(backup: Command): void {
   addStoreFlags(backup.command('find <store>'), true)
     .description('search the stored writes, for `restore --before`')
     .option('--since <when>', 'a time, or a duration before now', '1h')
-    .option('--until <when>', 'the same for the end')
+    .option('--until <when>', 'the end of the search, in the same form')
     .option('--command <name>', 'only this command; may be repeated', collect)
-    .option('--key <pattern>', 'only commands with such a key')
+    .option('--key <pattern>', 'only commands with a matching key')
     .option('--limit <n>', 'show only the newest ones', '100')
     .action(async (store: string, _, command: Command) => {
       // The flag of TLS has the same name, and takes the value. This command needs no TLS.
@@ -82,13 +83,19 @@ function addRestoreCommand(program: Command): void {
   const only = (flags: string, help: string, ...others: string[]): Option =>
     new Option(flags, help).conflicts(others)
   addMomentFlags(addStoreFlags(command, true))
-    .description('load a backup into an empty cluster, or some keys into one that serves')
+    .description('load a backup into an empty cluster, or some keys into a live one')
     .option('--dry-run', 'check the backup and the cluster, and say what would happen')
-    .option('--users', 'also set the users, except `default` and your own')
-    .addOption(only('--read-only', 'refuse writes and stop time, until `ctl load end`', 'keys'))
+    .option('--users', 'also restore users and their quotas, except `default` and your own')
+    .addOption(
+      only(
+        '--read-only',
+        'without --keys: refuse writes and pause expiry, until `ctl load end`',
+        'keys',
+      ),
+    )
     .option(
       '--keys <pattern>',
-      "these keys, or '*', beside live ones; queues get their lost jobs; may be repeated",
+      "restore these keys, or '*', into a live cluster, with the lost jobs of queues; may be repeated",
       collect,
     )
     .addOption(
@@ -128,16 +135,21 @@ export async function withHeap<T>(load: () => Promise<T>): Promise<T> {
 
 function addAgentFlags(command: Command): Command {
   return addStoreFlags(command, false)
-    .option('--sparse', 'store snapshots and not all writes, so only the rounds can be restored')
+    .option('--sparse', 'store snapshots without the log, so only the rounds can be restored')
     .option('--single-agent', 'accept a store that ignores If-None-Match: no other agent uses it')
 }
 
 /** The flags of store-flags.ts. */
 export function addStoreFlags(command: Command, reads: boolean): Command {
   command
-    .option('--s3-endpoint <url>', 'for another server than Amazon S3')
+    .option('--s3-endpoint <url>', 'the URL of an S3-compatible server')
     .option('--s3-region <name>', 'the region of the bucket')
-  return reads ? command.option('--cluster <id>', 'if the store has several clusters') : command
+  return reads
+    ? command.option(
+        '--cluster <id>',
+        'the ID of the cluster, or its start, if the store has several',
+      )
+    : command
 }
 
 /** The flags of moment-flags.ts. */
@@ -148,9 +160,10 @@ export function addMomentFlags(command: Command): Command {
       'the state at this time, as in 2026-12-26T14:02:00Z (default: the newest)',
     )
     .addOption(
-      new Option('--before <command...>', 'the state before these, from `backup find`').conflicts(
-        'at',
-      ),
+      new Option(
+        '--before <command...>',
+        'the state before these commands, from `backup find`',
+      ).conflicts('at'),
     )
-    .option('--work-dir <dir>', 'keep downloads and long streams there meanwhile')
+    .option('--work-dir <dir>', 'directory for downloads and long streams')
 }

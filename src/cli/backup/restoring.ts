@@ -118,7 +118,7 @@ async function confirm({ counts, time }: RestorePlan): Promise<void> {
   const what = `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`
   if (!process.stdin.isTTY) refuse(`${what}. To accept this, add --yes`)
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
-  const answer = await terminal.question(`${what}. Go on? [y/N] `).catch(() => '')
+  const answer = await terminal.question(`${what}. Continue? [y/N] `).catch(() => '')
   terminal.close()
   if (!/^y(es)?$/i.test(answer.trim())) refuse('nothing was loaded')
 }
@@ -207,7 +207,7 @@ function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control:
   if (due.length > 0)
     lines.push(['Time catches up when the cluster serves them:', ...due].join('\n'))
   if (flags.readOnly && loaded !== null)
-    lines.push(`Clients can read. \`${control} load end\` lets them write, and lets time go on.`)
+    lines.push(`Clients can read. \`${control} load end\` lets them write, and resumes expiry.`)
   return [...lines, ...warnings.map(warning => `warning: ${warning}`), shortfallOf(outcome) ?? []]
     .flat()
     .join('\n')

@@ -53,7 +53,7 @@ function readSeconds(text: string): number | Error {
 export function addBenchCommand(program: Command): void {
   const one = numberFrom(1)
   addAccessFlags(program.command('bench'))
-    .description('load a running cluster and print throughput and latencies')
+    .description('benchmark a running cluster and print throughput and latencies')
     .option('--address <host:port>', 'any node: its gRPC address, with --resp its RESP address')
     .option('--resp', 'speak RESP instead of a gRPC Session')
     .addOption(
@@ -76,7 +76,7 @@ export function addBenchCommand(program: Command): void {
       128,
     )
     .option('--keys <n>', 'streams, used in turn', one, 3)
-    .option('--key-prefix <text>', 'their names begin with this', 'bench')
+    .option('--key-prefix <text>', 'prefix of the stream names', 'bench')
     .option(
       '--warmup <time>',
       'time that is not measured, in seconds or with a unit',

@@ -48,7 +48,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       ['shards', 'shards, their slots, leaders, replicas, sizes and load'],
       ['slots [key]', 'the owners of all slots, or of the slot of a key'],
       ['keyslot <key>', 'slot of a key, and who serves it'],
-      ['topology', 'the whole map as JSON'],
+      ['topology', 'the cluster topology as JSON'],
       ['users', 'users on each node: what they use of their quotas, and what was refused'],
       ['readmit <node>', 'readmit a node that lost its data directory: docs/recovery.md'],
       [
@@ -112,7 +112,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     rows: [
       [
         'load [action]',
-        'the load of keys by `slotcast migrate`; `end` keeps its keys, `abort` removes them',
+        'the migration or restore in progress; `end` keeps its keys, `abort` removes them',
       ],
     ],
   },

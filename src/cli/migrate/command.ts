@@ -5,13 +5,13 @@ import { addAccessFlags } from '../access-flags.ts'
 import { addAddressFlags } from '../ctl/target.ts'
 
 const EPILOGUE = `
-Exit codes: 0 done, 1 failed, 10 something cannot come along, or the two sides differ.
+Exit codes: 0 done, 1 failed, 10 something cannot be migrated, or the two sides differ.
 See docs/moving.md.`
 
 export function addMigrateCommands(program: Command): void {
   // These flags name the target, and may stand before or after the command.
   const migrate = addAccessFlags(addAddressFlags(program.command('migrate')))
-    .description('bring the data of Redis or Valkey into a cluster')
+    .description('migrate data from Redis or Valkey into a cluster')
     .option('--json', 'print JSON')
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(slotcast migrate --help shows the commands)')
@@ -23,14 +23,18 @@ export function addMigrateCommands(program: Command): void {
 function addFollowCommands(migrate: Command): void {
   const load = () => import('./following.ts')
   addSelectionFlags(addSourceFlags(addWorkDirFlag(migrate.command('follow'))))
-    .description('copy a running server into an empty cluster, and keep up with its writes')
+    .description('copy a running server into an empty cluster, and replicate its writes')
     .option('--scripts <dir>', 'put the .lua files of this directory into the script cache')
-    .option('--spool-bytes <size>', 'disk for what the target has not taken yet', '16GiB')
+    .option(
+      '--spool-bytes <size>',
+      'disk space for buffering writes while the target is behind',
+      '16GiB',
+    )
     .action(async (_, command: Command) =>
       (await load()).followCommand(migrate, command.optsWithGlobals()),
     )
   addWorkDirFlag(migrate.command('status'))
-    .description('show how far `follow` is')
+    .description('show the progress and lag of `follow`')
     .action(async (_, command: Command) =>
       (await load()).statusCommand(migrate, command.optsWithGlobals()),
     )
@@ -48,19 +52,19 @@ function addFollowCommands(migrate: Command): void {
       (await import('./cutting-over.ts')).cutoverCommand(migrate, command.optsWithGlobals()),
     )
   addWorkDirFlag(migrate.command('abort'))
-    .description('give up following, and remove all keys from the target')
+    .description('cancel the migration, and remove all keys from the target')
     .action(async (_, command: Command) =>
       (await load()).abortCommand(migrate, command.optsWithGlobals()),
     )
 }
 
 function addWorkDirFlag(command: Command): Command {
-  return command.requiredOption('--work-dir <dir>', 'the directory of this move')
+  return command.requiredOption('--work-dir <dir>', 'the working directory of this migration')
 }
 
 function addFileCommands(migrate: Command): void {
   addSelectionFlags(addSourceFlags(migrate.command('check [file...]')))
-    .description('say what would come along from RDB files or a server; changes nothing')
+    .description('report what would be migrated from RDB files or a server; changes nothing')
     .option('--writers-stopped', 'with --from: check for `cutover --writers-stopped`')
     .option('--users', 'with --from: check for `cutover --users`')
     .action(async (paths: string[], _, command: Command) =>
@@ -103,13 +107,13 @@ function addSelectionFlags(command: Command): Command {
   return command
     .option(
       '--only-db <numbers>',
-      'take only these databases of the source, as in 10 or 0,3',
+      'migrate only these databases of the source, as in 10 or 0,3',
       collect,
     )
     .option(
       '--db <from:to>',
-      'put a database into another one, as in 3:0; may be repeated',
+      'map a source database to a target database, as in 3:0; may be repeated',
       collect,
     )
-    .option('--skip-keys <pattern>', 'leave out the keys that match; may be repeated', collect)
+    .option('--skip-keys <pattern>', 'skip the keys that match; may be repeated', collect)
 }

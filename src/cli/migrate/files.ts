@@ -58,8 +58,8 @@ export function check(
     else if (target) await inventory.checkRoom(target, askNodes(migrate))
     if (target === null && [...inventory.databases.keys()].some(database => database !== 0))
       inventory.warn('a cluster with slots has only database 0: use one without slots, or --db')
-    const verdict = `ok: ${counted(inventory.keys, 'key')} can come along`
-    report(flags, progress, inventory, verdict, 'This cannot come along as it is.')
+    const verdict = `ok: ${counted(inventory.keys, 'key')} can be migrated`
+    report(flags, progress, inventory, verdict, 'This cannot be migrated as it is.')
   })
 }
 

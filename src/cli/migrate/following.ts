@@ -36,7 +36,7 @@ const ENDINGS: Readonly<Record<FollowResult['outcome'], string>> = {
   ended: 'The load has ended, and no write of the source was seen since.',
   aborted: 'The load was aborted.',
   stopped:
-    'Stopped, and the load stays open. The same command goes on, and `slotcast migrate abort` empties the target.',
+    'Stopped, and the load stays open. The same command resumes it, and `slotcast migrate abort` empties the target.',
 }
 
 function planFlagsOf(flags: FollowFlags): PlanFlags {

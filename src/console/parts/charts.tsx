@@ -15,7 +15,7 @@ const SERIES = {
   length: { title: 'Length', hint: 'Stored entries', format: count, brief: compact },
   lag: { title: 'Lag', hint: 'Entries that no consumer has received yet', format: count, brief: compact },
   pending: { title: 'Pending', hint: 'Entries that were delivered and not acknowledged', format: count, brief: compact },
-  writeP99Ms: { title: 'Write, p99', hint: 'The time within which 99 % of writes are answered', format: duration },
+  writeP99Ms: { title: 'Write, p99', hint: 'p99 latency: 99% of writes are answered within this time', format: duration },
 }
 
 type Props = {

@@ -63,7 +63,7 @@ export async function proveClosed(client: RespClient, primary: Primary): Promise
     const error = await errorOf(client, args)
     if (/\bNOREPLICAS\b/.test(error)) continue
     const text = (outcome: string): string =>
-      `${CANNOT_CLOSE}: ${client.address} ${outcome}\n  To go on, ${STOP_WRITERS}.`
+      `${CANNOT_CLOSE}: ${client.address} ${outcome}\n  To continue, ${STOP_WRITERS}.`
     if (error === '') throw new StillOpen(text(`still takes ${what}`))
     throw new Refused(text(`answers ${what} with ${error}`))
   }

@@ -120,7 +120,7 @@ function withWayOn(error: unknown): unknown {
   const isOfLoad = error instanceof LoadError || error instanceof LoadRefused
   if (!isOfLoad || !BROKEN_LOAD.matches(error.message)) return error
   return new Refused(
-    `${escapeHidden(error.message)}\n  To go on, run \`slotcast migrate abort\`, and then \`follow\` again, with --skip-keys PATTERN for a key that cannot come along.`,
+    `${escapeHidden(error.message)}\n  To continue, run \`slotcast migrate abort\`, and then \`follow\` again, with --skip-keys PATTERN for a key that cannot be migrated.`,
   )
 }
 

@@ -237,7 +237,7 @@ export class Translator {
     const of = key === undefined ? '' : ` for the key ${spellKey(key)}`
     const reason = spellName(Buffer.from(why.replace(/^ERR /, '')), 300)
     return new Refused(
-      `the source has run ${command}${of} at offset ${this.#offset}, which cannot come along: ${reason}\n  To go on without the key, run the command again with --skip-keys PATTERN.`,
+      `the source has run ${command}${of} at offset ${this.#offset}, which cannot be migrated: ${reason}\n  To continue without the key, run the command again with --skip-keys PATTERN.`,
     )
   }
 }

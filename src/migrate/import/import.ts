@@ -50,7 +50,7 @@ export async function importFiles(
   const name = importName(files)
   const state = await stateOf(target)
   const obstacle = obstacleOf(state, name, options.control)
-  if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
+  if (obstacle !== null) throw new Refused(`${obstacle.text}. To continue, ${obstacle.remedy}`)
   const wanted = {
     selection,
     hasSlots: state.hasSlots,

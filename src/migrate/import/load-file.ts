@@ -29,7 +29,7 @@ export type LoadFileOptions = {
 }
 
 /**
- * Keys that cannot come along are left out, and noted in `inventory`: look at its `isRefused` afterwards.
+ * Keys that cannot be migrated are left out, and noted in `inventory`: look at its `isRefused` afterwards.
  *
  * @returns the scanner at the end of the file
  * @throws Refused if the file is damaged, and what the load throws
@@ -74,7 +74,7 @@ function begin(load: FileSink, item: RdbKey, scanner: RdbScanner, inventory: Inv
     return false
   }
   if (item.hasMetadata)
-    inventory.warn('modules have attached data to some keys; the keys come along without it')
+    inventory.warn('modules have attached data to some keys; the keys are migrated without it')
   const held = Math.min(expiry, Number.MAX_SAFE_INTEGER)
   load.beginKey(inventory.options.selection.databaseOf(database), key, type.kind, held)
   return true
@@ -106,7 +106,7 @@ async function loadOther(
   inventory: Inventory,
 ): Promise<void> {
   if (item.kind === 'module')
-    inventory.warn(`the module ${item.name} has data outside of keys, which does not come along`)
+    inventory.warn(`the module ${item.name} has data outside of keys, which is not migrated`)
   else if (item.kind === 'library') await load.library(item.code)
   else load.script(item.code)
 }

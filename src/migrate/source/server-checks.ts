@@ -85,7 +85,7 @@ export async function checkSettings(client: RespClient, inventory: Inventory): P
       `is Valkey: scripts that use its global \`server\` fail until the target has cluster version ${SERVER_ALIAS_LEVEL}`,
     )
   const events = await settingOf(client, 'notify-keyspace-events')
-  if (events !== '') warn(`has notify-keyspace-events ${events}, and settings do not come along`)
+  if (events !== '') warn(`has notify-keyspace-events ${events}, and settings are not migrated`)
   const before = Date.now()
   const [seconds, micros] = itemsOf(await optional(client.call('TIME')))
   const time = Number(`${seconds}`) * 1000 + Number(`${micros}`) / 1000
@@ -114,7 +114,7 @@ export async function checkCutover(
   ): void => {
     if (refuses) for (const item of items) inventory.refuse(text, item, () => text, remedy)
     else if (items.length > 0)
-      inventory.warn([text, ...items].join('\n    ').concat(`\n  To go on, ${remedy}.`))
+      inventory.warn([text, ...items].join('\n    ').concat(`\n  To continue, ${remedy}.`))
   }
   const denied = [...unreadable]
   for (const primary of primaries)

@@ -205,7 +205,7 @@ test('a primary with another history replaces a copy that is under way', { skip 
   assert.deepEqual([(await running).outcome, await client.command('GET', 'new')], ['ended', '1'])
 })
 
-test('a write that cannot come along stops it by name, and --skip-keys goes on', {
+test('a write that cannot be migrated stops it by name, and --skip-keys goes on', {
   skip,
 }, async t => {
   const rig = await rigOf(t)

@@ -103,7 +103,7 @@ test('a target below cluster version 8 is refused with the way on', async () => 
   )
 })
 
-test('nothing is loaded if the last file is damaged, or has a key that cannot come along', async () => {
+test('nothing is loaded if the last file is damaged, or has a key that cannot be migrated', async () => {
   const { load } = await inspectTarget(client)
   const cut = scratch.write('cut.rdb', rdbFile(strings(['a'])).subarray(0, -3))
   await assert.rejects(importPaths([...HALVES, cut]), {

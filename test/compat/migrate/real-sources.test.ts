@@ -143,7 +143,7 @@ test('Redis 6.2.6 is refused until its writers are stopped, and then loses nothi
   const writers = startWriters(t, rig)
   assert.match(await refusals(rig.real.source), reason)
   const check = ['check', '--from', rig.real.url, '--writers-stopped']
-  assert.match(await ended(migrate(cluster, check)), /^0 .*ok: 2 keys can come along/s)
+  assert.match(await ended(migrate(cluster, check)), /^0 .*ok: 2 keys can be migrated/s)
   await follow(rig)
   assert.match(rig.said.join(), reason)
   await assert.rejects(move(rig), /still takes a script's write/)

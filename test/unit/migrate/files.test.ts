@@ -143,7 +143,7 @@ test('a value that a node would not take is refused, though the checksum is righ
   await refused([rdbFile([1, 'hollow', 0])], /in the key hollow: the value is empty/)
 })
 
-test('what cannot come along is refused with its count and first ten keys, until flags leave it out', async () => {
+test('what cannot be migrated is refused with its count and first ten keys, until flags leave it out', async () => {
   const long = 'n'.repeat(64 * 1024 + 1)
   const file = rdbFile([
     names(12, 'json').map(key => [7, key, MODULE, MODULE_ITEMS]),

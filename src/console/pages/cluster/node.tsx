@@ -146,7 +146,7 @@ export function addNode(): Action {
         <div class="says">
           <p>
             Start the node with an empty data directory, with the cluster's shared configuration and
-            secrets, and with these settings in place of <code>node.seeds</code>. The token is shown
+            secrets, and with these settings instead of <code>node.seeds</code>. The token is shown
             only once.
           </p>
           <pre class="secret">{`node:\n  join: ${joinAddresses.join(',')}\n  join_token: ${token}`}</pre>
