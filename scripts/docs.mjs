@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { openApi } from '../src/api/openapi.ts'
 import { configurationPage } from '../src/config/page.ts'
+import { cliPage } from './docs/cli-page.ts'
 import { clientCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
 import { errorsPage } from './docs/errors-page.ts'
@@ -10,6 +11,7 @@ import { errorsPage } from './docs/errors-page.ts'
 const pages = [
   ['docs/reference/configuration.md', configurationPage],
   ['docs/reference/commands.md', commandsPage],
+  ['docs/reference/cli.md', cliPage],
   ['docs/reference/errors.md', errorsPage],
   ['docs/reference/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
   ['src/client/command-table.ts', clientCommands],
