@@ -1,4 +1,4 @@
-// The metrics of a node's extents that are read from its parts at each scrape (docs/monitoring.md).
+// The metrics of a node's extents that are read from its parts at each scrape (docs/reference/metrics.md).
 
 import type { Metrics } from '../base/metrics.ts'
 import type { NodeExtents } from '../control/extents/node-extents.ts'

@@ -83,7 +83,7 @@ test('the metrics of a cluster with hostile names', { timeout: 240_000 }, async 
       for (const text of texts) assertClean(t, text)
     })
 
-    await t.test('are those of docs/monitoring.md', () => {
+    await t.test('are those of docs/reference/metrics.md', () => {
       const served = texts[0]?.match(/(?<=^# TYPE )\w+/gm) ?? []
       assert.deepEqual(documentedMetrics('node'), served.toSorted())
     })

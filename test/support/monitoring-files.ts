@@ -29,10 +29,10 @@ export const rules = ruleGroups.flatMap(group => group.rules)
 export const dashboard: Dashboard = JSON.parse(read('dashboard.json'))
 export const prometheusConfig = parse(read('prometheus.yaml'))
 
-/** The sorted names in the tables of docs/monitoring.md. */
+/** The sorted names in the tables of docs/reference/metrics.md. */
 export function documentedMetrics(of: 'node' | 'agent'): string[] {
-  const sections = read('../../docs/monitoring.md')
-    .split(/^### /m)
+  const sections = read('../../docs/reference/metrics.md')
+    .split(/^## /m)
     .filter(section => section.startsWith('The backup agent') === (of === 'agent'))
   const cells = sections.join('').match(/^\| `(slotcast|process|nodejs)_[^|]+/gm) ?? []
   return (cells.join().match(/(?<=`)(slotcast|process|nodejs)_\w+/g) ?? []).toSorted()
