@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { listenAt } from '../../src/testing/ports.ts'
 import { expectExit } from '../support/node-exits.ts'
@@ -14,6 +14,7 @@ const ID = /\d{13}-\d+/g
 /** What shows that a command has done its part, by how it begins. */
 const PRINTS = {
   'npm ci && npm start': /^ready/m,
+  'node hello.mjs': /item: 'book'/,
   'npx slotcast ctl tail': /item=book/,
   'npm run shop': /^The shop is open/m,
   'slotcast dev': /^ready/m,
@@ -64,14 +65,16 @@ function checkSession(block: string): void {
 export async function followReadme(user: Newcomer): Promise<void> {
   const checked = new Set<string>()
   const servers: Running[] = []
+  for (const [, text = '', name = ''] of README.matchAll(/^```js\n(\/\/ (\S+)\n.*?)^```$/gms))
+    writeFileSync(join(user.clone, name), text)
   for (const [, kind, block = ''] of README.matchAll(/^```(sh|console)\n(.*?)^```$/gms)) {
     if (kind === 'console') {
       checkSession(block)
       continue
     }
-    // CI runs the tests itself.
+    // CI runs the tests itself, and test/compose kills the primaries of the profile `jobs`.
     const lines = block.trim().split('\n')
-    for (const line of lines.filter(line => !line.includes('npm test'))) {
+    for (const line of lines.filter(line => !/npm test|^docker /.test(line))) {
       if (line.startsWith('kill -9')) for (const { child } of servers) expectExit(child, 'SIGKILL')
       const running = user.start(line, user.clone)
       if (line.endsWith('until Ctrl-C')) servers.push(running)
