@@ -24,7 +24,6 @@ import {
   useTestCredentials,
 } from '../support/backup/seaweed.ts'
 import { keepsStoreContract } from '../support/backup/store-contract.ts'
-import { variants } from '../support/full.ts'
 import { PROGRAM } from '../support/program.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { SEAWEEDFS } from '../support/redis-servers.ts'
@@ -141,7 +140,7 @@ test('with a node', async t => {
       },
     )
 
-    for (const [name, check] of variants(Object.entries(FAULTY_STORES), 2))
+    for (const [name, check] of Object.entries(FAULTY_STORES))
       await t.test(name, { skip: SEAWEEDFS.missing }, () =>
         check({ ask, address, server: `${seaweed?.endpoint}` }),
       )
