@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fullTest, variants } from '../support/full.ts'
+import { ONLY_FULL, variants } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { NewestSegment } from './wal-files.ts'
@@ -107,70 +107,64 @@ for (const { name, end, harm, says, repaired } of variants(damages)) {
   })
 }
 
-fullTest(
-  'each node of an idle cluster is repaired, although its peers have nothing new',
-  {
-    timeout: 240_000,
-  },
-  async () => {
-    const storage = { segment_bytes: 4 * MiB }
-    await LocalCluster.run({ settings: { storage } }, async cluster => {
-      const load = new Load(cluster, await cluster.keyOfEach('orders'))
-      await load.start()
-      await sleep(1_500)
-      await load.stop()
-      for (const node of cluster.nodes) {
-        await node.terminate()
-        const segment = new NewestSegment(node.dataDir)
-        // The newest that was synced: nearly all of the log is good.
-        const hit = segment.records.findLast(({ next }) => next <= segment.syncedBelow)
-        segment.flip((hit?.next ?? 0) - 1)
-        node.start()
-        await cluster.awaitReady()
-        assert.match(node.log, /the write-ahead log is damaged/)
-      }
-      console.log(`each log damaged in turn, nobody writing: ${await load.judge()}`)
-    })
-  },
-)
-
-fullTest(
-  'a node with a damaged log says so as long as nobody can repair it, and grants no majority',
-  {
-    timeout: 180_000,
-  },
-  async () => {
-    const storage = { segment_bytes: 4 * MiB }
-    await LocalCluster.run({ settings: { storage } }, async cluster => {
-      const load = new Load(cluster, await cluster.keyOfEach('orders'))
-      await load.start()
-      await sleep(2_000)
-      const victim = cluster.node(VICTIM)
-      await victim.terminate()
-      const segment = new NewestSegment(victim.dataDir)
-      const middle = segment.records[segment.records.length >> 1]
-      segment.flip(((middle?.offset ?? 0) + (middle?.next ?? 0)) >> 1)
-      await sleep(1_000)
-      for (const other of cluster.nodes) if (other !== victim) await other.kill()
-      victim.start()
-      await said(() => cluster.readiness(VICTIM), /damaged/)
-      // With one good node there would be a majority, if the damaged one voted.
-      const [good, last] = cluster.nodes.filter(node => node !== victim)
-      good?.start()
-      await sleep(5_000)
-      assert.match((await cluster.readiness(VICTIM)) ?? 'ready', /damaged/)
-      assert.notEqual(
-        await cluster.readiness(good?.number ?? 0),
-        null,
-        'one good node is no majority',
-      )
-      last?.start()
+test('each node of an idle cluster is repaired, although its peers have nothing new', {
+  skip: ONLY_FULL,
+  timeout: 240_000,
+}, async () => {
+  const storage = { segment_bytes: 4 * MiB }
+  await LocalCluster.run({ settings: { storage } }, async cluster => {
+    const load = new Load(cluster, await cluster.keyOfEach('orders'))
+    await load.start()
+    await sleep(1_500)
+    await load.stop()
+    for (const node of cluster.nodes) {
+      await node.terminate()
+      const segment = new NewestSegment(node.dataDir)
+      // The newest that was synced: nearly all of the log is good.
+      const hit = segment.records.findLast(({ next }) => next <= segment.syncedBelow)
+      segment.flip((hit?.next ?? 0) - 1)
+      node.start()
       await cluster.awaitReady()
-      await load.stop()
-      console.log(`damaged, and alone for a while: ${await load.judge()}`)
-    })
-  },
-)
+      assert.match(node.log, /the write-ahead log is damaged/)
+    }
+    console.log(`each log damaged in turn, nobody writing: ${await load.judge()}`)
+  })
+})
+
+test('a node with a damaged log says so as long as nobody can repair it, and grants no majority', {
+  skip: ONLY_FULL,
+  timeout: 180_000,
+}, async () => {
+  const storage = { segment_bytes: 4 * MiB }
+  await LocalCluster.run({ settings: { storage } }, async cluster => {
+    const load = new Load(cluster, await cluster.keyOfEach('orders'))
+    await load.start()
+    await sleep(2_000)
+    const victim = cluster.node(VICTIM)
+    await victim.terminate()
+    const segment = new NewestSegment(victim.dataDir)
+    const middle = segment.records[segment.records.length >> 1]
+    segment.flip(((middle?.offset ?? 0) + (middle?.next ?? 0)) >> 1)
+    await sleep(1_000)
+    for (const other of cluster.nodes) if (other !== victim) await other.kill()
+    victim.start()
+    await said(() => cluster.readiness(VICTIM), /damaged/)
+    // With one good node there would be a majority, if the damaged one voted.
+    const [good, last] = cluster.nodes.filter(node => node !== victim)
+    good?.start()
+    await sleep(5_000)
+    assert.match((await cluster.readiness(VICTIM)) ?? 'ready', /damaged/)
+    assert.notEqual(
+      await cluster.readiness(good?.number ?? 0),
+      null,
+      'one good node is no majority',
+    )
+    last?.start()
+    await cluster.awaitReady()
+    await load.stop()
+    console.log(`damaged, and alone for a while: ${await load.judge()}`)
+  })
+})
 
 async function said(ask: () => Promise<string | null>, what: RegExp): Promise<void> {
   for (let i = 0; i < 200; i += 1) {

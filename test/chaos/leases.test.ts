@@ -4,10 +4,11 @@
 // has order per key, and workers that finish after their lease. SLOTCAST_CHAOS_LEASE_ROUNDS repeats the faults.
 
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkJobs, type JobRules } from '../support/checkers/job-checker.ts'
 import { type Entry, entriesOf } from '../support/delivery/answers.ts'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, Refused } from './connection.ts'
@@ -123,50 +124,44 @@ function wasTaken(keptAt: number, failedAt: number, faults: readonly number[]): 
   return failedAt < end || faults.some(at => at < end && failedAt < at + ELECTION_GRACE_MS)
 }
 
-fullTest(
-  'workers keep their leases through failovers, and each entry has one result',
-  {
-    timeout: 300_000 * ROUNDS,
-  },
-  async () => {
-    await LocalCluster.run({ hasSwitchboard: true }, async cluster => {
-      await cluster.awaitHome()
-      const strict = new JobWorkers(cluster, `${TAG}:strict`)
-      const ordered = new JobWorkers(cluster, `${TAG}:ordered`)
-      const both = [strict, ordered]
-      await strict.open('MAXDELIVERIES 1')
-      await ordered.open('ORDERBY k')
-      hire(strict, { ms: 500, renews: false, finishes: false })
-      hire(ordered, { ms: LEASE_MS + 1000, renews: false, finishes: true })
+test('workers keep their leases through failovers, and each entry has one result', {
+  skip: ONLY_FULL,
+  timeout: 300_000 * ROUNDS,
+}, async () => {
+  await LocalCluster.run({ hasSwitchboard: true }, async cluster => {
+    await cluster.awaitHome()
+    const strict = new JobWorkers(cluster, `${TAG}:strict`)
+    const ordered = new JobWorkers(cluster, `${TAG}:ordered`)
+    const both = [strict, ordered]
+    await strict.open('MAXDELIVERIES 1')
+    await ordered.open('ORDERBY k')
+    hire(strict, { ms: 500, renews: false, finishes: false })
+    hire(ordered, { ms: LEASE_MS + 1000, renews: false, finishes: true })
 
-      const faults = Array.from({ length: ROUNDS }, () => FAULTS).flat()
-      const struck: number[] = []
-      for (const [i, fault] of faults.entries()) {
-        await feed(both, (i + 0.5) / faults.length)
-        const [at] = await Promise.all([
-          strike(cluster, fault),
-          feed(both, (i + 1) / faults.length),
-        ])
-        struck.push(at)
-      }
-      const dead = await complete(strict)
-      assert.deepEqual(await complete(ordered), [])
-      await judge(strict, { maxDeliveries: 1, isOrdered: false })
-      await judge(ordered, { maxDeliveries: 0, isOrdered: true })
+    const faults = Array.from({ length: ROUNDS }, () => FAULTS).flat()
+    const struck: number[] = []
+    for (const [i, fault] of faults.entries()) {
+      await feed(both, (i + 0.5) / faults.length)
+      const [at] = await Promise.all([strike(cluster, fault), feed(both, (i + 1) / faults.length)])
+      struck.push(at)
+    }
+    const dead = await complete(strict)
+    assert.deepEqual(await complete(ordered), [])
+    await judge(strict, { maxDeliveries: 1, isOrdered: false })
+    await judge(ordered, { maxDeliveries: 0, isOrdered: true })
 
-      const ofLiving = dead.filter(({ field }) => strict.keptAt.has(field('@id')))
-      const taken = ofLiving
-        .filter(({ field }) =>
-          wasTaken(Number(strict.keptAt.get(field('@id'))), Number(field('@at')), struck),
-        )
-        .map(({ field }) => field('@history'))
-      assert.deepEqual(taken, [], 'dead letters of living workers')
-      assert.ok(dead.length > ofLiving.length, 'the jobs of the careless worker were dead letters')
-      const again = ordered.history.deliveries.filter(({ job }) => job.before > 0).length
-      assert.ok(again > 0, 'leases have ended')
-      console.log(
-        `${2 * JOBS} jobs, ${faults.length} faults: ${again} delivered again; ${dead.length} dead letters, ${ofLiving.length} of workers that were held up`,
+    const ofLiving = dead.filter(({ field }) => strict.keptAt.has(field('@id')))
+    const taken = ofLiving
+      .filter(({ field }) =>
+        wasTaken(Number(strict.keptAt.get(field('@id'))), Number(field('@at')), struck),
       )
-    })
-  },
-)
+      .map(({ field }) => field('@history'))
+    assert.deepEqual(taken, [], 'dead letters of living workers')
+    assert.ok(dead.length > ofLiving.length, 'the jobs of the careless worker were dead letters')
+    const again = ordered.history.deliveries.filter(({ job }) => job.before > 0).length
+    assert.ok(again > 0, 'leases have ended')
+    console.log(
+      `${2 * JOBS} jobs, ${faults.length} faults: ${again} delivered again; ${dead.length} dead letters, ${ofLiving.length} of workers that were held up`,
+    )
+  })
+})

@@ -6,7 +6,7 @@ import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { PROGRAM } from '../support/program.ts'
 import { LocalCluster } from './cluster.ts'
 import { append, awaitEqual, exchange, said, slotcast } from './operator.ts'
@@ -70,51 +70,48 @@ test('two of three logs with flipped bits: refused, planned, recovered, and told
   })
 })
 
-fullTest(
-  'two of three disks are gone: the third has what it had, and its old directory stays out',
-  {
-    timeout: 300_000,
-  },
-  async () => {
-    await LocalCluster.run({ settings }, async cluster => {
-      const keys = await cluster.keyOfEachShard('orders')
-      const before = await append(cluster, keys, 100)
-      await awaitEqual(cluster, before)
-      const third = cluster.node(3)
-      await third.kill()
-      await append(cluster, keys, 10)
-      for (const number of [1, 2]) {
-        await cluster.node(number).kill()
-        rmSync(cluster.node(number).dataDir, { recursive: true })
-      }
-      const out = join(cluster.directory, 'new')
-      const files = readdirSync(join(third.dataDir, 'wal'))
-      const plan = await slotcast('recover', 'plan', third.dataDir)
-      assert.match(plan.text, /n1: no directory was given/)
-      assert.deepEqual(readdirSync(join(third.dataDir, 'wal')), files)
-      const apply = ['recover', 'apply', '--accept-loss', '--out', out, third.dataDir]
-      await killAmid(apply, `${out}.unfinished`)
-      assert.ok(!existsSync(out))
-      const done = await slotcast(...apply)
-      assert.equal(done.code, 0, done.text)
+test('two of three disks are gone: the third has what it had, and its old directory stays out', {
+  skip: ONLY_FULL,
+  timeout: 300_000,
+}, async () => {
+  await LocalCluster.run({ settings }, async cluster => {
+    const keys = await cluster.keyOfEachShard('orders')
+    const before = await append(cluster, keys, 100)
+    await awaitEqual(cluster, before)
+    const third = cluster.node(3)
+    await third.kill()
+    await append(cluster, keys, 10)
+    for (const number of [1, 2]) {
+      await cluster.node(number).kill()
+      rmSync(cluster.node(number).dataDir, { recursive: true })
+    }
+    const out = join(cluster.directory, 'new')
+    const files = readdirSync(join(third.dataDir, 'wal'))
+    const plan = await slotcast('recover', 'plan', third.dataDir)
+    assert.match(plan.text, /n1: no directory was given/)
+    assert.deepEqual(readdirSync(join(third.dataDir, 'wal')), files)
+    const apply = ['recover', 'apply', '--accept-loss', '--out', out, third.dataDir]
+    await killAmid(apply, `${out}.unfinished`)
+    assert.ok(!existsSync(out))
+    const done = await slotcast(...apply)
+    assert.equal(done.code, 0, done.text)
 
-      exchange(cluster.nodes, out)
-      for (const node of cluster.nodes) node.start()
-      await cluster.awaitReady()
-      await awaitEqual(cluster, before)
+    exchange(cluster.nodes, out)
+    for (const node of cluster.nodes) node.start()
+    await cluster.awaitReady()
+    await awaitEqual(cluster, before)
 
-      // The old directory comes back under its name.
-      await third.kill()
-      rmSync(third.dataDir, { recursive: true })
-      cpSync(`${third.dataDir}.before`, third.dataDir, { recursive: true })
-      third.start()
-      await said(() => cluster.readiness(3), /the cluster knows n3 with another data directory/)
-      await cluster.node(2).kill()
-      await sleep(4_000)
-      assert.notEqual(await cluster.readiness(1), null, 'the old n3 gives no vote')
-    })
-  },
-)
+    // The old directory comes back under its name.
+    await third.kill()
+    rmSync(third.dataDir, { recursive: true })
+    cpSync(`${third.dataDir}.before`, third.dataDir, { recursive: true })
+    third.start()
+    await said(() => cluster.readiness(3), /the cluster knows n3 with another data directory/)
+    await cluster.node(2).kill()
+    await sleep(4_000)
+    assert.notEqual(await cluster.readiness(1), null, 'the old n3 gives no vote')
+  })
+})
 
 /** Runs `slotcast` and kills it as soon as there is something at `path`. */
 async function killAmid(args: readonly string[], path: string): Promise<void> {

@@ -4,8 +4,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
+import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { LocalCluster, type LocalNode } from './cluster.ts'
 import { Load } from './load.ts'
 
@@ -29,56 +30,50 @@ function restore({ dataDir }: LocalNode): void {
 
 for (const old of [[1], [1, 2]]) {
   const names = old.map(number => `n${number}`).join(' and ')
-  fullTest(
-    `${names} with an old copy, started before the only one who knows better: nothing is forgotten`,
-    {
-      timeout: 180_000,
-    },
-    async () => {
-      await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
-        const load = new Load(cluster, await cluster.keyOfEach('orders'))
-        await load.start()
-        await sleep(1_500)
-        for (const number of old) copyOf(cluster.node(number))
-        await cluster.node(2).kill()
-        await sleep(3_000)
-        await load.stop()
-        for (const number of [1, 3]) await cluster.node(number).kill()
-        for (const number of old) restore(cluster.node(number))
-        for (const number of [1, 2]) cluster.node(number).start()
-        const waits = /copy or an old one: .* an answer from n3/
-        for (let i = 0; i < 600; i += 1) {
-          if (waits.test((await cluster.readiness(1)) ?? 'ready')) break
-          await sleep(100)
-        }
-        // Time enough for many elections.
-        await sleep(5_000)
-        assert.match((await cluster.readiness(1)) ?? 'ready', waits)
-        cluster.node(3).start()
-        await cluster.awaitReady()
-        console.log(`${names} went back: ${await load.judge()}`)
-      })
-    },
-  )
-}
-
-fullTest(
-  'all directories copied after a stop, and put back, serve again',
-  {
+  test(`${names} with an old copy, started before the only one who knows better: nothing is forgotten`, {
+    skip: ONLY_FULL,
     timeout: 180_000,
-  },
-  async () => {
+  }, async () => {
     await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
       const load = new Load(cluster, await cluster.keyOfEach('orders'))
       await load.start()
       await sleep(1_500)
+      for (const number of old) copyOf(cluster.node(number))
+      await cluster.node(2).kill()
+      await sleep(3_000)
       await load.stop()
-      for (const node of cluster.nodes) await node.terminate()
-      for (const node of cluster.nodes) copyOf(node)
-      for (const node of cluster.nodes) restore(node)
-      for (const node of cluster.nodes) node.start()
+      for (const number of [1, 3]) await cluster.node(number).kill()
+      for (const number of old) restore(cluster.node(number))
+      for (const number of [1, 2]) cluster.node(number).start()
+      const waits = /copy or an old one: .* an answer from n3/
+      for (let i = 0; i < 600; i += 1) {
+        if (waits.test((await cluster.readiness(1)) ?? 'ready')) break
+        await sleep(100)
+      }
+      // Time enough for many elections.
+      await sleep(5_000)
+      assert.match((await cluster.readiness(1)) ?? 'ready', waits)
+      cluster.node(3).start()
       await cluster.awaitReady()
-      console.log(`all went to copies: ${await load.judge()}`)
+      console.log(`${names} went back: ${await load.judge()}`)
     })
-  },
-)
+  })
+}
+
+test('all directories copied after a stop, and put back, serve again', {
+  skip: ONLY_FULL,
+  timeout: 180_000,
+}, async () => {
+  await LocalCluster.run({ settings: { storage: STORAGE } }, async cluster => {
+    const load = new Load(cluster, await cluster.keyOfEach('orders'))
+    await load.start()
+    await sleep(1_500)
+    await load.stop()
+    for (const node of cluster.nodes) await node.terminate()
+    for (const node of cluster.nodes) copyOf(node)
+    for (const node of cluster.nodes) restore(node)
+    for (const node of cluster.nodes) node.start()
+    await cluster.awaitReady()
+    console.log(`all went to copies: ${await load.judge()}`)
+  })
+})

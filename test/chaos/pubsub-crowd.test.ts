@@ -4,11 +4,12 @@
 // SLOTCAST_CHAOS_CROWD says how many, half of them of each kind.
 
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ChannelOptions, credentials } from '@grpc/grpc-js'
 import { SubscribeRequest, SubscriptionKind } from '../../src/gen/slotcast/v1/pubsub.ts'
 import { PubSubServiceClient } from '../../src/gen/slotcast/v1/pubsub_service.ts'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'
 import { FixedEar, numberAt, payloadOf } from './fixed-subscriber.ts'
@@ -74,66 +75,61 @@ async function until(what: string, subscribers: readonly Ear[], holds: (ear: Ear
   }
 }
 
-fullTest(
-  'a crowd of subscribers on one node all hear what is published on another',
-  {
-    timeout: 300_000,
-  },
-  async t => {
-    const crowd = Number(SLOTCAST_CHAOS_CROWD)
-    await LocalCluster.run({}, async cluster => {
-      const clients: PubSubServiceClient[] = []
-      const since = performance.now()
-      const ofResp: Ear[] = []
-      while (ofResp.length < crowd >> 1) {
-        const dials = Math.min(DIALS, (crowd >> 1) - ofResp.length)
-        const from = ofResp.length
-        const more = Array.from({ length: dials }, (_, k) =>
-          overResp(cluster.respPort(1), from + k),
-        )
-        ofResp.push(...(await Promise.all(more)))
+test('a crowd of subscribers on one node all hear what is published on another', {
+  skip: ONLY_FULL,
+  timeout: 300_000,
+}, async t => {
+  const crowd = Number(SLOTCAST_CHAOS_CROWD)
+  await LocalCluster.run({}, async cluster => {
+    const clients: PubSubServiceClient[] = []
+    const since = performance.now()
+    const ofResp: Ear[] = []
+    while (ofResp.length < crowd >> 1) {
+      const dials = Math.min(DIALS, (crowd >> 1) - ofResp.length)
+      const from = ofResp.length
+      const more = Array.from({ length: dials }, (_, k) => overResp(cluster.respPort(1), from + k))
+      ofResp.push(...(await Promise.all(more)))
+    }
+    const ofGrpc = Array.from({ length: crowd - ofResp.length }, (_, i) => {
+      if (i % STREAMS_A_CONNECTION === 0) {
+        const options: ChannelOptions = { 'grpc.use_local_subchannel_pool': 1 }
+        const secrets = credentials.createInsecure()
+        clients.push(new PubSubServiceClient(cluster.grpcAddress(1), secrets, options))
       }
-      const ofGrpc = Array.from({ length: crowd - ofResp.length }, (_, i) => {
-        if (i % STREAMS_A_CONNECTION === 0) {
-          const options: ChannelOptions = { 'grpc.use_local_subchannel_pool': 1 }
-          const secrets = credentials.createInsecure()
-          clients.push(new PubSubServiceClient(cluster.grpcAddress(1), secrets, options))
-        }
-        return overGrpc(clients.at(-1) as PubSubServiceClient, i)
-      })
-      const subscribers: Ear[] = [...ofResp, ...ofGrpc]
-      await until('subscribed', subscribers, ear => ear.subscribed)
-      const subscribed = performance.now() - since
-      // Interest reaches other nodes some milliseconds later.
-      await sleep(200)
-      const publisher = await Connection.open(cluster.respPort(2))
-      const from = performance.now()
-      for (let n = 0; n < MESSAGES_A_CHANNEL; n += 1) {
-        const payload = payloadOf(0, n, PAYLOAD_BYTES)
-        for (let i = 0; i < CHANNELS; i += 1) await publisher.ask(['PUBLISH', nameOf(i), payload])
-      }
-      await until('heard', subscribers, ear => ear.counts[0] === MESSAGES_A_CHANNEL)
-      t.diagnostic(
-        `${crowd} subscribed in ${Math.round(subscribed)} ms, ` +
-          `${crowd * MESSAGES_A_CHANNEL} messages heard within ${Math.round(performance.now() - from)} ms`,
-      )
-      for (const ear of subscribers) assert.equal(ear.fault, '')
-      const numbers = await publisher.ask(['PUBSUB', 'NUMSUB', nameOf(0)])
-      assert.deepEqual(numbers, [nameOf(0), 0])
-      const here = await Connection.open(cluster.respPort(1))
-      const counts = (await here.ask(['PUBSUB', 'NUMSUB', nameOf(0)])) as [string, number]
-      assert.equal(
-        counts[1],
-        subscribers.filter((_, i) => (i % (crowd >> 1)) % CHANNELS === 0).length,
-      )
-      for (const ear of subscribers) ear.close()
-      for (const client of clients) client.close()
-      await goneFrom(here)
-      here.close()
-      publisher.close()
+      return overGrpc(clients.at(-1) as PubSubServiceClient, i)
     })
-  },
-)
+    const subscribers: Ear[] = [...ofResp, ...ofGrpc]
+    await until('subscribed', subscribers, ear => ear.subscribed)
+    const subscribed = performance.now() - since
+    // Interest reaches other nodes some milliseconds later.
+    await sleep(200)
+    const publisher = await Connection.open(cluster.respPort(2))
+    const from = performance.now()
+    for (let n = 0; n < MESSAGES_A_CHANNEL; n += 1) {
+      const payload = payloadOf(0, n, PAYLOAD_BYTES)
+      for (let i = 0; i < CHANNELS; i += 1) await publisher.ask(['PUBLISH', nameOf(i), payload])
+    }
+    await until('heard', subscribers, ear => ear.counts[0] === MESSAGES_A_CHANNEL)
+    t.diagnostic(
+      `${crowd} subscribed in ${Math.round(subscribed)} ms, ` +
+        `${crowd * MESSAGES_A_CHANNEL} messages heard within ${Math.round(performance.now() - from)} ms`,
+    )
+    for (const ear of subscribers) assert.equal(ear.fault, '')
+    const numbers = await publisher.ask(['PUBSUB', 'NUMSUB', nameOf(0)])
+    assert.deepEqual(numbers, [nameOf(0), 0])
+    const here = await Connection.open(cluster.respPort(1))
+    const counts = (await here.ask(['PUBSUB', 'NUMSUB', nameOf(0)])) as [string, number]
+    assert.equal(
+      counts[1],
+      subscribers.filter((_, i) => (i % (crowd >> 1)) % CHANNELS === 0).length,
+    )
+    for (const ear of subscribers) ear.close()
+    for (const client of clients) client.close()
+    await goneFrom(here)
+    here.close()
+    publisher.close()
+  })
+})
 
 /** Forgets the subscribers that disconnected. */
 async function goneFrom(connection: Connection): Promise<void> {

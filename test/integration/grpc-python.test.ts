@@ -10,7 +10,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { SlowLink } from '../unit/client/slow-link.ts'
 
 const PYTHON = '/usr/bin/python3'
@@ -37,25 +37,21 @@ async function session(run: (addresses: readonly string[]) => Promise<void>): Pr
   )
 }
 
-fullTest(
-  'a Python client made from proto/ does a whole session and follows redirects',
-  {
-    skip: missing(),
-    timeout: 120_000,
-  },
-  async () => {
-    await session(async addresses => {
-      const { stdout } = await promisify(execFile)(PYTHON, [PROGRAM, ...addresses])
-      const done = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
-      assert.equal(done.nodes, addresses.length)
-      assert.equal(done.appended_in_sessions, 8 * 64)
-      if (addresses.length === 1) return
-      assert.ok(done.redirects_by_details > 0, 'redirects were followed from status details')
-      assert.ok(done.redirects_by_trailer > 0, 'redirects were followed from the trailer')
-      assert.ok(done.redirects_in_band > 0, 'redirects were followed within sessions')
-    })
-  },
-)
+test('a Python client made from proto/ does a whole session and follows redirects', {
+  skip: ONLY_FULL || missing(),
+  timeout: 120_000,
+}, async () => {
+  await session(async addresses => {
+    const { stdout } = await promisify(execFile)(PYTHON, [PROGRAM, ...addresses])
+    const done = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
+    assert.equal(done.nodes, addresses.length)
+    assert.equal(done.appended_in_sessions, 8 * 64)
+    if (addresses.length === 1) return
+    assert.ok(done.redirects_by_details > 0, 'redirects were followed from status details')
+    assert.ok(done.redirects_by_trailer > 0, 'redirects were followed from the trailer')
+    assert.ok(done.redirects_in_band > 0, 'redirects were followed within sessions')
+  })
+})
 
 test('cancelled calls, long errors and a slow reply do no harm to a connection of grpcio', {
   skip: missing(),

@@ -12,7 +12,7 @@ import { trialPaths } from '../../src/cli/dev/trial-paths.ts'
 import { connect } from '../../src/client/client.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { makeCertificates } from '../support/certificates.ts'
-import { fullTest } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
 import { until } from '../support/until.ts'
@@ -89,55 +89,49 @@ test('dev --tls prints what its users need, and all of it works', {
   assert.match(String(certificate), /tls:/)
 })
 
-fullTest(
-  'certificates change under load without an error or a new connection',
-  {
-    timeout: 120_000,
-  },
-  async () => {
-    const used = await makeCertificates()
-    const others = [await makeCertificates(), await makeCertificates()]
-    const ca = [used, ...others].map(paths => readFileSync(paths.ca, 'utf8')).join('')
-    await LocalCluster.run({ nodes: 1, tls: used }, async cluster => {
-      const redis = new Redis({ port: cluster.respPort(1), tls: { ca }, retryStrategy: null })
-      const client = await connect({ seeds: [cluster.grpcAddress(1)], tls: { ca } })
-      let [isOver, writes] = [false, 0]
-      const write = async (add: () => Promise<unknown>): Promise<void> => {
-        while (!isOver) {
-          await add()
-          writes += 1
-        }
+test('certificates change under load without an error or a new connection', {
+  skip: ONLY_FULL,
+  timeout: 120_000,
+}, async () => {
+  const used = await makeCertificates()
+  const others = [await makeCertificates(), await makeCertificates()]
+  const ca = [used, ...others].map(paths => readFileSync(paths.ca, 'utf8')).join('')
+  await LocalCluster.run({ nodes: 1, tls: used }, async cluster => {
+    const redis = new Redis({ port: cluster.respPort(1), tls: { ca }, retryStrategy: null })
+    const client = await connect({ seeds: [cluster.grpcAddress(1)], tls: { ca } })
+    let [isOver, writes] = [false, 0]
+    const write = async (add: () => Promise<unknown>): Promise<void> => {
+      while (!isOver) {
+        await add()
+        writes += 1
       }
-      const load = Promise.all([
-        write(() => redis.xadd('resp', '*', 'n', '1')),
-        write(() => client.command('XADD', 'grpc', '*', 'n', '1')),
-      ])
-      const shown = async (): Promise<string> => {
-        const probe = new Redis({ port: cluster.respPort(1), tls: { ca } })
-        await probe.ping()
-        const { stream } = probe as unknown as { stream: import('node:tls').TLSSocket }
-        const print = stream.getPeerX509Certificate()?.toString() ?? ''
-        probe.disconnect()
-        return print
-      }
-      for (const other of others) {
-        copyFileSync(other.certificate, used.certificate)
-        copyFileSync(other.key, used.key)
-        const wanted = readFileSync(other.certificate, 'utf8').trim()
-        await until(async () => (await shown()).trim() === wanted, 'the new one', 30_000, 200)
-        const since = writes
-        await until(() => writes > since + 100, 'the load goes on', 30_000)
-      }
-      isOver = true
-      await load
-      // This client of Redis would not come back.
-      assert.deepEqual([redis.status, client.stats.lost], ['ready', 0])
-      assert.equal(
-        (await redis.xlen('resp')) + Number(await client.command('XLEN', 'grpc')),
-        writes,
-      )
-      redis.disconnect()
-      await client.close()
-    })
-  },
-)
+    }
+    const load = Promise.all([
+      write(() => redis.xadd('resp', '*', 'n', '1')),
+      write(() => client.command('XADD', 'grpc', '*', 'n', '1')),
+    ])
+    const shown = async (): Promise<string> => {
+      const probe = new Redis({ port: cluster.respPort(1), tls: { ca } })
+      await probe.ping()
+      const { stream } = probe as unknown as { stream: import('node:tls').TLSSocket }
+      const print = stream.getPeerX509Certificate()?.toString() ?? ''
+      probe.disconnect()
+      return print
+    }
+    for (const other of others) {
+      copyFileSync(other.certificate, used.certificate)
+      copyFileSync(other.key, used.key)
+      const wanted = readFileSync(other.certificate, 'utf8').trim()
+      await until(async () => (await shown()).trim() === wanted, 'the new one', 30_000, 200)
+      const since = writes
+      await until(() => writes > since + 100, 'the load goes on', 30_000)
+    }
+    isOver = true
+    await load
+    // This client of Redis would not come back.
+    assert.deepEqual([redis.status, client.stats.lost], ['ready', 0])
+    assert.equal((await redis.xlen('resp')) + Number(await client.command('XLEN', 'grpc')), writes)
+    redis.disconnect()
+    await client.close()
+  })
+})
