@@ -55,8 +55,7 @@ function readWithin(bytes: Buffer, read: Read): unknown {
     }
   }
   reader.uint32 = counted(reader.uint32)
-  // A private method of the reader, for all 64-bit numbers.
-  const wide = reader as unknown as { varint64: () => [number, number] }
-  wide.varint64 = counted(wide.varint64)
+  // Packed lists have numbers without tags. The readers of 32 bits all call `uint32`.
+  for (const wide of ['int64', 'uint64', 'sint64'] as const) reader[wide] = counted(reader[wide])
   return read(reader as unknown as Buffer)
 }
