@@ -18,6 +18,9 @@ const FIXED_BYTES = 128 * MiB
 /** Smallest heap. 100 MiB are in use before the first key. */
 const DATA_BYTES_MIN = 160 * MiB
 
+/** V8's flags come and go, and an unknown one ends the start. So only this version is tuned. */
+export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('13.6.')
+
 /**
  * Size of V8's young generation, in MiB: half of the default, which fits the CPU's caches better, while less would
  * need more collections. With 50 connections and 16 XADDs per pipeline, all nodes together spent 5.7 us per
@@ -26,10 +29,23 @@ const DATA_BYTES_MIN = 160 * MiB
 const YOUNG_FLAG = '--max-semi-space-size=8'
 /**
  * Lets V8 collect young objects while it marks the heap in the background. Otherwise each such collection finishes the
- * marking at once, which blocks for half a second with six million objects. An unknown flag would end the
- * start, so only the version of V8 that it is tested with gets it.
+ * marking at once, which blocks for half a second with six million objects.
  */
-const PHASE_FLAGS = process.versions.v8.startsWith('13.6.') ? ['--no-separate-gc-phases'] : []
+const PHASE_FLAGS = IS_TESTED_V8 ? ['--no-separate-gc-phases'] : []
+const TUNING_FLAGS = [
+  // Otherwise every 64 MiB of new buffers start a full collection: five per second at 120,000 XADD/s.
+  '--external-memory-accounted-in-global-limit',
+  // Once a batch of replies has survived, later ones would begin old, and keep their buffers until a full collection.
+  '--no-allocation-site-pretenuring',
+  // Much code runs once for each batch, and each of its rare branches would put the compiler off by 500 calls.
+  '--invocation-count-for-maglev=200',
+  '--minimum-invocations-after-ic-update=20',
+]
+/** The flags of a node that do not shape its heap. */
+export const ENGINE_FLAGS: readonly string[] = [
+  '--expose-gc',
+  ...(IS_TESTED_V8 ? TUNING_FLAGS : []),
+]
 const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size/
 
 /** Bytes of the machine or, if that is less, of the container or slice that this process is in. */
@@ -51,27 +67,29 @@ export function dataBytesOf(memory: number, heapLimit: number): number {
 }
 
 /**
- * Node.js' flags for a node.
+ * Node.js' flags for the heap of a node, or of a tool that holds as much.
  *
  * @param memory    bytes of the machine's memory that it may use
  * @param dataBytes configured limit for data. Null or 0: derived from the memory
  */
-export function flagsFor(memory: number, dataBytes: number | null): readonly string[] {
+export function heapFlagsFor(memory: number, dataBytes: number | null): readonly string[] {
   const heap = Math.max(memory * HEAP_SHARE, (dataBytes ?? 0) / DATA_SHARE)
   const heapMiB = Math.max(HEAP_MIB_MIN, Math.ceil(heap / MiB))
   return [YOUNG_FLAG, ...PHASE_FLAGS, `--max-old-space-size=${heapMiB}`]
 }
 
-/**
- * Restarts this process with the flags that it needs, unless the size of its heap was given. Process id and output
- * stay the same. The parameters are those of `flagsFor`.
- */
-export function giveHeap(memory: number, dataBytes: number | null): void {
+/** All of Node.js' flags for a node. The parameters are those of `heapFlagsFor`. */
+export function flagsFor(memory: number, dataBytes: number | null): readonly string[] {
+  return [...ENGINE_FLAGS, ...heapFlagsFor(memory, dataBytes)]
+}
+
+/** Restarts this process with `flags`, unless the size of its heap was given. Process id and output stay the same. */
+export function giveHeap(flags: readonly string[]): void {
   const given = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`
   // An IPC channel would not survive. Windows and old versions of Node.js have no execve.
   if (HEAP_FLAG.test(given) || process.channel !== undefined || !process.execve) return
-  const flags = [...process.execArgv, ...flagsFor(memory, dataBytes)]
-  process.execve(process.execPath, [process.execPath, ...flags, ...process.argv.slice(1)])
+  const args = [...process.execArgv, ...flags, ...process.argv.slice(1)]
+  process.execve(process.execPath, [process.execPath, ...args])
 }
 
 export function heapLimit(): number {

@@ -17,7 +17,7 @@ import { EXIT_OPERATIONAL, exitWith, handleUncaught } from '../system/exit.ts'
 import { makeLog, type SystemLog, silenceGrpc } from '../system/log.ts'
 import { measureDisk, measureProcess } from '../system/metrics.ts'
 import { systemClock, systemProcesses, systemRandom } from '../system/ports.ts'
-import { makeProcessPort, openFilesMax, tuneCompilers, tuneMemory } from '../system/process.ts'
+import { makeProcessPort, openFilesMax, setMissingFlags } from '../system/process.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
 import { openTracer, type SystemTracer } from '../system/tracer.ts'
 import { PeerTransport } from '../transport/transport.ts'
@@ -51,8 +51,7 @@ type ProcessParts = {
 
 /** Runs a node until a signal. */
 export function serveNode({ config, settings, warnings }: LoadedConfig): void {
-  tuneMemory()
-  tuneCompilers()
+  setMissingFlags()
   setKeySecret(systemRandom.bytes(8))
   const memoryBytes = config.node.memoryBytes ?? machineMemory()
   const log = makeLog(config.node.log.level, config.node.name)

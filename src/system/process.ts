@@ -5,7 +5,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { ProcessPort } from '../base/process.ts'
-import { dataBytesOf, heapLimit } from '../config/memory-plan.ts'
+import { dataBytesOf, ENGINE_FLAGS, heapLimit, IS_TESTED_V8 } from '../config/memory-plan.ts'
 
 const US_PER_SECOND = 1e6
 
@@ -52,8 +52,7 @@ function collectSoon(done: () => void): void {
  * @param memoryBytes the part of the machine's memory that the node may use
  */
 export function makeProcessPort(memoryBytes: number): ProcessPort {
-  // The flag must be set before the context is created.
-  setFlagsFromString('--expose-gc')
+  // After `setMissingFlags`, only a new context has it.
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
   // Dead buffers count as used until the next collection of any kind begins.
   const freeBuffers = (): void => gc({ type: 'minor' })
@@ -95,7 +94,7 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
         done()
       }),
     allowGrowth: percent => {
-      if (percent === growthPercent) return
+      if (percent === growthPercent || !IS_TESTED_V8) return
       growthPercent = percent
       setFlagsFromString(`--heap-growing-percent=${percent}`)
     },
@@ -105,27 +104,7 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
   }
 }
 
-/**
- * Makes V8 optimize sooner. Much of a node's code runs only once for each batch, and each of its rare branches would
- * put the compiler off by another 500 calls.
- */
-export function tuneCompilers(): void {
-  setFlagsFromString('--invocation-count-for-maglev=200')
-  setFlagsFromString('--minimum-invocations-after-ic-update=20')
-}
-
-/**
- * Tunes V8 for a small heap with many short-lived buffers.
- *
- * By default every 64 MiB of new buffers start a full collection. At 120,000 XADD/s there were five per second, and
- * the marking threads took a quarter of each node's CPU. With buffers counted towards the limit of the heap there
- * is one in two seconds, for which one marking thread is enough.
- *
- * Once V8 has seen a batch of replies survive, it would also make all later ones in the old generation, where they keep
- * their buffers until a full collection.
- */
-export function tuneMemory(): void {
-  setFlagsFromString('--external-memory-accounted-in-global-limit')
-  setFlagsFromString('--concurrent-marking-max-worker-num=1')
-  setFlagsFromString('--no-allocation-site-pretenuring')
+/** For a node that `giveHeap` has not restarted: its heap was given, or a process manager holds a channel to it. */
+export function setMissingFlags(): void {
+  for (const flag of ENGINE_FLAGS) if (!process.execArgv.includes(flag)) setFlagsFromString(flag)
 }

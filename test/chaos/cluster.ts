@@ -20,6 +20,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { stringify } from 'yaml'
 import { slotOf } from '../../src/base/slot.ts'
 import type { TrialPaths } from '../../src/cli/dev/trial-paths.ts'
+import { ENGINE_FLAGS } from '../../src/config/memory-plan.ts'
 import { doubleKeys } from '../support/log-lines.ts'
 import { type Exit, expectExit, onUnexpectedExit } from '../support/node-exits.ts'
 import { freePortBase } from '../support/ports.ts'
@@ -223,7 +224,13 @@ export class LocalCluster {
     }
     writeFileSync(join(directory, `n${number}.yaml`), stringify({ node }))
     const heap = heapMiB === undefined ? [] : [`--max-old-space-size=${heapMiB}`]
-    const added = new LocalNode(number, directory, dataDir, [...flags, ...heap], this.#crash.reject)
+    const added = new LocalNode(
+      number,
+      directory,
+      dataDir,
+      [...ENGINE_FLAGS, ...flags, ...heap],
+      this.#crash.reject,
+    )
     this.nodes.push(added)
     return added
   }

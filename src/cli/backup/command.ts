@@ -121,8 +121,8 @@ function addRestoreCommand(program: Command): void {
 
 /** A replay holds a whole shard, so it needs the heap of a node. That may start the process anew. */
 export async function withHeap<T>(load: () => Promise<T>): Promise<T> {
-  const { giveHeap, machineMemory } = await import('../../config/memory-plan.ts')
-  giveHeap(machineMemory(), null)
+  const { giveHeap, heapFlagsFor, machineMemory } = await import('../../config/memory-plan.ts')
+  giveHeap(heapFlagsFor(machineMemory(), null))
   return load()
 }
 

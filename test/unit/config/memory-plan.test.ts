@@ -1,6 +1,7 @@
 // What a node takes of its machine's memory.
 
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { dataBytesOf, flagsFor } from '../../../src/config/memory-plan.ts'
 
@@ -28,4 +29,15 @@ test('a small heap limits the data', () => {
 test('the heap grows with the configured limit for data', () => {
   assert.ok(heapOf(8 * GiB, 12 * GiB) >= 16 * 1024)
   assert.equal(heapOf(8 * GiB, 0), heapOf(8 * GiB, null))
+})
+
+test('another version of V8 gets only flags that Node.js documents', () => {
+  const program = `
+    Object.defineProperty(process.versions, 'v8', { value: '99.1.0' })
+    const { flagsFor } = await import('${new URL('../../../src/config/memory-plan.ts', import.meta.url)}')
+    console.log(flagsFor(2 ** 30, null).filter(flag => !process.allowedNodeEnvironmentFlags.has(flag)))`
+  assert.equal(
+    execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' }),
+    '[]\n',
+  )
 })
