@@ -1,4 +1,6 @@
 // Places in the one build of Lua that the engine accepts. All are addresses or offsets in bytes, unless they say so.
+//
+// docs/internals/lua.md tells how to find them in another build.
 
 /** SHA-1 of `dist/liblua5.1.wasm` in wasmoon-lua5.1 1.18.10. Another build needs another layout and a new level. */
 export const MODULE_SHA1 = 'bbe5457fd6b5bcbf0da875655dc24126fd398391'
