@@ -68,7 +68,7 @@ async function compare(
       judged: ratios(own.map(cpuOfNodes), other.map(cpuOfNodes)),
       bound: most(CPU_RATIO_MAX),
       cpu: cpuOf(own),
-      note: `${rate.toFixed(2)} of the rate of ${LAST_RELEASE}`,
+      note: `${rate.toFixed(2)} of the rate of ${LAST_RELEASE.name}`,
     }),
   )
 }

@@ -1,20 +1,24 @@
-// A cluster of the last release is upgraded node by node under load, with each kind of protection for its peer ports.
+// A cluster of 0.2, whose nodes speak the older protocol, is upgraded node by node under load.
+//
+// SLOTCAST_TEST_FULL=1 adds the other kinds of protection, whose links unit/transport/legacy-frames.test.ts tests.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { Authority } from '../support/authority.ts'
-import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_2,
+} from '../support/earlier-build.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
-import { askAt, entriesOf, fieldOf, Refused } from './connection.ts'
 import { Load } from './load.ts'
-import { askFor, awaitExtents, extentNames, WITHIN_MS } from './long-stream.ts'
-import { slotcast } from './operator.ts'
 import { gaps } from './verdict.ts'
 
-const release = earlierBuild(LAST_RELEASE)
+const release = earlierBuild(RELEASE_0_2)
 const RETRIED = new Set(['MOVED', 'CLUSTERDOWN', 'TRYAGAIN', 'LOADING', 'UNBLOCKED'])
 
 const secret = randomBytes(32).toString('hex')
@@ -28,11 +32,12 @@ const PEERS: Record<string, (node: number) => Record<string, unknown>> = {
 }
 
 for (const [name, peer] of Object.entries(PEERS)) {
-  test(`a rolling upgrade of the last release, with ${name}`, {
+  if (!IS_FULL && name !== 'a secret') continue
+  test(`a rolling upgrade of release 0.2, with ${name}`, {
     skip: release === null && NO_EARLIER_BUILD,
     timeout: 240_000,
   }, async () => {
-    await LocalCluster.run({ main: join(release ?? '', 'src/main.ts'), peer }, async cluster => {
+    await LocalCluster.run({ main: programIn(release ?? ''), peer }, async cluster => {
       const keys = await cluster.keyOfEach('orders')
       const load = new Load(cluster, keys)
       const awaitWrites = (): Promise<void> => {
@@ -58,33 +63,3 @@ for (const [name, peer] of Object.entries(PEERS)) {
     })
   })
 }
-
-test('a long stream of the last release leaves memory once the cluster version rises', {
-  skip: release === null && NO_EARLIER_BUILD,
-  timeout: 240_000,
-}, async () => {
-  await LocalCluster.run({ main: join(release ?? '', 'src/main.ts'), nodes: 1 }, async cluster => {
-    const node = cluster.node(1)
-    const ask = (...args: string[]) => askFor(cluster, 'long', ...args)
-    const values = Array.from({ length: 200 }, (_, i) => `${i}`.padEnd(64 * 1024, 'x'))
-    for (const [i, value] of values.entries()) {
-      // A part comes from a snapshot, and the rest from the log.
-      if (i === 150) assert.equal(await askAt(cluster.respPort(1), ['SAVE']), 'OK')
-      await ask('XADD', 'long', `${i + 1}-0`, 'v', value)
-    }
-    await node.terminate()
-    node.start()
-    await cluster.awaitReady()
-    const early = await ask('XINFO', 'STORAGE', 'long')
-    assert.match(early instanceof Refused ? early.text : '', /not before all nodes are upgraded/)
-    assert.deepEqual(extentNames(node), [])
-
-    const raised = await slotcast('ctl', 'upgrade', '--apply', '--address', cluster.grpcAddress(1))
-    assert.equal(raised.code, 0, raised.text)
-    const storage = await awaitExtents(cluster, 'long', 2)
-    assert.ok(Number(fieldOf(storage, 'memory-entries')) < values.length / 2)
-    await until(() => extentNames(node).length === 2, 'the files are written', WITHIN_MS, 50)
-    const found = entriesOf(await ask('XRANGE', 'long', '-', '+'))
-    assert.ok(found.length === values.length && found.every(({ value }, i) => value === values[i]))
-  })
-})

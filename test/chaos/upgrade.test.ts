@@ -1,12 +1,21 @@
-// An earlier build and this one in one cluster, under load (test/support/earlier-build.ts).
+// The last release and this build in one cluster, under load: the upgrade, the way back, and the end of that way.
+//
+// SLOTCAST_TEST_FULL=1 adds the other builds from 0.2 on.
 
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { LEVELS } from '../../src/base/level.ts'
 import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
-import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_2,
+  RELEASES,
+  UNRELEASED,
+} from '../support/earlier-build.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'
@@ -14,14 +23,21 @@ import { Load } from './load.ts'
 import { slotcast } from './operator.ts'
 import { gaps } from './verdict.ts'
 
-const build = earlierBuild()
 const WITHIN_MS = 60_000
 
-test('rolling-restart-of-two-builds', {
-  skip: build === null && NO_EARLIER_BUILD,
-  timeout: 300_000,
-}, async () => {
-  const earlier = join(build ?? '', 'src/main.ts')
+const OLDER = [...RELEASES.slice(0, -1), ...UNRELEASED].filter(
+  ({ level }) => level >= RELEASE_0_2.level,
+)
+
+for (const build of [undefined, ...(IS_FULL ? OLDER : [])]) {
+  const directory = earlierBuild(build)
+  const options = { skip: directory === null && NO_EARLIER_BUILD, timeout: 300_000 }
+  test(`rolling-restart-of-two-builds${build ? `, from ${build.name}` : ''}`, options, () =>
+    upgrade(programIn(directory ?? '')),
+  )
+}
+
+async function upgrade(earlier: string): Promise<void> {
   await LocalCluster.run({ main: earlier }, async cluster => {
     const keys = await cluster.keyOfEachShard('orders')
     const load = new Load(cluster, keys)
@@ -87,4 +103,4 @@ test('rolling-restart-of-two-builds', {
     await load.stop()
     console.log(`two builds: ${await load.judge()}`)
   })
-})
+}

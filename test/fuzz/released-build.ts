@@ -29,7 +29,10 @@ export type OldSpec = {
 export type OldOutcome = Reply | { readonly kind?: undefined }
 
 export type OldMachine = {
-  readonly alarms?: { ring(now: number, term: number): readonly OldArgv[] }
+  /** 0.2 calls it `ring`. */
+  readonly alarms?: Partial<
+    Record<'fireDue' | 'ring', (now: number, term: number) => readonly OldArgv[]>
+  >
   apply(payload: Buffer, index: number, outcomes: OldOutcome[] | null, term: number): void
   watch(key: string, now: number, database: number): Watched
   /** The first release calls it `chore`. */

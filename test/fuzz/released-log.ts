@@ -142,7 +142,7 @@ export class ReleasedLog {
     const { old, now } = this
     const task = old.leaderTask?.(now) ?? old.chore?.(now) ?? null
     if (task !== null) this.append([this.#part(task, task.database ?? 0)])
-    const due = old.alarms?.ring(now, this.term) ?? []
+    const due = old.alarms?.fireDue?.(now, this.term) ?? old.alarms?.ring?.(now, this.term) ?? []
     this.append(due.map(argv => this.#part(argv, argv.database ?? 0)))
   }
 

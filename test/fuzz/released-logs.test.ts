@@ -2,20 +2,27 @@
 //
 // A failure means that a command has changed without a cluster version (src/base/level.ts). Keep its old rule for
 // entries of the earlier versions. SLOTCAST_RELEASED_LOGS sets the number of random logs.
+//
+// SLOTCAST_TEST_FULL=1 plays every write for the releases between the first and the last too, and every cluster version.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Level } from '../../src/base/level.ts'
+import { EXTENTS_LEVEL, UNDO_LEVEL } from '../../src/base/level.ts'
 import { moveCommand } from '../../src/base/move-steps.ts'
 import {
+  type Build,
   earlierBuild,
-  FIRST_RELEASE,
+  IS_FULL,
   LAST_RELEASE,
   NO_EARLIER_BUILD,
+  RELEASE_0_1,
+  RELEASE_0_2,
+  RELEASES,
+  releasesFrom,
 } from '../support/earlier-build.ts'
 import { loadBuild, type ReleasedBuild, writesOf } from './released-build.ts'
 import { fromProducer, type Part, ReleasedLog, transaction } from './released-log.ts'
-import { NUMBER_USES, NUMBERS, run, STOPPED_SCRIPTS } from './released-scripts.ts'
+import { NUMBER_USES, NUMBERS, run, runLimited, STOPPED_SCRIPTS } from './released-scripts.ts'
 import { playKeyStates, RandomSteps } from './released-steps.ts'
 
 const { SLOTCAST_RELEASED_LOGS = '4' } = process.env
@@ -25,9 +32,9 @@ const MORE_LOGS_MAX = 40
 const KIB = 1024
 const MIB = 1024 * KIB
 
-async function released(commit: string, level: Level): Promise<ReleasedBuild | null> {
-  const directory = earlierBuild(commit)
-  return directory === null ? null : loadBuild(directory, level)
+async function released(build: Build): Promise<ReleasedBuild | null> {
+  const directory = earlierBuild(build)
+  return directory === null ? null : loadBuild(directory, build.level)
 }
 
 function times<T>(count: number, make: (i: number) => T): T[] {
@@ -39,6 +46,18 @@ function playRandom(seed: number, log: ReleasedLog, hasDatabases: boolean): Iter
   new RandomSteps(log, seed, hasDatabases).play(STEPS)
   log.restart()
   return log.done
+}
+
+/** Leaves a stream with an extent for the random commands. */
+function closeExtents(log: ReleasedLog): void {
+  log.append([log.must('slotcast.block-entries', 2)])
+  for (const id of ['1', '2']) {
+    log.append(times(9, i => log.must('xadd', 's', '*', 'f', i)))
+    log.append([log.must('slotcast.close', 's', id.repeat(16), 1)])
+  }
+  const [extent] = log.replayed.namedExtents()
+  log.append([log.must('slotcast.rewrite', 's', extent?.name ?? assert.fail('no extent'))])
+  log.compare()
 }
 
 /** Plays a log for each seed, and goes on until each write of `build` has succeeded. */
@@ -53,10 +72,9 @@ function playEveryWrite(build: ReleasedBuild, play: (seed: number) => Iterable<s
   assert.deepEqual([...done].sort(), writes)
 }
 
-const first = await released(FIRST_RELEASE, 1)
-const last = await released(LAST_RELEASE, 6)
+const first = await released(RELEASE_0_1)
 
-describe(`a log of ${FIRST_RELEASE}`, { skip: first === null && NO_EARLIER_BUILD }, () => {
+describe('a log of 0.1', { skip: first === null && NO_EARLIER_BUILD }, () => {
   const build = first as ReleasedBuild
   const newLog = () => new ReleasedLog(build, 1, 0)
   const of = (id: string, sequence: number, part: Part) =>
@@ -119,26 +137,37 @@ describe(`a log of ${FIRST_RELEASE}`, { skip: first === null && NO_EARLIER_BUILD
   })
 })
 
-describe(`a log of ${LAST_RELEASE}`, { skip: last === null && NO_EARLIER_BUILD }, () => {
-  const build = last as ReleasedBuild
-  const newLog = (level = 6) => new ReleasedLog(build, level, 64 * MIB)
+for (const release of releasesFrom(RELEASE_0_2)) {
+  const build = await released(release)
+  describe(`a log of ${release.name}`, { skip: build === null && NO_EARLIER_BUILD }, () =>
+    testLogs(release, build as ReleasedBuild),
+  )
+}
 
-  test('with random commands, among them every write', () => {
-    playEveryWrite(build, seed => {
-      const log = newLog()
-      // Then some commands find no room for their replies.
-      if (seed % 4 === 0) log.replyBytes = 2 * KIB
-      const { buffer } = moveCommand({ kind: 'own', ranges: [{ first: 0, last: 16383 }] })
-      if (seed % 2 === 0) log.append([{ bytes: buffer, text: 'own', name: null }])
-      return playRandom(seed, log, seed % 2 === 1)
+function testLogs(release: Build, build: ReleasedBuild): void {
+  const newLog = (level = release.level) => new ReleasedLog(build, level, 64 * MIB)
+
+  if (IS_FULL || release === LAST_RELEASE) {
+    test('with random commands, among them every write', () => {
+      playEveryWrite(build, seed => {
+        const log = newLog()
+        // Then some commands find no room for their replies.
+        if (seed % 4 === 0) log.replyBytes = 2 * KIB
+        const { buffer } = moveCommand({ kind: 'own', ranges: [{ first: 0, last: 16383 }] })
+        if (seed % 2 === 0) log.append([{ bytes: buffer, text: 'own', name: null }])
+        if (release.level >= EXTENTS_LEVEL) closeExtents(log)
+        return playRandom(seed, log, seed % 2 === 1)
+      })
     })
-  })
 
-  test('with each write on keys that are missing, expired or of another type', () =>
-    playKeyStates(newLog()))
+    test('with each write on keys that are missing, expired or of another type', () =>
+      playKeyStates(newLog()))
+  } else test('with random commands', () => void playRandom(1, newLog(), true))
 
   test('of a cluster that has not reached its highest version', () => {
-    for (let level = 1; level <= 5; level += 1) playRandom(level, newLog(level), level === 5)
+    for (let level = 1; level < release.level; level += 1)
+      if (IS_FULL || RELEASES.some(earlier => earlier.level === level))
+        playRandom(level, newLog(level), level >= 5)
   })
 
   test('with fractional and huge numbers that scripts pass to commands', () => {
@@ -155,10 +184,13 @@ describe(`a log of ${LAST_RELEASE}`, { skip: last === null && NO_EARLIER_BUILD }
     test(`with a script that is stopped halfway by the bound on ${bound}`, () => {
       const log = newLog()
       log.append([log.must('zadd', 'due', ...times(400, i => i >> 1))])
-      const [reply] = log.append([log.must(...run(text))])
+      // A script whose reply is too deep has run to its end.
+      const isUndone = release.level >= UNDO_LEVEL && !bound.endsWith('reply')
+      const words = isUndone ? runLimited(text, bound === 'memory' ? 0 : 30, 16) : run(text)
+      const [reply] = log.append([log.must(...words)])
       assert.match(String(reply), /^!ERR/)
       const written = transaction([log.must('exists', 'ready', 'rounds', 'held', 'deep')])
-      assert.deepEqual(log.append([written]), [[1]])
+      assert.deepEqual(log.append([written]), [[isUndone ? 0 : 1]])
       log.restart()
     })
 
@@ -180,7 +212,9 @@ describe(`a log of ${LAST_RELEASE}`, { skip: last === null && NO_EARLIER_BUILD }
       ),
       ...times(5, i => log.must('xadd', 'q', '*', 'job', i)),
     ])
-    for (let round = 0; round < 3; round += 1) {
+    // From then on, each entry has its last attempt alone.
+    const rounds = release.level < UNDO_LEVEL ? 3 : 7
+    for (let round = 0; round < rounds; round += 1) {
       log.append([log.must('xreadgroup', 'GROUP', 'g', `w${round}`, 'STREAMS', 'q', '>')])
       log.now += 10_000
       log.tidy()
@@ -189,4 +223,4 @@ describe(`a log of ${LAST_RELEASE}`, { skip: last === null && NO_EARLIER_BUILD }
     assert.deepEqual(log.append([transaction([log.must('xlen', '{q}:dead')])]), [[5]])
     log.restart()
   })
-})
+}

@@ -11,6 +11,11 @@ export function run(text: string, args: readonly Word[] = []): Word[] {
   return ['slotcast.script', WITH_TEXT, '', shaOf(text), text, 0, ...args]
 }
 
+/** From cluster version 7 on, the terms also have the limits. The usual one on work takes 15 s to reach. */
+export function runLimited(text: string, millionsOfWork: number, memoryMiB: number): Word[] {
+  return run(text).with(1, WITH_TEXT + millionsOfWork * 2 ** 7 + memoryMiB * 2 ** 27)
+}
+
 export function runBySha(text: string, args: readonly Word[]): Word[] {
   return ['slotcast.script', BY_SHA, '', shaOf(text), '', 0, ...args]
 }

@@ -1,4 +1,4 @@
-// One data directory and several processes: in containers, where each is process 1, and of the last release.
+// One data directory and several processes: in containers, where each is process 1, and of release 0.2.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
 import { freePorts } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
@@ -15,7 +15,7 @@ const UNSHARE = ['--pid', '--net', '--fork', '--mount-proc', '--kill-child']
 const CONTAINER = ['unshare', ...UNSHARE]
 const hasContainers = spawnSync('unshare', [...UNSHARE, 'setpriv', '--version']).status === 0
 const inContainers = { skip: !hasContainers && 'unshare or setpriv cannot run', timeout: 120_000 }
-const release = earlierBuild(LAST_RELEASE)
+const release = earlierBuild(RELEASE_0_2)
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-lock-'))
 const started: SlotcastProcess[] = []
@@ -80,11 +80,11 @@ test('a node in a container keeps out the nodes and tools of others', inContaine
   await (await node(directory, { wrapper: [...CONTAINER, ...shell] })).line(SERVES)
 })
 
-test('a node of the last release and one of this build keep each other out', {
+test('a node of release 0.2 and one of this build keep each other out', {
   skip: release === null && NO_EARLIER_BUILD,
   timeout: 120_000,
 }, async () => {
-  const earlier = join(release ?? '', 'src/main.ts')
+  const earlier = programIn(release ?? '')
   const directory = join(root, 'builds')
   for (const [first, second] of [
     [earlier, PROGRAM],

@@ -7,14 +7,20 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_2,
+} from '../support/earlier-build.ts'
 import { freePortBase, freePorts } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Program, run, SLOTCAST } from './ctl-process.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 
 /** The last build that read passwords and paths byte for byte. */
-const LITERAL = earlierBuild('3a69e18f')
+const LITERAL = earlierBuild(RELEASE_0_2)
 const patience = { timeout: 120_000 }
 const upgrade = { ...patience, skip: LITERAL === null && NO_EARLIER_BUILD }
 
@@ -42,7 +48,7 @@ class Site {
     variables: Variables = {},
     build: string | null = null,
   ): SlotcastProcess {
-    const place = { cwd: this.path, ...(build && { main: join(build, 'src/main.ts') }) }
+    const place = { cwd: this.path, ...(build && { main: programIn(build) }) }
     const started = new SlotcastProcess(args, { HOME: this.path, ...variables }, 0, place)
     this.#started.push(started)
     return started
@@ -75,7 +81,7 @@ const MISREAD: Readonly<Record<string, readonly [Buffer, RegExp]>> = {
   'UTF-16': [Buffer.from('\ufeffhunter2', 'utf16le'), /read with the encoding UTF-16LE/],
 }
 
-for (const [name, [bytes, cause]] of Object.entries(MISREAD))
+for (const [name, [bytes, cause]] of Object.entries(MISREAD).slice(IS_FULL ? 0 : -1))
   test(
     `a password that was stored with ${name} still works, and the cure does`,
     upgrade,

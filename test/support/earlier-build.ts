@@ -1,62 +1,80 @@
-// An earlier build of this project, from git, for tests that run two builds in one cluster.
+// Earlier builds of this project, from git. They run with the packages of this build.
 //
-// It is the last one that did not know the highest level: the parent of the commit that added that level's line.
-// SLOTCAST_EARLIER_BUILD names another commit, such as `HEAD~1` or a tag. It runs with the packages of this build.
+// After a release, add it to RELEASES, and record its names with test/golden/released/write.ts.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { LEVELS } from '../../src/base/level.ts'
+import type { Level } from '../../src/base/level.ts'
+
+export type Build = {
+  readonly name: string
+  readonly commit: string
+  /** The highest cluster version that it knows. */
+  readonly level: Level
+}
+
+/** Its nodes cannot connect to later ones. */
+export const RELEASE_0_1: Build = { name: '0.1', commit: 'e8b5b7b', level: 1 }
+/** Its nodes speak the older protocol to each other, and it reads settings byte for byte. */
+export const RELEASE_0_2: Build = { name: '0.2', commit: '3a69e18f', level: 6 }
+/** The first with backups, and with clients in Python and Go. */
+export const RELEASE_0_3: Build = { name: '0.3', commit: '246fb63e', level: 9 }
+
+/** Oldest first. */
+export const RELEASES: readonly Build[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3]
+export const LAST_RELEASE = RELEASES.at(-1) as Build
+
+/** They write the cluster versions between those of the releases. */
+export const UNRELEASED: readonly Build[] = Object.entries({
+  '7ff4cc4a': 2,
+  cf41baa7: 3,
+  '381b5252': 5,
+  a0c1e7f5: 7,
+  '1d1a8862': 8,
+}).map(([commit, level]) => ({ name: commit, commit, level }))
+
+/** Whether to run the further variants of tests, too. */
+export const IS_FULL = Boolean(process.env['SLOTCAST_TEST_FULL'])
+
+/** Why tests of two builds are skipped where `earlierBuild` finds none. */
+export const NO_EARLIER_BUILD = 'the history of git has no earlier build'
 
 const ROOT = join(import.meta.dirname, '../..')
-const LEVEL_FILE = 'src/base/level.ts'
+/** The program and its clients, and programs that use those. */
+const PATHS = [
+  ...['package.json', 'bin', 'src', 'proto', 'clients'],
+  ...['examples', 'test/compat/grpc-clients'],
+]
 
 function git(...args: string[]): string {
   return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim()
 }
 
-/** The highest level that `commit` knows. */
-function levelOf(commit: string): number {
-  if (git('ls-tree', commit, LEVEL_FILE) === '') return 1
-  const features = /LEVEL_FEATURES.*\[\n([\s\S]*?)\n\]/.exec(git('show', `${commit}:${LEVEL_FILE}`))
-  if (features === null) throw new Error(`${commit} has no list of levels`)
-  return (features[1] as string).split('\n').filter(line => line.endsWith(',')).length
+export function releasesFrom(first: Build): readonly Build[] {
+  return RELEASES.slice(RELEASES.indexOf(first))
 }
 
-function findCommit(wanted: string | undefined): string | null {
-  if (wanted !== undefined)
-    return spawnSync('git', ['cat-file', '-e', wanted], { cwd: ROOT }).status === 0 ? wanted : null
+/** The last release, or the commit that SLOTCAST_EARLIER_BUILD names, such as `HEAD~1`. */
+function chosenCommit(): string {
   const { SLOTCAST_EARLIER_BUILD: named } = process.env
-  if (named) return git('rev-parse', '--verify', `${named}^{commit}`)
-  if (!existsSync(join(ROOT, '.git'))) return null
-  const parents = git('log', '--format=%P', '--', LEVEL_FILE).split(/\s+/).filter(Boolean)
-  return [git('rev-parse', 'HEAD'), ...parents].find(each => levelOf(each) < LEVELS.max) ?? null
+  return named ? git('rev-parse', '--verify', `${named}^{commit}`) : LAST_RELEASE.commit
 }
 
-/** It knew no cluster versions. Its data and its users' programs keep working. */
-export const FIRST_RELEASE = 'e8b5b7b'
-/** Clusters of this build can be upgraded node by node. */
-export const LAST_RELEASE = '3a69e18f'
-
-/** Why tests of two builds are skipped where `earlierBuild` finds none. */
-export const NO_EARLIER_BUILD = 'the history of git has no earlier build'
-
-/**
- * @param wanted a commit, for a test of what only that build does
- * @returns the directory with its `src`. Null: this is no clone, or a shallow one
- */
-export function earlierBuild(wanted?: string): string | null {
-  const commit = findCommit(wanted)
-  if (commit === null) return null
+/** @returns the directory with its `src`. Null: this is no clone, or a shallow one */
+export function earlierBuild(build?: Build): string | null {
+  const commit = build?.commit ?? chosenCommit()
+  if (spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT }).status !== 0) return null
   // Below the project, so that imports find its packages.
-  const parent = join(ROOT, '.tmp')
-  const directory = join(parent, `build-${commit}`)
+  const parent = join(ROOT, '.tmp/builds')
+  const directory = join(parent, commit)
   if (existsSync(directory)) return directory
   mkdirSync(parent, { recursive: true })
   const unpacked = mkdtempSync(join(parent, 'unpacked-'))
   const archive = `${unpacked}.tar`
   try {
-    git('archive', '--output', archive, commit, 'src', 'package.json')
+    const paths = git('ls-tree', '--name-only', commit, ...PATHS).split('\n')
+    git('archive', '--output', archive, commit, ...paths)
     execFileSync('tar', ['-xf', archive, '-C', unpacked])
     renameSync(unpacked, directory)
   } catch (error) {
@@ -66,4 +84,13 @@ export function earlierBuild(wanted?: string): string | null {
     for (const path of [archive, unpacked]) rmSync(path, { recursive: true, force: true })
   }
   return directory
+}
+
+/** The program of the build in `directory`: compiled where the build can do that, which halves the cost of a start. */
+export function programIn(directory: string): string {
+  const start = join(directory, 'bin/start.mjs')
+  if (!existsSync(start)) return join(directory, 'src/main.ts')
+  // Or all nodes of a cluster would compile it at once.
+  if (!existsSync(join(directory, 'dist'))) execFileSync(process.execPath, [start, '--version'])
+  return start
 }

@@ -1,5 +1,5 @@
 // Routes, commands, flags, settings and npm scripts of the releases still exist. integration/metrics.test.ts has the
-// metrics.
+// metrics of nodes.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -10,7 +10,9 @@ import { route } from '../../../src/server/http/router.ts'
 import { HttpServer } from '../../../src/server/http/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { quiet } from '../../support/logger.ts'
+import { documentedMetrics } from '../../support/monitoring-files.ts'
 import { Rig } from '../../unit/broker/rig.ts'
+import { plain } from '../../unit/machine/run.ts'
 import { released } from './names.ts'
 
 test('each route of the API leads to an operation, and each page answers', async t => {
@@ -71,6 +73,24 @@ test('each setting and each npm script has its name', () => {
   )
   assert.deepEqual(
     released('script').filter(name => !(name in scripts)),
+    [],
+  )
+})
+
+test('each Redis command is known', () => {
+  const reply = new Rig().client().await('COMMAND', 'LIST') ?? assert.fail('no reply')
+  const known = plain(reply) as string[]
+  assert.deepEqual(
+    released('redis').filter(name => !known.includes(name)),
+    [],
+  )
+})
+
+// chaos/alert-backup.ts compares the manual with what an agent serves.
+test('each metric of the backup agent has its name', () => {
+  const documented = documentedMetrics('agent')
+  assert.deepEqual(
+    released('agent-metric').filter(name => !documented.includes(name)),
     [],
   )
 })

@@ -1,18 +1,17 @@
-// The names that a release gave its users, from its file in this folder. Such a file never changes.
+// The names that a release gave its users, from its file in this folder. No line of it ever changes.
 //
 // Each line is a kind, a name, and for a command its flags: `command slotcast verify --data-dir --json`.
 
 import { readFileSync } from 'node:fs'
-import { FIRST_RELEASE, LAST_RELEASE } from '../../support/earlier-build.ts'
+import { RELEASES } from '../../support/earlier-build.ts'
 
-type Kind = 'route' | 'metric' | 'command' | 'setting' | 'script'
+type Kind = 'route' | 'metric' | 'agent-metric' | 'redis' | 'command' | 'setting' | 'script'
 
 /** The lines of that kind of all releases, without the kind. */
 export function released(kind: Kind): string[] {
-  const names = [FIRST_RELEASE, LAST_RELEASE]
-    .flatMap(commit =>
-      readFileSync(new URL(`./${commit}.txt`, import.meta.url), 'utf8').split('\n'),
-    )
+  const names = RELEASES.flatMap(({ commit }) =>
+    readFileSync(new URL(`./${commit}.txt`, import.meta.url), 'utf8').split('\n'),
+  )
     .filter(line => line.startsWith(`${kind} `))
     .map(line => line.slice(kind.length + 1))
   if (names.length === 0) throw new Error(`no release names a ${kind}`)

@@ -1,4 +1,4 @@
-// Links and joins between this build and the peer port of the last release, which has no PeerService.
+// Links and joins between this build and the peer port of release 0.2, which has no PeerService.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -16,16 +16,16 @@ import { askToJoin } from '../../../src/transport/join-call.ts'
 import { keysIn, SecretAuth } from '../../../src/transport/secret-auth.ts'
 import { PeerTransport, type PeerTransportOptions } from '../../../src/transport/transport.ts'
 import { Authority } from '../../support/authority.ts'
-import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../../support/earlier-build.ts'
+import { earlierBuild, NO_EARLIER_BUILD, RELEASE_0_2 } from '../../support/earlier-build.ts'
 import { freePorts } from '../../support/ports.ts'
 import { append, End } from './end.ts'
 
 const PRESENT = { PeerTransport, SecretAuth, keysIn, CertificateAuth, askToJoin }
 type Build = typeof PRESENT
 
-const release = earlierBuild(LAST_RELEASE)
+const release = earlierBuild(RELEASE_0_2)
 
-/** What the test uses of the last release, under its names there. */
+/** What the test uses of release 0.2, under its names there. */
 function loadRelease(directory: string): Build {
   const load = (file: string) => createRequire(join(directory, 'src/'))(`./doors/peer/${file}.ts`)
   const { PeerDoor } = load('server')
@@ -62,7 +62,7 @@ const AUTHS: Record<string, (build: Build, node: number) => Promise<PeerAuth | n
   },
 }
 
-suite('a node of the last release', {
+suite('a node of release 0.2', {
   skip: release === null && NO_EARLIER_BUILD,
   concurrency: true,
 }, () => {
