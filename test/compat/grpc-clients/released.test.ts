@@ -1,0 +1,143 @@
+// The clients of the releases, with the programs that were written for them, work with nodes of this build.
+//
+// SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move.
+
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { buildSync } from 'esbuild'
+import { connect } from '../../../src/client/index.ts'
+import { LocalCluster } from '../../chaos/cluster.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  RELEASE_0_3,
+  releasesFrom,
+} from '../../support/earlier-build.ts'
+import { checkChannels, checkStreams } from './check.ts'
+import { CASES } from './job-cases.ts'
+import { outlastFaults } from './job-faults.ts'
+import { JobProgram } from './job-program.ts'
+import { go, runIn } from './languages/go.ts'
+import { CLIENT_PYTHON, python } from './languages/python.ts'
+import { typescript } from './languages/typescript.ts'
+import { Program } from './program.ts'
+
+const HERE = 'test/compat/grpc-clients'
+const WITHIN_MS = 60_000
+const GROUP = 'contract'
+
+/** The commands of the programs for program.ts and job-program.ts. */
+type Programs = { readonly name: string; readonly contract: string[]; readonly jobs: string[] }
+
+const BUILDERS = {
+  typescript(root: string): Omit<Programs, 'name'> {
+    const build = (file: string): string[] => {
+      const outfile = join(root, 'programs', file)
+      buildSync({
+        entryPoints: [join(root, HERE, 'typescript', file)],
+        alias: { 'slotcast-client': join(root, 'src/client/index.ts') },
+        outfile,
+        bundle: true,
+        packages: 'external',
+        platform: 'node',
+        format: 'esm',
+      })
+      return [process.execPath, outfile]
+    }
+    return { contract: build('main.mjs'), jobs: build('jobs.mjs') }
+  },
+  python(root: string): Omit<Programs, 'name'> {
+    python.build()
+    // The path comes before the installed package, whose dependencies remain.
+    const run = ['env', `PYTHONPATH=${join(root, 'clients/python/src')}`, CLIENT_PYTHON]
+    return {
+      contract: [...run, join(root, 'examples/python/main.py')],
+      jobs: [...run, join(root, HERE, 'python/jobs.py'), 'sync'],
+    }
+  },
+  go(root: string): Omit<Programs, 'name'> {
+    const build = (name: string, folder: string): string[] => {
+      const executable = join(root, 'programs', name)
+      runIn(join(root, 'examples/go'), [
+        'go',
+        'build',
+        '-o',
+        executable,
+        join(root, folder, 'main.go'),
+      ])
+      return [executable]
+    }
+    return { contract: build('contract', 'examples/go'), jobs: build('jobs', `${HERE}/go/jobs`) }
+  },
+}
+
+async function useStreamsAndChannels(
+  cluster: LocalCluster,
+  { name, contract }: Programs,
+): Promise<void> {
+  const [stream, channel] = [`${name}-stream`, `${name}-channel`]
+  const args = [cluster.grpcAddress(1), stream, channel, GROUP, '50']
+  const program = new Program(name, [...contract, ...args], [stream], [channel])
+  try {
+    const hasWorked = (): boolean =>
+      (program.streams.get(stream)?.settled.size ?? 0) > 5 &&
+      (program.channels.get(channel)?.heard ?? 0) > 2
+    await program.until('entries and messages', WITHIN_MS, hasWorked)
+    program.say('stop')
+    await program.until('the end of appending', WITHIN_MS, () => program.hasStopped)
+    await checkChannels(program, WITHIN_MS)
+    await checkStreams(cluster, program, GROUP, WITHIN_MS)
+    await program.ends(WITHIN_MS)
+    assert.deepEqual(program.faults, [])
+  } finally {
+    program.kill()
+  }
+}
+
+/** Those with signals take long, and ask nothing more of a node. */
+const JOB_CASES = Object.entries(CASES).filter(([title]) => !/SIG(TERM|KILL)/.test(title))
+
+for (const release of releasesFrom(RELEASE_0_3)) {
+  const root = earlierBuild(release)
+  const options = { skip: root === null && NO_EARLIER_BUILD, timeout: 600_000, concurrency: true }
+
+  test(`the clients of ${release.name}`, options, async t => {
+    const clients = [typescript, python, go].flatMap(({ name, missing }): Programs[] => {
+      const skip = missing()
+      if (skip === false) return [{ name, ...BUILDERS[name as keyof typeof BUILDERS](root ?? '') }]
+      void t.test(`the client in ${name}`, { skip })
+      return []
+    })
+    await LocalCluster.run({ nodes: IS_FULL ? 3 : 1 }, async cluster => {
+      await cluster.awaitHome()
+      await Promise.all(
+        clients.map(client =>
+          t.test(`${client.name}: streams and channels`, () =>
+            useStreamsAndChannels(cluster, client),
+          ),
+        ),
+      )
+      const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join()
+      const admin = await connect(addresses, { connectMs: 10_000 })
+      const all: JobProgram[] = []
+      try {
+        for (const { name, jobs } of clients)
+          all.push(await JobProgram.start(name, [...jobs, addresses]))
+        const runs = JOB_CASES.flatMap(([title, run], number) =>
+          all.map(program =>
+            t.test(`${program.name}: ${title}`, () =>
+              run({ program, all, admin, queue: `${program.name}-${number}` }),
+            ),
+          ),
+        )
+        await Promise.all(runs)
+        if (IS_FULL) await outlastFaults(cluster, admin, all)
+      } finally {
+        for (const program of all) program.signal('SIGKILL')
+        await admin.close()
+      }
+    })
+  })
+}
