@@ -1,0 +1,39 @@
+// Everything that has a version has the same one. The Go module and the image have none of their own.
+
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { VERSION } from '../../../src/base/version.ts'
+import { RELEASES } from '../../support/earlier-build.ts'
+
+const ROOT = join(import.meta.dirname, '../../..')
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
+
+const PLACES: Readonly<Record<string, RegExp>> = {
+  'package.json': /"version": "(.*)"/,
+  'package-lock.json': /"version": "(.*)"/,
+  'clients/python/pyproject.toml': /^version = "(.*)"/m,
+  'examples/java/pom.xml': /<version>(.*)<\/version>/,
+  'docs/reference/openapi.json': /"version": "(.*)"/,
+  'CHANGELOG.md': /^## (.*)/m,
+}
+
+test('all packages have the version of the program', () => {
+  for (const [path, pattern] of Object.entries(PLACES))
+    assert.equal(pattern.exec(read(path))?.[1], VERSION, path)
+})
+
+test('the manual installs this version', () => {
+  for (const path of globSync(['README.md', '{docs,examples}/*.md'], { cwd: ROOT }))
+    for (const [, version] of read(path).matchAll(/slotcast-(?:client-)?([\d.]+)\.tgz/g))
+      assert.equal(version, VERSION, path)
+})
+
+test('the changelog and the manual name the releases that tests run', () => {
+  const all = read('CHANGELOG.md').match(/(?<=^## )\d+\.\d+/gm) ?? []
+  const [present] = all
+  assert.deepEqual(new Set(all), new Set([present, ...RELEASES.map(({ name }) => name)]))
+  for (const { name, commit } of RELEASES)
+    assert.ok(read('docs/upgrading.md').includes(`| ${name} | \`${commit}\` |`), name)
+})
