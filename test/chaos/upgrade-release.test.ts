@@ -4,6 +4,8 @@
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Authority } from '../support/authority.ts'
 import {
@@ -25,9 +27,14 @@ const secret = randomBytes(32).toString('hex')
 const authority = await Authority.make()
 const signed = await Promise.all(['n1', 'n2', 'n3'].map(name => authority.sign(name)))
 
-const PEERS: Record<string, (node: number) => Record<string, unknown>> = {
+const PEERS: Record<string, (node: number, directory: string) => Record<string, unknown>> = {
   'no protection': () => ({}),
-  'a secret': () => ({ secret }),
+  'a secret': (_, directory) => {
+    // Both builds must agree on it, although 0.2 does not decode the file.
+    const path = join(directory, 'secret')
+    writeFileSync(path, `\ufeff${secret}`, 'utf16le')
+    return { secret_file: path }
+  },
   certificates: node => ({ tls: { ...signed[node - 1], ca: authority.ca } }),
 }
 

@@ -1,6 +1,6 @@
-// The last release and this build in one cluster, under load: the upgrade, the way back, and the end of that way.
+// The last release and this build in one cluster, under load.
 //
-// SLOTCAST_TEST_FULL=1 adds the other builds from 0.2 on.
+// SLOTCAST_TEST_FULL=1 adds the other builds from 0.2 on, and the way back, which sim/whole-cluster.test.ts also takes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -77,8 +77,10 @@ async function upgrade(earlier: string): Promise<void> {
     }
     await restart(3)
     // Until the level rises, the earlier build can come back.
-    await restart(2, earlier)
-    await restart(2)
+    if (IS_FULL) {
+      await restart(2, earlier)
+      await restart(2)
+    }
     const { code, text } = await ctl('upgrade', '--apply')
     assert.equal(code, 0, text)
     await until(
@@ -88,6 +90,7 @@ async function upgrade(earlier: string): Promise<void> {
       50,
     )
     await awaitWrites()
+    await load.stop()
     if (rises) {
       const node = cluster.node(3)
       await node.terminate()
@@ -100,7 +103,6 @@ async function upgrade(earlier: string): Promise<void> {
       node.start()
       await cluster.awaitReady()
     }
-    await load.stop()
     console.log(`two builds: ${await load.judge()}`)
   })
 }

@@ -3,7 +3,7 @@
 // A failure means that a command has changed without a cluster version (src/base/level.ts). Keep its old rule for
 // entries of the earlier versions. SLOTCAST_RELEASED_LOGS sets the number of random logs.
 //
-// SLOTCAST_TEST_FULL=1 plays every write for the releases between the first and the last too, and every cluster version.
+// SLOTCAST_TEST_FULL=1 plays every write for the older releases too, and every cluster version.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -80,9 +80,11 @@ describe('a log of 0.1', { skip: first === null && NO_EARLIER_BUILD }, () => {
   const of = (id: string, sequence: number, part: Part) =>
     fromProducer({ id, epoch: 1, sequence }, part)
 
-  test('with random commands, among them every write', () => {
-    playEveryWrite(build, seed => playRandom(seed, newLog(), false))
-  })
+  if (IS_FULL)
+    test('with random commands, among them every write', () => {
+      playEveryWrite(build, seed => playRandom(seed, newLog(), false))
+    })
+  else test('with random commands', () => void playRandom(1, newLog(), false))
 
   test('with each write on keys that are missing, expired or of another type', () =>
     playKeyStates(newLog()))

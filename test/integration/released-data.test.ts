@@ -1,6 +1,6 @@
 // The data directories and backups that each release has written are read whole by this build.
 //
-// SLOTCAST_TEST_FULL=1 takes three nodes for the releases, and adds the builds between them.
+// SLOTCAST_TEST_FULL=1 takes three nodes for the releases, adds the builds between them, and continues each backup.
 
 import assert from 'node:assert/strict'
 import { truncateSync } from 'node:fs'
@@ -27,6 +27,7 @@ import {
   IS_FULL,
   NO_EARLIER_BUILD,
   programIn,
+  RELEASE_0_2,
   RELEASES,
   UNRELEASED,
 } from '../support/earlier-build.ts'
@@ -152,7 +153,7 @@ for (const build of [...RELEASES, ...(IS_FULL ? UNRELEASED : [])]) {
   const hasBackups = level >= REDIS_8_LEVEL
   const nodes = IS_FULL && RELEASES.includes(build) ? 3 : 1
 
-  test(`the data of ${name} opens whole${hasBackups ? ', and its backup is continued and restored' : ''}`, {
+  test(`the data of ${name} opens whole${hasBackups ? ', and its backup is restored' : ''}`, {
     skip: directory === null && NO_EARLIER_BUILD,
     timeout: 240_000,
   }, async () => {
@@ -177,13 +178,16 @@ for (const build of [...RELEASES, ...(IS_FULL ? UNRELEASED : [])]) {
       for (const node of cluster.nodes) node.start()
       await cluster.awaitReady()
       assert.deepEqual(await contents(cluster, level), written)
-      await raiseLevel(cluster, level)
-      assert.deepEqual(await contents(cluster, level), written)
+      if (IS_FULL || build === RELEASE_0_2) {
+        await raiseLevel(cluster, level)
+        assert.deepEqual(await contents(cluster, level), written)
+      }
       if (!hasBackups) return
 
       await LocalCluster.run({ nodes: 1 }, async target => {
         await tool(PROGRAM, target, 'restore', store)
         assert.deepEqual(await contents(target, level), written)
+        if (!IS_FULL) return
         await must(cluster, 'later', 'SET', 'later', 'kept')
         await tool(PROGRAM, cluster, 'backup', 'now', store)
         await tool(PROGRAM, target, 'restore', store, '--keys', 'later')

@@ -1,8 +1,8 @@
 // Real nodes with settings as people write them, and upgrades of clusters that a build made which took them literally.
+// SLOTCAST_TEST_FULL=1 adds more kinds of misread passwords.
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: settings refer to variables in this way
 
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -133,55 +133,38 @@ for (const [name, [bytes, cause]] of Object.entries(MISREAD).slice(IS_FULL ? 0 :
     },
   )
 
-test(
-  'a cluster whose password is an unreplaced reference starts, and a new one does not',
-  upgrade,
-  async t => {
-    const site = new Site(t)
-    const ports = await freePorts(4)
-    const args = [
-      'node',
-      '--config',
-      site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
-    ]
-    await site
-      .start(args, addresses(1, ports))
-      .expectExit(1)
-      .line(/variable MY_PASSWORD, which is not set/)
-    assert.ok(!existsSync(join(site.path, 'data')))
-    const earlier = site.start(args, addresses(1, ports), LITERAL)
-    await ready(ports)
-    await stop(earlier)
-    for (const [own, warning] of [
-      [{}, /"warn".*which is not set/],
-      [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/],
-    ] as const) {
-      const node = site.start(args, { ...addresses(1, ports), ...own })
-      await node.line(warning)
+if (IS_FULL)
+  test(
+    'a cluster whose password is an unreplaced reference starts, and a new one does not',
+    upgrade,
+    async t => {
+      const site = new Site(t)
+      const ports = await freePorts(4)
+      const args = [
+        'node',
+        '--config',
+        site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
+      ]
+      await site
+        .start(args, addresses(1, ports))
+        .expectExit(1)
+        .line(/variable MY_PASSWORD, which is not set/)
+      assert.ok(!existsSync(join(site.path, 'data')))
+      const earlier = site.start(args, addresses(1, ports), LITERAL)
       await ready(ports)
-      assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
-      await stop(node)
-    }
-  },
-)
-
-test('nodes of both builds agree on a secret in UTF-16', upgrade, async t => {
-  const site = new Site(t)
-  const all = await freePorts(8)
-  const ports = [all.slice(0, 4), all.slice(4)]
-  const secret = Buffer.from(`\ufeff${randomBytes(32).toString('hex')}`, 'utf16le')
-  const common = {
-    SLOTCAST_NODE_PEER_SECRET_FILE: site.write('secret', secret),
-    SLOTCAST_NODE_SEEDS: ports.map((own, i) => `n${i + 1}=127.0.0.1:${own[2]}`).join(),
-  }
-  for (const [i, own] of ports.entries())
-    site.start(
-      ['node'],
-      { ...common, ...addresses(i + 1, own), SLOTCAST_NODE_DATA_DIR: `n${i}` },
-      i === 0 ? LITERAL : null,
-    )
-  await Promise.all(ports.map(ready))
-})
+      await stop(earlier)
+      for (const [own, warning] of [
+        [{}, /"warn".*which is not set/],
+        [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/],
+      ] as const) {
+        const node = site.start(args, { ...addresses(1, ports), ...own })
+        await node.line(warning)
+        await ready(ports)
+        assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
+        await stop(node)
+      }
+    },
+  )
 
 test('`dev` shows each warning once, and `ctl` reads what Windows writes', patience, async t => {
   const site = new Site(t)

@@ -19,7 +19,13 @@ type Class = abstract new (...args: never) => unknown
 type Member<T, Key> = T extends unknown ? T[Key & keyof T] : never
 type Keys<T> = T extends unknown ? keyof T : never
 /** Up to three overloads. With one pattern the compiler would see only the last. */
-type Signatures<T> = T extends { (...args: infer A): infer X; (...args: infer B): infer Y; (...args: infer C): infer Z } ? [A, X] | [B, Y] | [C, Z] : never
+type Signatures<T> = T extends {
+  (...args: infer A): infer X
+  (...args: infer B): infer Y
+  (...args: infer C): infer Z
+}
+  ? [A, X] | [B, Y] | [C, Z]
+  : never
 type Arguments<T> = Member<Signatures<T>, '0'>
 type Result<T> = Member<Signatures<T>, '1'>
 type Below<Name extends string, Paths> = `${Name}${Paths & string}`

@@ -73,7 +73,8 @@ test('TypeScript', { skip }, () => {
   const config = {
     extends: join(ROOT, 'tsconfig.json'),
     compilerOptions: {
-      noEmit: true, rewriteRelativeImportExtensions: false,
+      noEmit: true,
+      rewriteRelativeImportExtensions: false,
       incremental: false,
       tsBuildInfoFile: null,
       noErrorTruncation: true,

@@ -16,7 +16,7 @@ function print(kind: string, names: readonly string[]): void {
 function linesOf(command: Command, path: string): string[] {
   const flags = command.options.flatMap(({ short, long }) => [short ?? [], long ?? []].flat())
   const below = command.commands.flatMap(one =>
-    [one.name(), ...one.aliases()].flatMap(name => linesOf(one, `${path} ${name}`)),
+    [one.name(), ...one.aliases().filter(Boolean)].flatMap(name => linesOf(one, `${path} ${name}`)),
   )
   return [[path, ...flags].join(' '), ...below]
 }
