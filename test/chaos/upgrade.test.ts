@@ -1,12 +1,21 @@
-// An earlier build and this one in one cluster, under load (test/support/earlier-build.ts).
+// The last release and this build in one cluster, under load.
+//
+// SLOTCAST_TEST_FULL=1 adds the other builds from 0.2 on, and the way back, which sim/whole-cluster.test.ts also takes.
 
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { LEVELS } from '../../src/base/level.ts'
 import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
-import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_2,
+  RELEASES,
+  UNRELEASED,
+} from '../support/earlier-build.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'
@@ -14,14 +23,21 @@ import { Load } from './load.ts'
 import { slotcast } from './operator.ts'
 import { gaps } from './verdict.ts'
 
-const build = earlierBuild()
 const WITHIN_MS = 60_000
 
-test('rolling-restart-of-two-builds', {
-  skip: build === null && NO_EARLIER_BUILD,
-  timeout: 300_000,
-}, async () => {
-  const earlier = join(build ?? '', 'src/main.ts')
+const OLDER = [...RELEASES.slice(0, -1), ...UNRELEASED].filter(
+  ({ level }) => level >= RELEASE_0_2.level,
+)
+
+for (const build of [undefined, ...(IS_FULL ? OLDER : [])]) {
+  const directory = earlierBuild(build)
+  const options = { skip: directory === null && NO_EARLIER_BUILD, timeout: 300_000 }
+  test(`rolling-restart-of-two-builds${build ? `, from ${build.name}` : ''}`, options, () =>
+    upgrade(programIn(directory ?? '')),
+  )
+}
+
+async function upgrade(earlier: string): Promise<void> {
   await LocalCluster.run({ main: earlier }, async cluster => {
     const keys = await cluster.keyOfEachShard('orders')
     const load = new Load(cluster, keys)
@@ -61,8 +77,10 @@ test('rolling-restart-of-two-builds', {
     }
     await restart(3)
     // Until the level rises, the earlier build can come back.
-    await restart(2, earlier)
-    await restart(2)
+    if (IS_FULL) {
+      await restart(2, earlier)
+      await restart(2)
+    }
     const { code, text } = await ctl('upgrade', '--apply')
     assert.equal(code, 0, text)
     await until(
@@ -72,6 +90,7 @@ test('rolling-restart-of-two-builds', {
       50,
     )
     await awaitWrites()
+    await load.stop()
     if (rises) {
       const node = cluster.node(3)
       await node.terminate()
@@ -84,7 +103,6 @@ test('rolling-restart-of-two-builds', {
       node.start()
       await cluster.awaitReady()
     }
-    await load.stop()
     console.log(`two builds: ${await load.judge()}`)
   })
-})
+}

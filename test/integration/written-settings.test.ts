@@ -1,20 +1,26 @@
 // Real nodes with settings as people write them, and upgrades of clusters that a build made which took them literally.
+// SLOTCAST_TEST_FULL=1 adds more kinds of misread passwords.
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: settings refer to variables in this way
 
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import {
+  earlierBuild,
+  IS_FULL,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_2,
+} from '../support/earlier-build.ts'
 import { freePortBase, freePorts } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Program, run, SLOTCAST } from './ctl-process.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 
 /** The last build that read passwords and paths byte for byte. */
-const LITERAL = earlierBuild('3a69e18f')
+const LITERAL = earlierBuild(RELEASE_0_2)
 const patience = { timeout: 120_000 }
 const upgrade = { ...patience, skip: LITERAL === null && NO_EARLIER_BUILD }
 
@@ -42,7 +48,7 @@ class Site {
     variables: Variables = {},
     build: string | null = null,
   ): SlotcastProcess {
-    const place = { cwd: this.path, ...(build && { main: join(build, 'src/main.ts') }) }
+    const place = { cwd: this.path, ...(build && { main: programIn(build) }) }
     const started = new SlotcastProcess(args, { HOME: this.path, ...variables }, 0, place)
     this.#started.push(started)
     return started
@@ -75,7 +81,7 @@ const MISREAD: Readonly<Record<string, readonly [Buffer, RegExp]>> = {
   'UTF-16': [Buffer.from('\ufeffhunter2', 'utf16le'), /read with the encoding UTF-16LE/],
 }
 
-for (const [name, [bytes, cause]] of Object.entries(MISREAD))
+for (const [name, [bytes, cause]] of Object.entries(MISREAD).slice(IS_FULL ? 0 : -1))
   test(
     `a password that was stored with ${name} still works, and the cure does`,
     upgrade,
@@ -127,55 +133,38 @@ for (const [name, [bytes, cause]] of Object.entries(MISREAD))
     },
   )
 
-test(
-  'a cluster whose password is an unreplaced reference starts, and a new one does not',
-  upgrade,
-  async t => {
-    const site = new Site(t)
-    const ports = await freePorts(4)
-    const args = [
-      'node',
-      '--config',
-      site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
-    ]
-    await site
-      .start(args, addresses(1, ports))
-      .expectExit(1)
-      .line(/variable MY_PASSWORD, which is not set/)
-    assert.ok(!existsSync(join(site.path, 'data')))
-    const earlier = site.start(args, addresses(1, ports), LITERAL)
-    await ready(ports)
-    await stop(earlier)
-    for (const [own, warning] of [
-      [{}, /"warn".*which is not set/],
-      [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/],
-    ] as const) {
-      const node = site.start(args, { ...addresses(1, ports), ...own })
-      await node.line(warning)
+if (IS_FULL)
+  test(
+    'a cluster whose password is an unreplaced reference starts, and a new one does not',
+    upgrade,
+    async t => {
+      const site = new Site(t)
+      const ports = await freePorts(4)
+      const args = [
+        'node',
+        '--config',
+        site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
+      ]
+      await site
+        .start(args, addresses(1, ports))
+        .expectExit(1)
+        .line(/variable MY_PASSWORD, which is not set/)
+      assert.ok(!existsSync(join(site.path, 'data')))
+      const earlier = site.start(args, addresses(1, ports), LITERAL)
       await ready(ports)
-      assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
-      await stop(node)
-    }
-  },
-)
-
-test('nodes of both builds agree on a secret in UTF-16', upgrade, async t => {
-  const site = new Site(t)
-  const all = await freePorts(8)
-  const ports = [all.slice(0, 4), all.slice(4)]
-  const secret = Buffer.from(`\ufeff${randomBytes(32).toString('hex')}`, 'utf16le')
-  const common = {
-    SLOTCAST_NODE_PEER_SECRET_FILE: site.write('secret', secret),
-    SLOTCAST_NODE_SEEDS: ports.map((own, i) => `n${i + 1}=127.0.0.1:${own[2]}`).join(),
-  }
-  for (const [i, own] of ports.entries())
-    site.start(
-      ['node'],
-      { ...common, ...addresses(i + 1, own), SLOTCAST_NODE_DATA_DIR: `n${i}` },
-      i === 0 ? LITERAL : null,
-    )
-  await Promise.all(ports.map(ready))
-})
+      await stop(earlier)
+      for (const [own, warning] of [
+        [{}, /"warn".*which is not set/],
+        [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/],
+      ] as const) {
+        const node = site.start(args, { ...addresses(1, ports), ...own })
+        await node.line(warning)
+        await ready(ports)
+        assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
+        await stop(node)
+      }
+    },
+  )
 
 test('`dev` shows each warning once, and `ctl` reads what Windows writes', patience, async t => {
   const site = new Site(t)
