@@ -26,6 +26,7 @@ jobs:
       DOCKER_HOST: unix:///run/inner-docker.sock
       TESTCONTAINERS_HOST_OVERRIDE: 127.0.0.1
       TESTCONTAINERS_RYUK_DISABLED: 'true'
+      ETCD_TRACES: /opt/etcd-raft
       ARGUMENTS: ${{ inputs.arguments }}
     steps:
       - uses: actions/checkout@v4
@@ -42,5 +43,6 @@ jobs:
       - run: |
           git config --global --add safe.directory "$PWD"
           apt-get update && apt-get install -y docker.io docker-compose python3-venv
+          git clone --depth 1 --branch v3.6.0 https://github.com/etcd-io/raft "$ETCD_TRACES"
           dockerd --host "$DOCKER_HOST" >/var/log/dockerd.log 2>&1 &
       - run: .ci/run $ARGUMENTS

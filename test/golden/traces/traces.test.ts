@@ -1,14 +1,12 @@
 // Interaction traces: the core must do, message by message, what each trace says.
 //
 // Our own traces are in scenarios/ and always run. The traces of etcd's raft library are not part of this
-// repository. The full run fetches them as a Go module.
+// repository. They run if ETCD_TRACES names a checkout of etcd-io/raft at v3.6.0.
 
 import assert from 'node:assert/strict'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
-import { ONLY_FULL } from '../../support/full.ts'
 import { adapter } from './adapter.ts'
-import { fetchEtcdRaft } from './etcd.ts'
 import type * as trace from './tool/adapter.d.ts'
 
 /** The result of a file of cases: those in which this core's arithmetic differs. */
@@ -26,8 +24,8 @@ const { checkConfChange, checkQuorum, checkTrace, listTraces }: Tool = await imp
 
 const here = import.meta.dirname
 const scenarios = join(here, 'scenarios')
-const skip = ONLY_FULL
-const upstream = skip ? '' : fetchEtcdRaft()
+const { ETCD_TRACES: upstream = '' } = process.env
+const skip = upstream === '' ? "set ETCD_TRACES to run the traces of etcd's library" : false
 
 function runTraces(set: string, folder: string): void {
   const files = listTraces(folder)

@@ -4,8 +4,6 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { IS_FULL } from '../../../../support/full.ts'
-import { fetchEtcdRaft } from '../../etcd.ts'
 import {
   Comparison,
   checkTrace,
@@ -23,7 +21,7 @@ import { quote } from '../lib/render.mjs'
 
 const here = dirname(fileURLToPath(import.meta.url))
 const dirs = [
-  IS_FULL && join(fetchEtcdRaft(), 'testdata'),
+  process.env.ETCD_TRACES && join(process.env.ETCD_TRACES, 'testdata'),
   join(here, '..', '..', 'scenarios'),
 ].filter(d => d && existsSync(d))
 
