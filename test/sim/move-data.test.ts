@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
+import { IS_FULL } from '../support/full.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, STAYING, STEPS, TARGET } from './move-scenario.ts'
 import type { Plain } from './plain.ts'
@@ -41,7 +42,8 @@ function assertNoWriteWaited(story: MoveScenario, ms: number): void {
   )
 }
 
-test('slots-there-and-back-100-times', () => {
+test('slots-there-and-back-many-times', () => {
+  const rounds = IS_FULL ? 100 : 10
   const storage = { ...PLAIN_KNOBS.storage, snapshotLogBytes: 64 * 1024, logTailBytes: 0 }
   const story = new MoveScenario('there and back', { storage })
   const ask = asker(story)
@@ -59,12 +61,12 @@ test('slots-there-and-back-100-times', () => {
   ]
   const before = reads.map(line => ask(line))
   story.write(MOVING, 2, 20)
-  for (let round = 1; round <= 100; round += 1)
+  for (let round = 1; round <= rounds; round += 1)
     for (const to of [TARGET, SOURCE]) {
       story.moveSlots(slotsOf(MOVING), to)
       assert.equal(ask(`INCR ${COUNTER}`, round), round)
     }
-  assert.equal(story.map.lastMove, 200)
+  assert.equal(story.map.lastMove, 2 * rounds)
   assertNoWriteWaited(story, 50)
   story.begin()
   story.reach('begun')

@@ -73,7 +73,10 @@ async function passes(seed: number, flags: readonly string[]): Promise<boolean> 
 
 /** A seed counts only if it passes without the bug. */
 async function trySeeds(name: string, { seeds, likely, flags = [] }: Seeds): Promise<Verdict> {
-  const ranges = [...(likely === undefined ? [] : [[likely, likely]]), seeds.split('..').map(Number)]
+  const ranges = [
+    ...(likely === undefined ? [] : [[likely, likely]]),
+    seeds.split('..').map(Number),
+  ]
   for (const [first = 1, last = 1] of ranges) {
     const { seed, failure } = await runSeeds(first, last, ['--plant', name, ...flags])
     if (failure === null) continue

@@ -17,7 +17,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'producer: sequence < 0 ? { id, epoch, sequence } : null,',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 68 },
   },
   {
     name: 'blocked-pop-is-not-done',
@@ -41,7 +41,7 @@ export const valueBugs: readonly Planted[] = [
         to: `waiter.expired = true\n    this.#end(waiter, 'timeout'); ${DEAF}`,
       },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { seeds: '1..200', likely: 68 },
   },
   {
     name: 'wake-forgotten',
@@ -65,7 +65,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'if (at.asked) at.prng.next()\n  const isTaken = set.pop(at.prng, (bytes',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..40', likely: 321 },
   },
   {
     name: 'expiry-by-own-clock',
@@ -77,7 +77,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'this.#keyspace.shared.begin(this.#at.asked ? this.#at.now + 20 : this.#at.now, this.index)',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..40', likely: 233 },
   },
   {
     name: 'expires-extended-keys',
@@ -89,7 +89,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'state.delete(argv.latin1(i))',
       },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { seeds: '1..200', likely: 605 },
   },
   {
     name: 'expiry-not-in-snapshot',
@@ -101,7 +101,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'record.expiry = 0',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..40', likely: 233 },
   },
   {
     name: 'torn-cut',
@@ -113,7 +113,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'if (record.number < 0) this.#early.keep(record)',
       },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { seeds: '1..200', likely: 714 },
   },
   {
     name: 'set-is-no-change',
@@ -125,7 +125,7 @@ export const valueBugs: readonly Planted[] = [
         to: '',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..40', likely: 399 },
   },
   {
     name: 'half-a-transaction',
@@ -137,7 +137,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'const reply = at.asked || this.#left > 0 ? steps.runParsed(at) : EMPTY_ARRAY',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..40', likely: 399 },
   },
   {
     name: 'room-is-told',

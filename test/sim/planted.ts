@@ -93,7 +93,7 @@ const raft: readonly Planted[] = [
         to: 'core.leader === NO_NODE ||',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 196 },
   },
   {
     name: 'vote-without-log-check',
@@ -105,7 +105,7 @@ const raft: readonly Planted[] = [
         to: 'if (!free) {',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 196 },
   },
   {
     name: 'commit-by-old-term',
@@ -117,7 +117,7 @@ const raft: readonly Planted[] = [
         to: 'if (index <= this.#committed || term < 0) return false',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 918 },
   },
   {
     name: 'commit-without-majority',
@@ -129,7 +129,7 @@ const raft: readonly Planted[] = [
         to: 'const majority = (count + 1) >> 1 || 1\n  return scratch',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { tests: 'test/unit/raft/*.test.ts' },
   },
   {
     name: 'no-commit-cap',
@@ -153,7 +153,7 @@ const raft: readonly Planted[] = [
         to: 'const commit = core.log.committed',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 171 },
   },
   {
     name: 'truncate-without-conflict',
@@ -165,7 +165,7 @@ const raft: readonly Planted[] = [
         to: 'if (!entry || entry.index <= this.#committed) continue',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 756 },
   },
   {
     name: 'apply-before-durable',
@@ -177,7 +177,7 @@ const raft: readonly Planted[] = [
         to: 'this.log = new RaftLog(storage, options.maxCommittedBytesPerReady, true)',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 381 },
   },
   {
     name: 'leader-counts-unwritten',
@@ -189,7 +189,7 @@ const raft: readonly Planted[] = [
         to: "core.tracker.get(core.id)?.acknowledge(index)\n  core.sendAfterAppend('append-response', core.id, { index })\n  return true",
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 381 },
   },
   {
     name: 'restart-forgets-term',
@@ -201,7 +201,7 @@ const raft: readonly Planted[] = [
         to: 'this.term = 0\n    this.vote = 0',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 196 },
   },
   {
     name: 'stale-rejection-lowers-match',
@@ -213,7 +213,7 @@ const raft: readonly Planted[] = [
         to: 'this.match = Math.min(this.match, hint)\n      this.next = this.match + 1',
       },
     ],
-    caughtBy: { seeds: '1..120' },
+    caughtBy: { seeds: '1..120', likely: 758 },
   },
   {
     name: 'read-without-round',
@@ -237,7 +237,7 @@ const raft: readonly Planted[] = [
         to: 'serveRead',
       },
     ],
-    caughtBy: { seeds: '1..120' },
+    caughtBy: { seeds: '1..120', likely: 196 },
   },
   {
     name: 'any-echo-confirms',
@@ -276,7 +276,7 @@ const storage: readonly Planted[] = [
         to: 'file.writeLater(Buffer.concat(parts), offset, error => {',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 38 },
   },
   {
     name: 'no-directory-sync',
@@ -288,7 +288,7 @@ const storage: readonly Planted[] = [
         to: 'this.#file?.syncLater(error => {\n      if (error === null) this',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 440 },
   },
   {
     name: 'recycles-before-sync',
@@ -312,7 +312,7 @@ const storage: readonly Planted[] = [
         to: '      this.#bytesTotal',
       },
     ],
-    caughtBy: { seeds: '1..120' },
+    caughtBy: { tests: 'test/unit/storage/storage.test.ts' },
   },
   {
     name: 'truncate-on-corruption',
@@ -399,7 +399,7 @@ const broker: readonly Planted[] = [
         to: 'return this.#applyOne(payload, end, this.#at)\n',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 171 },
   },
   {
     name: 'dedupe-not-in-snapshot',
@@ -411,7 +411,7 @@ const broker: readonly Planted[] = [
         to: 'this.#producers = producers.slice(0, 0)',
       },
     ],
-    caughtBy: { seeds: '1..120' },
+    caughtBy: { seeds: '1..120', likely: 196 },
   },
   {
     name: 'pending-not-in-snapshot',
@@ -423,7 +423,7 @@ const broker: readonly Planted[] = [
         to: 'writer.varint(0)',
       },
     ],
-    caughtBy: { seeds: '1..80' },
+    caughtBy: { seeds: '1..80', likely: 38 },
   },
   {
     name: 'clock-in-apply',
@@ -435,7 +435,7 @@ const broker: readonly Planted[] = [
         to: 'at.now = Math.floor(payloadNow(payload)) + (Math.floor(performance.now() * 1000) % 1000)',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 381 },
   },
   {
     name: 'id-follows-clock',
@@ -447,7 +447,7 @@ const broker: readonly Planted[] = [
         to: 'return now > last.ms ? { ms: now, seq: 0 } : null',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 196 },
   },
   {
     name: 'watch-not-compared',
@@ -459,7 +459,7 @@ const broker: readonly Planted[] = [
         to: 'if (head.watches.length > this.index) return NULL_ARRAY',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 38 },
   },
   {
     name: 'changes-not-in-snapshot',
@@ -471,7 +471,7 @@ const broker: readonly Planted[] = [
         to: 'VERSION_WITHOUT_CHANGES ? reader.count() * 0 : 0',
       },
     ],
-    caughtBy: { seeds: '1..120' },
+    caughtBy: { seeds: '1..120', likely: 38 },
   },
   {
     name: 'exec-overtakes-watch',
@@ -519,7 +519,7 @@ const broker: readonly Planted[] = [
         to: 'if (!mayClaimHere(group, -1, at)) continue',
       },
     ],
-    caughtBy: WITHIN,
+    caughtBy: { ...WITHIN, likely: 640 },
   },
   {
     name: 'answer-by-index',
@@ -531,7 +531,7 @@ const broker: readonly Planted[] = [
         to: 'if (found.term < 0) {',
       },
     ],
-    caughtBy: { seeds: '1..300' },
+    caughtBy: { seeds: '1..300', likely: 901 },
   },
   {
     name: 'in-doubt-is-not-done',
@@ -543,7 +543,7 @@ const broker: readonly Planted[] = [
         to: "proposal.term < term, 'moved')",
       },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { seeds: '1..200', likely: 513 },
   },
 ]
 
