@@ -16,7 +16,7 @@ export const deliveryBugs: readonly Planted[] = [
         to: 'since + Math.ceil(settings.lease / 4),',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 901 },
   },
   {
     name: 'time-wakes-nobody',
@@ -24,7 +24,7 @@ export const deliveryBugs: readonly Planted[] = [
     edits: [
       { file: 'src/machine/stream/delivery/alarm-clock.ts', from: 'keyspace.wake(key)', to: '' },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { tests: 'test/sim/alarms.test.ts' },
   },
   {
     name: 'result-without-input',
@@ -36,7 +36,7 @@ export const deliveryBugs: readonly Planted[] = [
         to: ') return null',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 640 },
   },
   {
     name: 'alarms-not-restored',
@@ -60,7 +60,7 @@ export const deliveryBugs: readonly Planted[] = [
         to: "lanes.add(id, hash, 'ready')",
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { ...SEEDS, likely: 640 },
   },
   {
     name: 'no-grace-after-election',

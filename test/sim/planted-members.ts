@@ -35,7 +35,7 @@ export const memberBugs: readonly Planted[] = [
         to: 'machine, shard.founders.voters.includes(id) ? shard.founders : { voters: [], learners: [] })',
       },
     ],
-    caughtBy: { seeds: '1..100', flags },
+    caughtBy: { seeds: '1..100', flags, likely: 381 },
   },
   {
     name: 'old-snapshot-to-learner',

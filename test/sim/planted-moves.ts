@@ -27,7 +27,7 @@ export const moveBugs: readonly Planted[] = [
         to: "if (importing?.phase === 'whole' || this.#attempt?.isLast) {",
       },
     ],
-    caughtBy: { seeds: '1..100', flags },
+    caughtBy: { seeds: '1..100', flags, likely: 381 },
   },
   {
     name: 'drop-before-commit',
@@ -39,7 +39,7 @@ export const moveBugs: readonly Planted[] = [
         to: "    this.#steps.propose({ kind: 'drop', move })\n    this.#pausedAt ??= now\n",
       },
     ],
-    caughtBy: { seeds: '1..100', flags },
+    caughtBy: { seeds: '1..100', flags, likely: 381 },
   },
   {
     name: 'judged-by-an-old-map',

@@ -53,7 +53,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'if (this.shared.changeNumber % 3 === 0) this.shared.touched.add(',
       },
     ],
-    caughtBy: { seeds: '1..500' },
+    caughtBy: { tests: 'test/sim/alarms.test.ts' },
   },
   {
     name: 'chance-of-its-own',
@@ -149,7 +149,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'this.#blocks.reduce((sum, { bytes }) => sum + BLOCK_OVERHEAD_BYTES + bytes.length, 0)',
       },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { tests: 'test/unit/machine/producers/sessions.test.ts' },
   },
   {
     name: 'dead-keys-choose',
@@ -160,18 +160,7 @@ export const valueBugs: readonly Planted[] = [
         from: 'state.random(at.prng, at.kept)',
         to: 'state.random(at.prng, false)',
       },
-      // Only a standalone node has it in transactions, where nobody but its own next life can tell.
-      {
-        file: 'src/broker/transactions/transaction-dispatcher.ts',
-        from: 'if (this.#hasSlots && fanOut !== null &&',
-        to: "if (this.#hasSlots && fanOut !== null && spec.name !== 'randomkey' &&",
-      },
-      {
-        file: 'src/broker/transactions/transaction-dispatcher.ts',
-        from: 'this.#hasSlots && slot === NO_KEYS',
-        to: 'this.#hasSlots && slot === NO_KEYS && fanOut === null',
-      },
     ],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { tests: 'test/unit/machine/producers/sessions.test.ts' },
   },
 ]
