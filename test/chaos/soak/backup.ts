@@ -42,12 +42,16 @@ export class Backup {
   /** Restores into a new cluster, and compares every key with the source, to which nobody may write any more. */
   async compareRestore(): Promise<string> {
     const { cluster, directory } = this.#stage
-    await this.#awaitPoint()
+    const source = asking(cluster)
+    // The agent stores few points of an idle cluster. Repeating this write adds to the log, but changes no key.
+    const write = () => source('SET', 'soak:ended', '1')
+    await write()
+    await this.#awaitPoint(write)
     let keys: string[] = []
     await LocalCluster.run({ nodes: 1, parent: directory }, async target => {
       const exit = await this.#run('restore', this.#store, '--address', target.grpcAddress(1))
       assert.equal(exit, 0, `the restore ended with ${exit}; restore.log says why`)
-      const [source, restored] = [asking(cluster), asking(target)]
+      const restored = asking(target)
       keys = await keysOf(restored)
       assert.deepEqual(keys, await this.#keysOfSource())
       for (const key of keys)
@@ -81,9 +85,10 @@ export class Backup {
   }
 
   /** Waits for a complete point that is later than now. */
-  #awaitPoint(): Promise<void> {
+  #awaitPoint(meanwhile?: () => Promise<unknown>): Promise<void> {
     const now = Date.now()
     return this.#stage.until(async () => {
+      await meanwhile?.()
       const [catalog] = await Catalog.all(new DirectoryStore(this.#store))
       // The agent may remove a point while it is read.
       const point = await catalog?.newestComplete(await catalog.extent()).catch(() => null)
