@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { ask, SlotcastProcess } from '../integration/slotcast-process.ts'
 import { Authority } from '../support/authority.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { LocalCluster } from './cluster.ts'
 import { said, slotcast } from './operator.ts'
@@ -60,47 +61,61 @@ async function start(
   return { node, port, kill, readyz, endsWith }
 }
 
-test('a node with a certificate joins, changes its address, and is removed', patience, async t => {
-  const authority = await Authority.make()
-  const [n1, n7] = [await authority.sign('n1'), await authority.sign('n7')]
-  const peer = () => ({ tls: { ...n1, ca: authority.ca } })
-  const own = {
-    ID: 'n7',
-    PEER_TLS_CERTIFICATE: n7.certificate,
-    PEER_TLS_KEY: n7.key,
-    PEER_TLS_CA: authority.ca,
-  }
-  await LocalCluster.run({ nodes: 1, peer, settings: { join_token: TOKEN } }, async cluster => {
-    const run = (directory: string, more = {}) => start(t, cluster, directory, { ...own, ...more })
-    await (await run('n7', { JOIN_TOKEN: `not-${TOKEN}` })).endsWith(1, /cannot join at .*token/)
-    await (await run('n7', { ID: 'n8' })).endsWith(1, /its certificate is not that of the node/)
-    const first = await run('n7')
-    await said(first.readyz, /^ready/)
-    await first.kill()
-    cpSync(join(cluster.directory, 'n7'), join(cluster.directory, 'copy'), { recursive: true })
-
-    const moved = await run('n7', { ID: '', JOIN_TOKEN: '', JOIN_TOKEN_FILE: '/gone' })
-    await said(() => ask(cluster.respPort(1), ['CLUSTER', 'NODES']), new RegExp(`:${moved.port}@`))
-    const clone = await run('copy')
-    await said(clone.readyz, new RegExp(`n7 is already running at 127.0.0.1:${moved.port + 200}`))
-    await clone.kill()
-
-    moved.node.expectExit(EXIT_REMOVED)
-    for (const verb of ['drain', 'remove']) {
-      const { code, text } = await slotcast('ctl', verb, 'n7', '--address', cluster.grpcAddress(1))
-      assert.equal(code, 0, text)
+fullTest(
+  'a node with a certificate joins, changes its address, and is removed',
+  patience,
+  async t => {
+    const authority = await Authority.make()
+    const [n1, n7] = [await authority.sign('n1'), await authority.sign('n7')]
+    const peer = () => ({ tls: { ...n1, ca: authority.ca } })
+    const own = {
+      ID: 'n7',
+      PEER_TLS_CERTIFICATE: n7.certificate,
+      PEER_TLS_KEY: n7.key,
+      PEER_TLS_CA: authority.ca,
     }
-    const removed = [moved, run('copy'), run('empty')]
-    await Promise.all(
-      removed.map(async each =>
-        (await each).endsWith(EXIT_REMOVED, /n7 was removed from the cluster/),
-      ),
-    )
-    const { log } = cluster.node(1)
-    assert.match(log, /"audit":true.*"command":\["JOIN","n7"\]/)
-    assert.ok(![log, ...first.node.lines].join().includes(TOKEN))
-  })
-})
+    await LocalCluster.run({ nodes: 1, peer, settings: { join_token: TOKEN } }, async cluster => {
+      const run = (directory: string, more = {}) =>
+        start(t, cluster, directory, { ...own, ...more })
+      await (await run('n7', { JOIN_TOKEN: `not-${TOKEN}` })).endsWith(1, /cannot join at .*token/)
+      await (await run('n7', { ID: 'n8' })).endsWith(1, /its certificate is not that of the node/)
+      const first = await run('n7')
+      await said(first.readyz, /^ready/)
+      await first.kill()
+      cpSync(join(cluster.directory, 'n7'), join(cluster.directory, 'copy'), { recursive: true })
+
+      const moved = await run('n7', { ID: '', JOIN_TOKEN: '', JOIN_TOKEN_FILE: '/gone' })
+      await said(
+        () => ask(cluster.respPort(1), ['CLUSTER', 'NODES']),
+        new RegExp(`:${moved.port}@`),
+      )
+      const clone = await run('copy')
+      await said(clone.readyz, new RegExp(`n7 is already running at 127.0.0.1:${moved.port + 200}`))
+      await clone.kill()
+
+      moved.node.expectExit(EXIT_REMOVED)
+      for (const verb of ['drain', 'remove']) {
+        const { code, text } = await slotcast(
+          'ctl',
+          verb,
+          'n7',
+          '--address',
+          cluster.grpcAddress(1),
+        )
+        assert.equal(code, 0, text)
+      }
+      const removed = [moved, run('copy'), run('empty')]
+      await Promise.all(
+        removed.map(async each =>
+          (await each).endsWith(EXIT_REMOVED, /n7 was removed from the cluster/),
+        ),
+      )
+      const { log } = cluster.node(1)
+      assert.match(log, /"audit":true.*"command":\["JOIN","n7"\]/)
+      assert.ok(![log, ...first.node.lines].join().includes(TOKEN))
+    })
+  },
+)
 
 const skip = spawnSync('redis-cli', ['--version']).status !== 0 && 'there is no redis-cli'
 

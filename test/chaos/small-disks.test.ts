@@ -121,7 +121,7 @@ test('a single node whose disk was full takes writes again without a restart', p
   ),
 )
 
-test('OOM, health and /readyz name a node whose memory is too small', patience, () =>
+fullTest('OOM, health and /readyz name a node whose memory is too small', patience, () =>
   LocalCluster.run({ node: { memory_bytes: '2gb' } }, async cluster => {
     const key = (await cluster.keyOfEach('list'))[0] as string
     const small = cluster.node(3)

@@ -90,11 +90,13 @@ test('a start that fails names the cause', async () => {
 })
 
 suite('nothing outlives a test process', { concurrency: true }, () => {
-  for (const [how, ending] of Object.entries({
-    'ends without stop()': '',
-    'is killed': "process.kill(process.pid, 'SIGKILL')",
-    'is killed with its process group': "process.kill(0, 'SIGKILL')",
-  })) {
+  for (const [how, ending] of variants(
+    Object.entries({
+      'is killed': "process.kill(process.pid, 'SIGKILL')",
+      'ends without stop()': '',
+      'is killed with its process group': "process.kill(0, 'SIGKILL')",
+    }),
+  )) {
     test(`that ${how}`, async t => {
       const folder = mkdtempSync(join(tmpdir(), 'slotcast-testing-'))
       t.after(() => rmSync(folder, { recursive: true, force: true }))

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { variants } from '../support/full.ts'
 import {
   ask,
   begin,
@@ -37,7 +38,7 @@ function connect(scenario: Scenario): RedisClient {
   return client
 }
 
-for (const [name, fault] of Object.entries({ kill, pause, cut, killAll })) {
+for (const [name, fault] of variants(Object.entries({ kill, pause, cut, killAll }))) {
   test(`lost-by-the-poller: a script's job is kept, at whichever moment its leader fails: ${name}`, () => {
     const scenario = start(`script-${name}`, 0)
     const counts = Array.from({ length: EVENTS_MAX }, (_, events) => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
+import { variants } from '../support/full.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import {
   ask,
@@ -43,7 +44,7 @@ function copies(scenario: Scenario, fault: Fault): number[] {
 const killAll = crashAll('kill')
 const powerLoss = crashAll('power-hard')
 
-for (const [name, fault] of Object.entries({ kill, pause, cut, killAll, powerLoss })) {
+for (const [name, fault] of variants(Object.entries({ kill, pause, cut, killAll, powerLoss }))) {
   test(`no element is lost, at whichever moment of a pop its leader fails: ${name}`, () => {
     const counts = copies(start(name), fault)
     assert.ok(!counts.includes(0), counts.join(''))
