@@ -64,6 +64,11 @@ for (const seed of SEEDS)
     for (const [what, count] of result.counts) totals.set(what, (totals.get(what) ?? 0) + count)
   })
 
+test('a leader that waits for a lost block resumes the paused voter that it needs', () => {
+  const result = runSeed(1501495)
+  assert.equal(result.failure, null, explain(result))
+})
+
 test('the seeds have had every kind of event', () => {
   for (const what of MUST_HAPPEN) assert.ok((totals.get(what) ?? 0) > 0, `no ${what} in all seeds`)
 })
