@@ -19,7 +19,7 @@ const MODULE = new URL('../../src/testing/cluster.ts', import.meta.url)
 const pidsOf = ({ dataDir, nodes }: Pick<TestCluster, 'dataDir' | 'nodes'>) =>
   nodes.map(({ name }) => Number(readFileSync(join(dataDir, name, 'node.pid'), 'utf8')))
 
-test('clusters of every form run side by side, and survive killLeader', async () => {
+test('clusters of several forms run side by side, and survive killLeader', async () => {
   const forms = [
     {},
     { slots: false, password: 'p@ss: é' },

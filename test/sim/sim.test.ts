@@ -6,7 +6,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type RunResult, runSeed } from './run.ts'
 
-/** Those by which most planted bugs are caught. */
 const SEEDS = Array.from({ length: 40 }, (_, i) => 1 + i)
 
 /** Things that must have happened in the set, or it proves nothing of them. */

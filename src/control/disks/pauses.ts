@@ -220,10 +220,10 @@ export class Pauses {
 
   #reviewPreparing(voter: Voter): void {
     const { storage, taker, sender } = this.#ports
-    const { shard, machine } = this.#replica
+    const { shard, lacksExtent } = this.#replica
     const index = storage.shard(shard).state.snapshot?.meta.index ?? 0
     // A leader that waits for a lost block takes no snapshot, and the voter may rebuild that block from the log.
-    if (machine.lostExtent && this.#isNeeded(voter)) this.#resume(voter, 'following')
+    if (lacksExtent && this.#isNeeded(voter)) this.#resume(voter, 'following')
     else if (index < voter.snapshotIndex) taker.want(shard)
     else if (sender.hasPlace(nodeOf(voter.id))) this.#resume(voter, 'restoring')
   }
