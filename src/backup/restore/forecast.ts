@@ -51,6 +51,8 @@ export type Forecast = {
   readonly keptCompanions: string[]
   /** How many of the restored keys are streams that have never had an entry, in the backup and in the target. */
   blanks: number
+  /** How many streams come back under their own names, where no live one is overwritten. */
+  lostStreams: number
   /** Why the restore is refused, one sentence each. */
   readonly obstacles: string[]
   readonly warnings: string[]
@@ -73,6 +75,7 @@ const newForecast = (): Forecast => ({
   keptNames: [],
   keptCompanions: [],
   blanks: 0,
+  lostStreams: 0,
   obstacles: [],
   warnings: [],
 })
@@ -104,6 +107,8 @@ export async function forecastsOf(
       continue
     }
     if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
+    if (record.value instanceof Stream && (fate === 'restored' || fate === 'merged'))
+      forecast.lostStreams += 1
     note(forecast.obstacles, misfit(key, target))
     addSize(forecast.sizes, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
     if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
@@ -124,6 +129,7 @@ export function totalOf(
       for (const name of each.keptNames) total.keptNames.push(name)
       for (const name of each.keptCompanions) total.keptCompanions.push(name)
       total.blanks += each.blanks
+      total.lostStreams += each.lostStreams
       for (const text of each.warnings) total.warnings.push(text)
       for (const text of each.obstacles) total.obstacles.push(text)
     }

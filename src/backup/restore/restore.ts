@@ -2,7 +2,7 @@
 
 import { Writer } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { spellKey } from '../../base/readable.ts'
+import { counted, spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { MapReply } from '../../broker/admin/backup.ts'
 import type { Executor } from '../../client/executor.ts'
@@ -58,18 +58,23 @@ export type RestorePorts = {
   readonly onLoad: (isOpen: boolean) => void
 }
 
-export type RestorePlan = Omit<Forecast, 'sizes' | 'obstacles' | 'keptCompanions' | 'blanks'> & {
+export type RestorePlan = Pick<Forecast, 'counts' | 'keptNames' | 'warnings'> & {
   readonly time: Ms
   readonly bytes: number
   readonly isResumed: boolean
   /** It is the newest state of the target itself, which may be from after the mistake. */
   readonly mayBeLate: boolean
+  /** Lost streams return as of a time that the user chose, which may be well before their loss. */
+  readonly mayBeEarly: boolean
   /** The patterns for which the backup has no key. */
   readonly unmatched: readonly string[]
 }
 
 /** `loaded`: the keys of all attempts. Null: no load was begun. */
 export type RestoreOutcome = RestorePlan & { readonly loaded: number | null }
+
+export const EARLY_WARNING =
+  'entries that a stream got between that time and its loss stay out, and a later restore can only put them into a copy, with --rename. `slotcast backup find` prints a restore from just before the loss'
 
 const REMOVALS = ['flushall', 'flushdb', 'del', 'unlink']
 const SEARCHED_MS: Ms = 3_600_000
@@ -175,7 +180,7 @@ class Restore {
       },
       done => this.#ports.onProgress('checking', done),
     )
-    const { sizes, obstacles, warnings, counts, keptNames, blanks } = totalOf(parts)
+    const { sizes, obstacles, warnings, counts, keptNames, blanks, lostStreams } = totalOf(parts)
     const mayBeLate = isOwn && at === undefined && before === undefined
     const isVoid = counts.restored + counts.renamed + counts.replaced + counts.merged === blanks
     // Otherwise the restore of no key fails anyway, and names those that are left out.
@@ -191,6 +196,8 @@ class Restore {
       throw new Refused(['Nothing was loaded, because:', ...reasons].join('\n  '))
     if (['open', 'aborting'].includes(past.meta.map.load?.state ?? ''))
       warnings.push('keys were being loaded at that time, so only some are there')
+    const mayBeEarly = isOwn && keys !== null && at !== undefined && lostStreams > 0
+    if (mayBeEarly) warnings.push(EARLY_WARNING)
     const unmatched = keys?.patterns.filter(
       (_, i) => !filter.matched?.has(filter.patterns?.[i] as Glob),
     )
@@ -198,6 +205,7 @@ class Restore {
       counts,
       keptNames,
       mayBeLate,
+      mayBeEarly,
       time: filter.time,
       bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
       isResumed,
@@ -372,8 +380,15 @@ export async function restore(
   const outcomes: RestoreOutcome[] = []
   const seen = new SeenKeys()
   for (const round of rounds.slice(Math.max(0, open))) {
-    ports.say(`the state before ${round.before.map(commandIdText).join(' ')}`)
-    outcomes.push(await run(round, seen))
+    const commands = round.before.map(commandIdText).join(' ')
+    ports.say(`the state before ${commands}`)
+    const outcome = await run(round, seen)
+    const { counts, keptNames, warnings, isResumed } = outcome
+    if (counts.kept > 0 && !isResumed)
+      warnings.push(
+        `--before ${commands} leaves out ${counted(counts.kept, 'key')}, such as ${keptNames[0]}`,
+      )
+    outcomes.push(outcome)
     seen.round += 1
   }
   return outcomes.reduce(sumOf)

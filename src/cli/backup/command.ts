@@ -118,7 +118,7 @@ function addRestoreCommand(program: Command): void {
         'readOnly',
       ),
     )
-    .option('--yes', 'do not ask before keys are replaced')
+    .option('--yes', 'do not ask before keys are replaced, or lost streams return as of --at')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (store: string) =>

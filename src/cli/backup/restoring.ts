@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
 import type { Counts } from '../../backup/restore/forecast.ts'
 import {
+  EARLY_WARNING,
   type RestoreOptions,
   type RestoreOutcome,
   type RestorePlan,
@@ -68,7 +69,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
         progress.clear()
         if (flags.dryRun === true || (flags.keys && keysIn(plan) === 0 && !plan.isResumed))
           return false
-        if (plan.counts.replaced > 0 && flags.yes !== true) await confirm(plan)
+        if (flags.yes !== true) await confirmLosses(plan)
         // A process that is killed cannot say it later.
         progress.say(
           `${plan.isResumed ? 'going on with the load' : 'loading'}. If this stops, ${wayOn}`,
@@ -114,8 +115,16 @@ function keysOf({ keys, rename, replace, merge, each, before }: Flags): RestoreO
   return { patterns: keys.map(latin1Of), conflict }
 }
 
-async function confirm({ counts, time }: RestorePlan): Promise<void> {
-  const what = `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`
+async function confirmLosses({ counts, time, mayBeEarly }: RestorePlan): Promise<void> {
+  // Scripts only get the warning, since they have never needed --yes for this.
+  if (mayBeEarly && process.stdin.isTTY) await confirm(`With --at, ${EARLY_WARNING}`)
+  if (counts.replaced > 0)
+    await confirm(
+      `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`,
+    )
+}
+
+async function confirm(what: string): Promise<void> {
   if (!process.stdin.isTTY) refuse(`${what}. To accept this, add --yes`)
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   const answer = await terminal.question(`${what}. Continue? [y/N] `).catch(() => '')
@@ -144,7 +153,7 @@ function shortfallOf(outcome: RestoreOutcome): string | null {
     names.length === 0 ? '' : ` (${names.join(', ')}${count > names.length ? ', ...' : ''})`
   if (count > 0)
     texts.push(
-      `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them, and --replace overwrites them.`,
+      `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them. --replace overwrites them, and loses their later writes.`,
     )
   if (texts.length === 0) return null
   if (outcome.mayBeLate)

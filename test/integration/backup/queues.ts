@@ -97,7 +97,9 @@ export const QUEUES: Cases = {
     await rig.backUp()
     await rig.lines('XADD s 1 n 1', 'RPUSH l a', 'FLUSHALL')
     await rig.lines('XADD s 2 n 2', 'RPUSH l b', 'FLUSHALL', 'XADD s 3 n 3')
-    assert.match((await undo(rig, 'FLUSHALL')).stdout, /Not all is restored.* 1 key \(l\)/)
+    const { stdout } = await undo(rig, 'FLUSHALL')
+    assert.match(stdout, /Not all is restored.* 1 key \(l\)/)
+    assert.match(stdout, /--before \d.* leaves out 1 key, such as l\n/)
     assert.deepEqual(await rig.values('s'), ['1', '2', '3'])
     assert.deepEqual(await rig.lines('LRANGE l 0 -1'), ['b'])
   },
@@ -118,6 +120,15 @@ export const QUEUES: Cases = {
     await rig.backUp()
     for (const flags of [[], ['--keys', '*'], ['--keys', 'q']])
       assert.match(await rig.refusal(rig, 10, ...flags), /after `FLUSHALL`.*backup find/)
+  },
+
+  async 'a restore of a lost stream at a chosen time warns of what it got later'(rig) {
+    await rig.lines('XADD q * data 1', 'SET s 1')
+    const { time } = await rig.backUp()
+    await rig.lines('XADD q * data 2', 'DEL q s')
+    await rig.backUp()
+    assert.deepEqual((await rig.restore('--keys', 's', '--at', time)).warnings, [])
+    assert.match((await rig.restore('--keys', 'q', '--at', time)).warnings[0], /loss stay out/)
   },
 
   async 'the ids of a queue do not hide other keys that are left out'(rig) {
