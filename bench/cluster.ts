@@ -3,8 +3,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
+import { freePortBase } from '../test/support/ports.ts'
 import { PROGRAM } from '../test/support/program.ts'
-import { freePortBase, pause, Service } from './processes.ts'
+import { pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 
 /** For a `LocalCluster` whose nodes run as those of `npm start` do. */
@@ -12,8 +13,6 @@ export const AS_STARTED = { flags: flagsFor(machineMemory(), null) }
 const READY_SECONDS = 60
 const LEADER_ATTEMPTS = 50
 export const NODES = 3
-/** Where `slotcast dev` listens, from its base on. */
-const PORT_OFFSETS = [0, 100, 200, 300].flatMap(offset => [offset + 1, offset + 2, offset + 3])
 
 export type Leader = { readonly node: number; readonly resp: number; readonly grpc: number }
 
@@ -44,7 +43,7 @@ export class Cluster {
   }
 
   static async start(dataDir: string, options: Options = {}): Promise<Cluster> {
-    const cluster = new Cluster(dataDir, await freePortBase(PORT_OFFSETS), options)
+    const cluster = new Cluster(dataDir, await freePortBase(NODES), options)
     await cluster.#untilReady()
     return cluster
   }

@@ -22,7 +22,6 @@ const UNACKNOWLEDGED_WINDOWS = 8
 const POLL_MS = 10
 
 type ConsumerInfo = {
-  readonly error?: { readonly description: string }
   readonly cluster?: { readonly leader?: string }
   readonly num_pending: number
   readonly num_ack_pending: number
@@ -138,15 +137,13 @@ async function makeConsumer(nats: NatsCluster, valueBytes: number): Promise<numb
     max_ack_pending: UNACKNOWLEDGED_WINDOWS * WINDOW * batchOf(valueBytes),
   }
   const subject = `$JS.API.CONSUMER.DURABLE.CREATE.${STREAM}.${CONSUMER}`
-  const answer = await natsRequest(port, subject, { stream_name: STREAM, config })
-  const { error } = JSON.parse(answer) as ConsumerInfo
-  if (error !== undefined) throw new Error(error.description)
+  await natsRequest(port, subject, { stream_name: STREAM, config })
   const { cluster } = await untilInfo(port, info => info.cluster?.leader !== undefined)
   return nats.port(Number(cluster?.leader?.slice(1)))
 }
 
 async function consumerInfo(port: number): Promise<ConsumerInfo> {
-  return JSON.parse(await natsRequest(port, `$JS.API.CONSUMER.INFO.${STREAM}.${CONSUMER}`, null))
+  return await natsRequest(port, `$JS.API.CONSUMER.INFO.${STREAM}.${CONSUMER}`, null)
 }
 
 async function untilInfo(

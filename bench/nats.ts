@@ -6,7 +6,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { freePortBase, isInstalled, pause, run, Service } from './processes.ts'
+import { NatsConnection as Requests } from '../test/chaos/compare/nats-connection.ts'
+import { freePortBase } from '../test/support/ports.ts'
+import { isInstalled, pause, run, Service } from './processes.ts'
 
 const SERVERS = 3
 const START_SECONDS = 30
@@ -16,6 +18,7 @@ export const STREAM = 'BENCH'
 export const SUBJECT = 'bench.orders'
 /** A publish without an answer for so long is lost: JetStream says nothing of those it dropped. */
 const ANSWER_MS = 500
+const REQUEST_MS = 3_000
 const CRLF = Buffer.from('\r\n')
 
 export const hasNats = (): boolean => isInstalled('nats-server')
@@ -35,10 +38,10 @@ export class NatsCluster {
   /** @param syncs whether it flushes each write before its acknowledgement, which needs NATS 2.10 */
   static async start(directory: string, syncs: boolean): Promise<NatsCluster> {
     const cluster = new NatsCluster()
-    cluster.#portBase = await freePortBase([0, 1, 2, 10, 11, 12])
+    cluster.#portBase = (await freePortBase(SERVERS)) + 1
     const routes = Array.from(
       { length: SERVERS },
-      (_, i) => `nats://127.0.0.1:${cluster.#portBase + 10 + i}`,
+      (_, i) => `nats://127.0.0.1:${cluster.#portBase + 100 + i}`,
     )
     for (let i = 0; i < SERVERS; i += 1) {
       const home = join(directory, `nats-${cluster.#portBase + i}`)
@@ -50,7 +53,7 @@ export class NatsCluster {
           `server_name: s${i}`,
           `listen: 127.0.0.1:${cluster.#portBase + i}`,
           `jetstream { store_dir: ${JSON.stringify(home)}${syncs ? ', sync_interval: always' : ''} }`,
-          `cluster { name: bench, listen: 127.0.0.1:${cluster.#portBase + 10 + i}, routes: ${JSON.stringify(routes)} }`,
+          `cluster { name: bench, listen: 127.0.0.1:${cluster.#portBase + 100 + i}, routes: ${JSON.stringify(routes)} }`,
         ].join('\n'),
       )
       cluster.#files.push(file)
@@ -96,13 +99,14 @@ export class NatsCluster {
     try {
       await natsRequest(this.port(0), `$JS.API.STREAM.CREATE.${STREAM}`, config)
       const info = await natsRequest(this.port(0), `$JS.API.STREAM.INFO.${STREAM}`, {})
-      const { cluster } = JSON.parse(info) as {
+      const { cluster } = info as {
         cluster?: { leader?: string; replicas?: { current: boolean }[] }
       }
       if (cluster?.leader === undefined || !cluster.replicas?.every(({ current }) => current))
         return false
       this.leader = Number(cluster.leader.slice(1))
-      return !(await natsRequest(this.port(this.leader), SUBJECT, {})).includes('"error"')
+      await natsRequest(this.port(this.leader), SUBJECT, {})
+      return true
     } catch {
       await pause(200)
       return false
@@ -115,21 +119,15 @@ export class NatsCluster {
   }
 }
 
-/** One request; resolves with the answer. */
-export function natsRequest(port: number, subject: string, body: object | null): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const payload = body === null ? '' : JSON.stringify(body)
-    const connection = new NatsConnection(port, '_INBOX.ask', answer => {
-      connection.close()
-      resolve(answer.toString())
-    })
-    connection.failed = reject
-    connection.write(natsPublish(subject, '_INBOX.ask', Buffer.from(payload)))
-    setTimeout(() => {
-      connection.close()
-      reject(new Error('NATS does not answer'))
-    }, 3000)
-  })
+/** One request on a connection of its own. @throws an error of JetStream */
+export async function natsRequest<T>(
+  port: number,
+  subject: string,
+  body: object | null,
+): Promise<T> {
+  const connection = await Requests.open(port)
+  const text = body === null ? '' : JSON.stringify(body)
+  return await connection.request<T>(subject, text, REQUEST_MS).finally(() => connection.close())
 }
 
 export function natsPublish(subject: string, reply: string, payload: Buffer): Buffer {

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 
 /** Linux reports CPU time in this unit, whatever the kernel's own. */
 const CLOCK_TICKS_PER_SECOND = 100
@@ -142,25 +142,6 @@ export async function settledMiB(pids: readonly number[], seconds: number): Prom
     before = now
   }
   return before
-}
-
-/** A base to which each of `offsets` can be added and makes a port that nobody listens on. */
-export async function freePortBase(offsets: readonly number[]): Promise<number> {
-  for (let attempt = 0; attempt < 100; attempt += 1) {
-    // Below those that the kernel gives out by itself.
-    const base = 12_000 + Math.floor(Math.random() * 180) * 100
-    const free = await Promise.all(offsets.map(offset => isFree(base + offset)))
-    if (free.every(Boolean)) return base
-  }
-  throw new Error('no free ports')
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }
 
 export function listens(port: number): Promise<boolean> {

@@ -6,7 +6,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from 'amqplib'
-import { descendants, freePortBase, isInstalled, listens, Service } from './processes.ts'
+import { freePortBase } from '../test/support/ports.ts'
+import { descendants, isInstalled, listens, Service } from './processes.ts'
 
 const NODES = 3
 const START_SECONDS = 120
@@ -24,7 +25,7 @@ export class RabbitCluster {
 
   static async start(directory: string): Promise<RabbitCluster> {
     const cluster = new RabbitCluster()
-    cluster.#portBase = await freePortBase([0, 1, 2, 10, 11, 12, 20])
+    cluster.#portBase = (await freePortBase(3)) + 1
     const home = join(directory, 'rabbit')
     mkdirSync(home, { recursive: true })
     writeFileSync(join(home, '.erlang.cookie'), 'slotcastbench', { mode: 0o400 })
@@ -40,7 +41,7 @@ export class RabbitCluster {
         'log.file = false',
       ].join('\n'),
     )
-    const epmdPort = String(cluster.#portBase + 20)
+    const epmdPort = String(cluster.#portBase + 200)
     cluster.#epmd = new Service('epmd', 'epmd', ['-address', '127.0.0.1', '-port', epmdPort])
     // A node that finds no port mapper starts one itself, which would be left behind.
     await cluster.#epmd.until(() => listens(Number(epmdPort)), EPMD_SECONDS)
@@ -49,7 +50,7 @@ export class RabbitCluster {
         home,
         name,
         cluster.#portBase + i,
-        cluster.#portBase + 10 + i,
+        cluster.#portBase + 100 + i,
         epmdPort,
       )
       cluster.#services.push(new Service(`rabbitmq-server ${i}`, PROGRAM, [], { env, cwd: home }))

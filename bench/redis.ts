@@ -1,7 +1,8 @@
 // `redis-benchmark` as the load, and a bare `redis-server` as what it is compared with.
 
 import { connect } from 'node:net'
-import { freePortBase, isInstalled, run, Service } from './processes.ts'
+import { freePort } from '../test/support/ports.ts'
+import { isInstalled, run, Service } from './processes.ts'
 
 /** redis-benchmark replaces this word with one of RANDOM_NUMBERS numbers. */
 export const RANDOM = '__rand_int__'
@@ -22,7 +23,7 @@ export class RedisServer {
 
   /** Nothing on disk, which is the fastest it can be, unless `more` options say otherwise. */
   static async start(more: readonly string[] = []): Promise<RedisServer> {
-    const port = await freePortBase([0])
+    const port = await freePort()
     const args = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no']
     const service = new Service('redis-server', 'redis-server', [...args, ...more])
     await service.until(() => ask(port, ['PING']).then(isPong, () => false), START_SECONDS)

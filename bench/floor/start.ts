@@ -1,10 +1,11 @@
 // Starts the three processes of the floor, and loads them with XADD.
 
 import { join } from 'node:path'
+import { freePortBase } from '../../test/support/ports.ts'
 import { redisDrive, VALUE_BYTES } from '../bench-context.ts'
 import { NODES } from '../cluster.ts'
 import type { Contender } from '../contender.ts'
-import { freePortBase, Service } from '../processes.ts'
+import { Service } from '../processes.ts'
 import { xadd } from '../redis.ts'
 import type { LinkKind } from './link.ts'
 
@@ -21,7 +22,7 @@ export async function startFloor(
   flags: readonly string[] = [],
 ): Promise<Floor> {
   const offsets = Array.from({ length: NODES }, (_, i) => i)
-  const port = await freePortBase(offsets)
+  const port = (await freePortBase(NODES)) + 1
   const start = async (...ports: number[]): Promise<Service> => {
     const args = [PROGRAM, kind, join(directory, `floor-${ports[0]}.log`), ...ports.map(String)]
     const service = new Service('the floor', process.execPath, [...flags, ...args])
