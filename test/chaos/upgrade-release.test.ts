@@ -8,13 +8,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Authority } from '../support/authority.ts'
-import {
-  earlierBuild,
-  IS_FULL,
-  NO_EARLIER_BUILD,
-  programIn,
-  RELEASE_0_2,
-} from '../support/earlier-build.ts'
+import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
+import { IS_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'

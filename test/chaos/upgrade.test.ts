@@ -9,13 +9,13 @@ import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
 import {
   earlierBuild,
-  IS_FULL,
   NO_EARLIER_BUILD,
   programIn,
   RELEASE_0_2,
   RELEASES,
   UNRELEASED,
 } from '../support/earlier-build.ts'
+import { IS_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'

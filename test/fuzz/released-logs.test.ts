@@ -12,7 +12,6 @@ import { moveCommand } from '../../src/base/move-steps.ts'
 import {
   type Build,
   earlierBuild,
-  IS_FULL,
   LAST_RELEASE,
   NO_EARLIER_BUILD,
   RELEASE_0_1,
@@ -20,6 +19,7 @@ import {
   RELEASES,
   releasesFrom,
 } from '../support/earlier-build.ts'
+import { IS_FULL } from '../support/full.ts'
 import { loadBuild, type ReleasedBuild, writesOf } from './released-build.ts'
 import { fromProducer, type Part, ReleasedLog, transaction } from './released-log.ts'
 import { NUMBER_USES, NUMBERS, run, runLimited, STOPPED_SCRIPTS } from './released-scripts.ts'

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { variants } from '../support/full.ts'
+import { fullTest } from '../support/full.ts'
 
 const run = promisify(execFile)
 const FOLDER = join(import.meta.dirname, '../../examples/typescript')
@@ -74,12 +74,12 @@ test('no example is left out', () => {
   )
 })
 
-test('every example ends with true numbers', { timeout: 900_000 }, async () => {
+fullTest('every example ends with true numbers', { timeout: 900_000 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const address = cluster.grpcAddress(1)
     const names = Object.keys(EXAMPLES)
     await Promise.all(names.map(name => check(name, address, 15)))
-    for (const name of variants(names)) {
+    for (const name of names) {
       const killed = spawn(LAUNCHER, [FROM_SOURCE, join(FOLDER, `${name}.ts`), address, '1000000'])
       await once(killed, 'spawn')
       // Two at a time, while another runs.

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Gap, type Message, type Subscription } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 
 /** Until all nodes know what is listened to. */
@@ -97,27 +98,31 @@ test('a leader that stops in order hands its subscribers on, who are told a gap'
   })
 })
 
-test('a slow subscriber is disconnected, is told the reason, and continues', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({ nodes: 1 }, async cluster => {
-    const resp = await Connection.open(cluster.respPort(1))
-    await resp.ask(['CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 2mb 0 0'])
-    const client = await connect({ seeds: [cluster.grpcAddress(1)] })
-    const subscription = client.subscribe({ channels: ['news'], maxQueuedBytes: 100_000 })
-    await subscription.ready
-    const payload = Buffer.alloc(20_000, 'x')
-    const publications = Array.from({ length: 40 }, () => ({ channel: 'news', payload }))
-    let receivers: number | undefined = 1
-    for (let i = 0; i < 20; i += 1)
-      receivers = (await client.publishBatch(publications)).at(-1)?.receivers
-    assert.equal(receivers, 0, 'it was cut off')
-    const seen = collect(subscription)
-    await eventually(() => seen.some(event => event.type === 'gap' && event.reason === 'slow'))
-    await client.publish('news', 'again')
-    await eventually(() => texts(seen).at(-1) === 'again')
-    assert.ok(seen.length < 800)
-    await client.close()
-    resp.close()
-  })
-})
+fullTest(
+  'a slow subscriber is disconnected, is told the reason, and continues',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({ nodes: 1 }, async cluster => {
+      const resp = await Connection.open(cluster.respPort(1))
+      await resp.ask(['CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 2mb 0 0'])
+      const client = await connect({ seeds: [cluster.grpcAddress(1)] })
+      const subscription = client.subscribe({ channels: ['news'], maxQueuedBytes: 100_000 })
+      await subscription.ready
+      const payload = Buffer.alloc(20_000, 'x')
+      const publications = Array.from({ length: 40 }, () => ({ channel: 'news', payload }))
+      let receivers: number | undefined = 1
+      for (let i = 0; i < 20; i += 1)
+        receivers = (await client.publishBatch(publications)).at(-1)?.receivers
+      assert.equal(receivers, 0, 'it was cut off')
+      const seen = collect(subscription)
+      await eventually(() => seen.some(event => event.type === 'gap' && event.reason === 'slow'))
+      await client.publish('news', 'again')
+      await eventually(() => texts(seen).at(-1) === 'again')
+      assert.ok(seen.length < 800)
+      await client.close()
+      resp.close()
+    })
+  },
+)

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
+import { fullTest } from '../support/full.ts'
 import { freePorts } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
@@ -80,19 +81,23 @@ test('a node in a container keeps out the nodes and tools of others', inContaine
   await (await node(directory, { wrapper: [...CONTAINER, ...shell] })).line(SERVES)
 })
 
-test('a node of release 0.2 and one of this build keep each other out', {
-  skip: release === null && NO_EARLIER_BUILD,
-  timeout: 120_000,
-}, async () => {
-  const earlier = programIn(release ?? '')
-  const directory = join(root, 'builds')
-  for (const [first, second] of [
-    [earlier, PROGRAM],
-    [PROGRAM, earlier],
-  ] as const) {
-    const owner = await node(directory, { main: first })
-    await owner.line(SERVES)
-    await assertRefused(await node(directory, { main: second }), `process ${owner.child.pid} `)
-    await kill(owner)
-  }
-})
+fullTest(
+  'a node of release 0.2 and one of this build keep each other out',
+  {
+    skip: release === null && NO_EARLIER_BUILD,
+    timeout: 120_000,
+  },
+  async () => {
+    const earlier = programIn(release ?? '')
+    const directory = join(root, 'builds')
+    for (const [first, second] of [
+      [earlier, PROGRAM],
+      [PROGRAM, earlier],
+    ] as const) {
+      const owner = await node(directory, { main: first })
+      await owner.line(SERVES)
+      await assertRefused(await node(directory, { main: second }), `process ${owner.child.pid} `)
+      await kill(owner)
+    }
+  },
+)

@@ -1,9 +1,9 @@
 // The logs of real nodes have one line for each change of a leader, with its reason.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
@@ -25,7 +25,7 @@ function linesOf(cluster: LocalCluster): Line[] {
     .map(text => JSON.parse(text) as Line)
 }
 
-test('each change of a leader is logged once, with its reason', { timeout: 300_000 }, () =>
+fullTest('each change of a leader is logged once, with its reason', { timeout: 300_000 }, () =>
   LocalCluster.run({}, async cluster => {
     /** Does `act`, and waits for a new line with `reason` about shard 2, whose home is n2. */
     const expect = async (reason: string, act: () => unknown): Promise<Line> => {

@@ -24,13 +24,13 @@ import { askFor, awaitExtents, extentNames, WITHIN_MS } from '../chaos/long-stre
 import { runProgram } from '../chaos/operator.ts'
 import {
   earlierBuild,
-  IS_FULL,
   NO_EARLIER_BUILD,
   programIn,
   RELEASE_0_2,
   RELEASES,
   UNRELEASED,
 } from '../support/earlier-build.ts'
+import { IS_FULL } from '../support/full.ts'
 import { PROGRAM } from '../support/program.ts'
 import { until } from '../support/until.ts'
 

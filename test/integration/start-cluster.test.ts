@@ -19,7 +19,7 @@ const MODULE = new URL('../../src/testing/cluster.ts', import.meta.url)
 const pidsOf = ({ dataDir, nodes }: Pick<TestCluster, 'dataDir' | 'nodes'>) =>
   nodes.map(({ name }) => Number(readFileSync(join(dataDir, name, 'node.pid'), 'utf8')))
 
-test('clusters of several forms run side by side, and survive killLeader', async () => {
+fullTest('clusters of several forms run side by side, and survive killLeader', async () => {
   const forms = [
     {},
     { slots: false, password: 'p@ss: é' },
@@ -27,7 +27,7 @@ test('clusters of several forms run side by side, and survive killLeader', async
     { nodes: 1, slots: true },
   ] as const
   await Promise.all(
-    variants(forms, 2).map(async form => {
+    forms.map(async form => {
       await using cluster = await startCluster(form)
       const client = await cluster.connect()
       await client.streams.append('orders', { item: 'book' })
@@ -122,7 +122,7 @@ suite('nothing outlives a test process', { concurrency: true }, () => {
   }
 })
 
-test('a cluster ends if its parent was gone before it had started', async () => {
+fullTest('a cluster ends if its parent was gone before it had started', async () => {
   const base = await freePortBase(1)
   const args = ['dev', '--temporary', '--nodes', '1', '--port-base', `${base}`]
   const dev = spawn(join(import.meta.dirname, '../../bin/slotcast'), args, {

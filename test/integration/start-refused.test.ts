@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { variants } from '../support/full.ts'
+import { fullTest, variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive, SlotcastProcess } from './slotcast-process.ts'
@@ -62,15 +62,19 @@ test('a second start names the process that has the directory', patience, async 
   assert.match(await ask(base + 1, ['PING']), /PONG/)
 })
 
-test('the same ports with another directory: names the node that has them', patience, async () => {
-  const node = Number(readFileSync(join(home, 'n1/node.pid'), 'utf8'))
-  const line = await refusal(join(root, 'other'), base)
-  assert.match(line, new RegExp(`127.0.0.1:${base + 1} is in use by process ${node} \\(node `))
-  const last = await refusal(join(root, 'other'), base - 2, '--nodes', '3')
-  assert.match(last, new RegExp(`127.0.0.1:${base + 1} is in use by process ${node} \\(node `))
-})
+fullTest(
+  'the same ports with another directory: names the node that has them',
+  patience,
+  async () => {
+    const node = Number(readFileSync(join(home, 'n1/node.pid'), 'utf8'))
+    const line = await refusal(join(root, 'other'), base)
+    assert.match(line, new RegExp(`127.0.0.1:${base + 1} is in use by process ${node} \\(node `))
+    const last = await refusal(join(root, 'other'), base - 2, '--nodes', '3')
+    assert.match(last, new RegExp(`127.0.0.1:${base + 1} is in use by process ${node} \\(node `))
+  },
+)
 
-test('any port of any node that another program has, on any address', patience, async () => {
+fullTest('any port of any node that another program has, on any address', patience, async () => {
   const port = await freePortBase(3)
   for (const [host, offset] of [
     ['127.0.0.1', 3],
@@ -124,7 +128,7 @@ test('data that was made with other options', patience, async () => {
   await moved.line(/^ready/)
 })
 
-test('locks of processes that were killed do not block', patience, async () => {
+fullTest('locks of processes that were killed do not block', patience, async () => {
   const port = await freePortBase(1)
   const own = join(root, 'killed')
   const first = dev(own, port, '--nodes', '1')

@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, suite, test } from 'node:test'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { ask, isAlive, SlotcastProcess } from './slotcast-process.ts'
@@ -46,21 +47,25 @@ async function dev(nodes: number, ...flags: string[]) {
 const patience = { timeout: 60_000 }
 
 function withThreeNodes(): void {
-  test('a node that cannot start again is left dead after a few attempts', patience, async () => {
-    const { process, base, pid } = await dev(3)
-    await process.line(/^ready/)
-    global.process.kill(pid(2), 'SIGKILL')
-    await process.line(/^n2 ended/)
-    process.expectExit(1)
-    const thief = createServer().listen(base + 2, '127.0.0.1')
-    await process.line(
-      /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,
-    )
-    thief.close()
-    assert.match(await ask(base + 1, ['PING']), /PONG/)
-    process.child.kill('SIGTERM')
-    assert.equal((await process.ended).code, 0)
-  })
+  fullTest(
+    'a node that cannot start again is left dead after a few attempts',
+    patience,
+    async () => {
+      const { process, base, pid } = await dev(3)
+      await process.line(/^ready/)
+      global.process.kill(pid(2), 'SIGKILL')
+      await process.line(/^n2 ended/)
+      process.expectExit(1)
+      const thief = createServer().listen(base + 2, '127.0.0.1')
+      await process.line(
+        /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,
+      )
+      thief.close()
+      assert.match(await ask(base + 1, ['PING']), /PONG/)
+      process.child.kill('SIGTERM')
+      assert.equal((await process.ended).code, 0)
+    },
+  )
 
   test('three nodes come up, a killed one comes back, Ctrl-C ends all', patience, async () => {
     const { process, base, pid, ready } = await dev(3)
@@ -86,7 +91,7 @@ function withThreeNodes(): void {
     assert.deepEqual(pids.map(isAlive), [false, false, false])
   })
 
-  test('with --no-restart a dead node stays dead', patience, async () => {
+  fullTest('with --no-restart a dead node stays dead', patience, async () => {
     const { process, pid } = await dev(3, '--no-restart')
     await process.line(/^ready/)
     const victim = pid(1)
@@ -134,7 +139,7 @@ function withOneNode(): void {
     },
   )
 
-  test('one node with --cluster has slots', patience, async () => {
+  fullTest('one node with --cluster has slots', patience, async () => {
     const { process, base } = await dev(1, '--cluster')
     await process.line(/^ready/)
     assert.match(await ask(base + 1, ['INFO', 'cluster']), /cluster_enabled:1/)

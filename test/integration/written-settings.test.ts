@@ -7,13 +7,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import {
-  earlierBuild,
-  IS_FULL,
-  NO_EARLIER_BUILD,
-  programIn,
-  RELEASE_0_2,
-} from '../support/earlier-build.ts'
+import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
+import { IS_FULL } from '../support/full.ts'
 import { freePortBase, freePorts } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Program, run, SLOTCAST } from './ctl-process.ts'

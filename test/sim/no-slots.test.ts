@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
 import { Replica } from '../../src/replica/replica.ts'
+import { fullTest } from '../support/full.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { CLOSED, RedisClient } from './redis-client.ts'
 import { runSeed } from './run.ts'
@@ -242,7 +243,7 @@ test('a new node replaces the leader, and passes reads on while it has no copy',
   assert.equal(at(scenario.leader()).ask('INCR a'), 2)
 })
 
-test('random runs pass all checkers', () => {
+fullTest('random runs pass all checkers', () => {
   for (const [seed, noSlots] of [
     [1, 'refuse'],
     [4, 'forward'],

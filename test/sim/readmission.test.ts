@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
+import { fullTest } from '../support/full.ts'
 import { type FakeDisk, SHELF } from './fake-disk.ts'
 import type { FaultName, Knobs } from './knobs.ts'
 import { runSeed } from './run.ts'
@@ -184,7 +185,7 @@ test('readmit-filled: a lost directory that turns up again is not taken in place
   scenario.finish()
 })
 
-test('disks are lost again and again, and taken back, under other faults', () => {
+fullTest('disks are lost again and again, and taken back, under other faults', () => {
   const faults = new Map<FaultName, number>([
     ['wipe', 2 * SECOND],
     ['kill', 3 * SECOND],

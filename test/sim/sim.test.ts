@@ -4,9 +4,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { fullTest, IS_FULL } from '../support/full.ts'
 import { type RunResult, runSeed } from './run.ts'
 
-const SEEDS = Array.from({ length: 40 }, (_, i) => 1 + i)
+const SEEDS = Array.from({ length: IS_FULL ? 40 : 20 }, (_, i) => 1 + i)
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [
@@ -63,11 +64,11 @@ for (const seed of SEEDS)
     for (const [what, count] of result.counts) totals.set(what, (totals.get(what) ?? 0) + count)
   })
 
-test('a leader that waits for a lost block resumes the paused voter that it needs', () => {
+fullTest('a leader that waits for a lost block resumes the paused voter that it needs', () => {
   const result = runSeed(1501495)
   assert.equal(result.failure, null, explain(result))
 })
 
-test('the seeds have had every kind of event', () => {
+fullTest('the seeds have had every kind of event', () => {
   for (const what of MUST_HAPPEN) assert.ok((totals.get(what) ?? 0) > 0, `no ${what} in all seeds`)
 })

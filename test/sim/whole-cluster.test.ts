@@ -10,6 +10,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { Operation } from '../support/checkers/history.ts'
 import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import { fullTest } from '../support/full.ts'
 import { type Build, loadBuild, PRESENT } from './build.ts'
 import { ElasticScenario, slotsOf } from './elastic-scenario.ts'
 import type { Knobs, Part } from './knobs.ts'
@@ -111,7 +112,7 @@ function raiseLevel(scenario: ElasticScenario): MetaOutcome['kind'] | undefined 
 
 const skip = EARLIER === null && NO_EARLIER_BUILD
 
-test('rolling-restart-of-two-builds', { skip }, () => {
+fullTest('rolling-restart-of-two-builds', { skip }, () => {
   const earlier = loadBuild(EARLIER ?? '')
   const parts: Part[] = ['streams', 'groups', 'queues', 'sets', 'strings', 'accounts', 'anyone']
   play(parts, earlier, scenario => {

@@ -34,9 +34,6 @@ export const UNRELEASED: readonly Build[] = Object.entries({
   '1d1a8862': 8,
 }).map(([commit, level]) => ({ name: commit, commit, level }))
 
-/** Whether to run the further variants of tests, too. */
-export const IS_FULL = Boolean(process.env['SLOTCAST_TEST_FULL'])
-
 /** Why tests of two builds are skipped where `earlierBuild` finds none. */
 export const NO_EARLIER_BUILD = 'the history of git has no earlier build'
 

@@ -10,11 +10,11 @@ import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import {
   earlierBuild,
-  IS_FULL,
   NO_EARLIER_BUILD,
   RELEASE_0_3,
   releasesFrom,
 } from '../../support/earlier-build.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { checkChannels, checkStreams } from './check.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults } from './job-faults.ts'
