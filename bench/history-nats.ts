@@ -151,7 +151,8 @@ async function untilInfo(
   holds: (info: ConsumerInfo) => boolean,
 ): Promise<ConsumerInfo> {
   for (const end = performance.now() + STALL_MS; ; await pause(POLL_MS)) {
-    const info = await consumerInfo(port)
+    // JetStream answers with errors while it elects.
+    const info = await consumerInfo(port).catch(({ message }) => ({ error: message }) as never)
     if (holds(info)) return info
     if (performance.now() > end) throw new Error(`the consumer stays at ${JSON.stringify(info)}`)
   }
