@@ -19,6 +19,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'hash fields expire, functions, HyperLogLog, more commands on strings',
   'old entries of long streams move from memory to disk',
   'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners, a restore joins streams',
+  'jobs have states, results and time limits, and queues keep their settings',
 ]
 
 /** The only level of builds that name none. */
@@ -59,6 +60,8 @@ export const STOPS_LEVEL: Level = 10
 export const JOIN_LEVEL: Level = 10
 /** From this level on a plain group can get ORDERBY while a few entries are pending. */
 export const LATE_ORDER_LEVEL: Level = 10
+/** From this level on jobs have records, and streams the state of a queue (machine/stream/jobs). */
+export const JOBS_LEVEL: Level = 11
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

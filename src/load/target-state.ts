@@ -1,11 +1,12 @@
 // Whether a cluster can take a load, as far as that is known before it begins.
 
-import { EXTENTS_LEVEL, JOIN_LEVEL } from '../base/level.ts'
+import { EXTENTS_LEVEL, JOIN_LEVEL, type Level } from '../base/level.ts'
 import { counted } from '../base/readable.ts'
 import type { Executor } from '../client/executor.ts'
 import { HOW_TO_UPGRADE, inspectTarget, isTooOld, levelOf, TOO_OLD } from './target.ts'
 
 export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & {
+  readonly level: Level
   readonly isTooOld: boolean
   readonly hasExtents: boolean
   readonly hasJoins: boolean
@@ -17,6 +18,7 @@ export async function stateOf(target: Executor): Promise<TargetState> {
   return {
     ...(await inspectTarget(target)),
     isTooOld: await isTooOld(target),
+    level,
     hasExtents,
     hasJoins,
   }

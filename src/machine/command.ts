@@ -234,6 +234,8 @@ export interface CommandFunctions<A> {
   parsedWords?(args: A, argv: Argv): number
   /** The level that the cluster needs for these words. The broker refuses them below it. Absent: the first. */
   level?(argv: Argv): Level
+  /** As builds below JOBS_LEVEL parse it. Scripts of those levels must get the same errors on every replica. */
+  parseBeforeJobs?(argv: Argv): A | ErrorReply
   /** The error for these words where there are slots, and so only one database; null or absent: it may run. */
   withSlots?(argv: Argv): ErrorReply | null
   /** See `CommandInfo`. */
@@ -277,7 +279,7 @@ export interface CommandFunctions<A> {
    */
   expands?(argv: Argv, level?: Level): number
   /** Whether what it adds exists already: then it is allowed when memory or disk is full. Changes nothing. */
-  isThere?(state: Keyspace, argv: Argv): boolean
+  isThere?(state: Keyspace, argv: Argv, level: Level): boolean
   /** The keys to which it adds data unless it fails. Commands that wait for them run right after it. */
   feeds?(argv: Argv): readonly Feed[]
   /** Commands that return what it removed, by its reply; absent: nothing is lost if its client has left. */

@@ -73,7 +73,7 @@ function parentsIn(keyspace: Keyspace, matches: (key: string) => boolean): Map<s
   return parents
 }
 
-/** The matching queue of which `key` has a job's `id`, or the delayed jobs. Those may be all that a queue has. */
+/** The matching queue of which `key` has a job's `id` or record, or the delayed jobs. Those may be all that a queue has. */
 function queueOf(
   keyspace: Keyspace,
   key: string,
@@ -81,7 +81,7 @@ function queueOf(
 ): string | null {
   const isStream = (name: string | null): boolean =>
     name !== null && keyspace.inspect(name) instanceof Stream
-  for (const { index } of key.matchAll(/:(?=id:|later$)/g))
+  for (const { index } of key.matchAll(/:(?=id:|job:|later$)/g))
     for (const name of [key.slice(1, index - 1), key.slice(0, index)]) {
       const isOwn = companionOf(name, key.slice(index + 1)) === key
       if (isOwn && (isStream(name) || isStream(laterKeyOf(name))) && matches(name)) return name

@@ -15,7 +15,6 @@ import { type Glob, readGlob } from '../../machine/glob.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { type IfExists, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
-import { NO_LINEAGE } from '../../machine/stream/lineage.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
@@ -341,8 +340,7 @@ class Restore {
     const kind = isCopy ? 'stream' : (`stored ${value.type}` as const)
     load.beginKey(key.database, name, kind, expiry, this.#ifExists(load, key))
     const part = this.#part
-    const cut =
-      value instanceof Stream && !this.#state.hasJoins ? value.cut(NO_LINEAGE) : value.cut()
+    const cut = value instanceof Stream ? value.cut(this.#state.level) : value.cut()
     cut.inline?.()
     for (let isLast = false; !isLast; ) {
       part.clear()

@@ -62,7 +62,7 @@ export type Command = {
 
 function blocksOf(spec: CommandInfo): Command['blocks'] {
   if (!spec.flags.includes('blocking')) return 'never'
-  return spec.group === 'stream' ? 'option' : 'always'
+  return spec.name.startsWith('xread') ? 'option' : 'always'
 }
 
 function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclCommands): Command {

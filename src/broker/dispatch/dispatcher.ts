@@ -352,7 +352,13 @@ export class Dispatcher {
       this.#show(request)
       return this.#read(request, shard, true)
     }
-    const grows = command.grows && command.spec.isThere?.(keyspaceOf(shard, argv), argv) !== true
+    const grows =
+      command.grows &&
+      command.spec.isThere?.(
+        keyspaceOf(shard, argv),
+        argv,
+        this.#context.ports.directory.map().level,
+      ) !== true
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
     if (this.#gate.isPaused(request)) return null

@@ -16,7 +16,7 @@
 import { unreachable } from '../../base/assert.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
+import { EXTENTS_LEVEL, FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { VALUE_TYPES, type Value, type ValueType } from '../keys/value.ts'
 import type { AnyValue } from '../keys/value-types.ts'
@@ -24,7 +24,6 @@ import { wordLength, writeWord } from '../list/element.ts'
 import { List } from '../list/list.ts'
 import type { Prng } from '../prng.ts'
 import { MemberSet } from '../set/member-set.ts'
-import { NO_LINEAGE } from '../stream/lineage.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
 import { MIN_ID } from '../stream/stream-id.ts'
@@ -99,7 +98,7 @@ function writeSet(writer: Writer, set: MemberSet): void {
 }
 
 function writeStream(writer: Writer, stream: Stream, end: number): void {
-  const cut = stream.cut(NO_LINEAGE)
+  const cut = stream.cut(EXTENTS_LEVEL)
   cut.inline()
   try {
     for (let last = false; !last && writer.length <= end; ) {
@@ -185,7 +184,7 @@ function readSet(reader: Reader, bytes: Buffer, set: MemberSet): MemberSet | nul
 
 function readStream(reader: Reader): Stream | null {
   const builder = new StreamBuilder()
-  builder.takesLineage = false
+  builder.level = EXTENTS_LEVEL
   while (reader.left > 0) {
     const part = reader.inner(reader.u32())
     if (reader.flaw !== null || builder.read(part) !== null) return null

@@ -5,7 +5,7 @@
 
 import { Reader, type Writer } from '../../base/bytes.ts'
 import { type Database, isDatabase } from '../../base/database.ts'
-import { JOIN_LEVEL, type Level } from '../../base/level.ts'
+import { JOIN_LEVEL, LEVELS, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { allFrames, beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
@@ -106,9 +106,9 @@ export class OpenKey {
    * @param extents of the shard; absent: the frame comes from a client
    * @returns its flaw, or null
    */
-  add(frame: Buffer, extents?: ExtentTable, level: Level = JOIN_LEVEL): string | null {
+  add(frame: Buffer, extents?: ExtentTable, level: Level = LEVELS.max): string | null {
     const builder = this.#builder
-    if (builder instanceof StreamBuilder) builder.takesLineage = level >= JOIN_LEVEL
+    if (builder instanceof StreamBuilder) builder.level = level
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
     this.#frames.push(frame)
     if ('read' in builder) return this.#addPart(builder, frame, extents)

@@ -4,7 +4,13 @@
 
 import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { BACKLOG_LEVEL, REDIS_8_LEVEL, SERVER_ALIAS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
+import {
+  BACKLOG_LEVEL,
+  JOBS_LEVEL,
+  REDIS_8_LEVEL,
+  SERVER_ALIAS_LEVEL,
+  UNDO_LEVEL,
+} from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -221,10 +227,14 @@ export class ScriptCalls implements ScriptHost {
     const misplaced =
       (hasSlots ? command.withSlots?.(argv) : null) ?? this.#misplaced(command, argv)
     if (misplaced !== null) return misplaced
-    if ((command.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
+    // Earlier builds find a syntax error in the options for jobs, and so must this one.
+    const needed = command.level?.(argv) ?? 0
+    if (needed > this.#at.level && needed !== JOBS_LEVEL) return notUpgraded
     // As in Redis, a script that has written goes on: half of it would be worse than some more data.
     const grows = full !== null && this.writes === 0 && command.addsData
-    return grows && spec.isThere?.(this.#runner.keyspace, argv) !== true ? full : null
+    return grows && spec.isThere?.(this.#runner.keyspace, argv, this.#at.level) !== true
+      ? full
+      : null
   }
 
   #misplaced({ spec, soleKey }: ResolvedCommand, argv: Argv): ErrorReply | null {
@@ -261,7 +271,8 @@ export class ScriptCalls implements ScriptHost {
     this.#allow(command, argv, meter)
     if (command.isScan) meter.add(patternWork(argv))
     if (meter.isSpent) return notRun
-    const args = command.parse?.(argv)
+    const older = this.#at.level < JOBS_LEVEL ? spec.parseBeforeJobs : undefined
+    const args = (older ?? command.parse)?.(argv)
     if (isError(args)) return args
     if (unseenWork !== null) {
       const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND

@@ -4,6 +4,7 @@
 // The old blocks go in front, and each group goes back to its old position. So a backlog costs nothing for each entry.
 
 import { limits } from '../../base/limits.ts'
+import { NO_DEBT } from './delivery/delivery-rate.ts'
 import { deliveryOf } from './delivery/due-entries.ts'
 import { Redrives } from './delivery/redrives.ts'
 import { sweepAgain } from './delivery/standing-trim.ts'
@@ -13,6 +14,8 @@ import { append } from './delivery/target.ts'
 import { Group } from './groups/group.ts'
 import { joinSettings, joinUnsettled } from './groups/group-join.ts'
 import { COUNT_MAX } from './groups/lag.ts'
+import { WORKERS } from './jobs/format.ts'
+import { type QueueState, queueStateOf, WORKER_SETTINGS } from './jobs/queue-state.ts'
 import { type JoinFacts, type JoinPlan, joinFactsOf, obstacleToWork } from './join-plan.ts'
 import { clipped, type IdRange, isSkipped, skipsWithin } from './lineage.ts'
 import type { Stream } from './stream.ts'
@@ -131,6 +134,30 @@ export class Join {
     for (const [name, group] of old.groups) {
       if (!live.groups.has(name)) live.groups.add(name, new Group(MIN_ID, null))
       joinSettings(live.groups, name, group)
+    }
+    if (old.queue !== null) this.#joinQueue(old.queue)
+  }
+
+  /** What was configured returns in place of the defaults of the worker that has made the queue again. */
+  #joinQueue(former: QueueState): void {
+    const [live, old] = [this.#live, this.#old]
+    const queue = queueStateOf(live)
+    const isLost = (setting: string): boolean =>
+      former.isPinned(setting) && !queue.isPinned(setting)
+    queue.timeout ||= former.timeout
+    const { retention } = deliveryOf(live)
+    if (isLost('maxLength') && retention.policy === 'acked' && old.delivery !== null) {
+      deliveryOf(live).retention = { ...retention, maxLength: old.delivery.retention.maxLength }
+      queue.pin('maxLength')
+    }
+    const management = live.groups.get(WORKERS)?.management
+    const settings = old.groups.get(WORKERS)?.management?.settings
+    if (!management || settings === undefined) return
+    // Pending entries depend on the order.
+    for (const name of WORKER_SETTINGS.filter(name => isLost(name) && name !== 'orderBy')) {
+      management.settings = { ...management.settings, [name]: settings[name] }
+      management.debt = NO_DEBT
+      queue.pin(name)
     }
   }
 

@@ -1,6 +1,7 @@
 // Restores a stream from the parts that stream-cut.ts wrote.
 
 import type { Reader } from '../../base/bytes.ts'
+import { JOBS_LEVEL, JOIN_LEVEL, LEVELS, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
 import { readId } from '../encoding/tagged-parts.ts'
@@ -13,6 +14,7 @@ import type { Group } from './groups/group.ts'
 import { GroupBuilder } from './groups/group-builder.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
+import { QueueState } from './jobs/queue-state.ts'
 import { NO_LINEAGE, readLineage } from './lineage.ts'
 import { Runs } from './runs.ts'
 import { Stream, type StreamFacts } from './stream.ts'
@@ -24,6 +26,7 @@ import {
   PART_HEAD,
   PART_IDEMPOTENCE,
   PART_LINEAGE,
+  PART_QUEUE,
   PART_RUNS,
 } from './stream-cut.ts'
 import { compareIds, type StreamId } from './stream-id.ts'
@@ -34,8 +37,9 @@ const BLOCK_BYTES_MIN = 5
 export class StreamBuilder implements Builder<Stream> {
   /** The blocks so far. Others may move them into extents. */
   readonly runs = new Runs()
-  /** False: that part is a flaw, as it is for builds that do not know it. */
-  takesLineage = true
+  /** Parts of later levels are flaws, as they are for builds that do not know them. */
+  level: Level = LEVELS.max
+  #queue: QueueState | null = null
   #lineage = NO_LINEAGE
   #facts: StreamFacts | null = null
   #idempotence: Idempotence | null = null
@@ -68,13 +72,22 @@ export class StreamBuilder implements Builder<Stream> {
     if (part === PART_HEAD && this.#facts === null) this.#readHead(reader)
     else if (part === PART_IDEMPOTENCE) flaw = this.#readIdempotence(reader)
     else if (part === PART_DELIVERY) flaw = this.#readDelivery(reader)
-    else if (part === PART_LINEAGE && this.takesLineage) flaw = this.#readLineage(reader)
     else if (part === PART_BLOCKS) flaw = this.#readBlocks(reader)
     else if (part === PART_RUNS && extents !== undefined) this.#readRuns(reader, extents)
     else if (part === PART_GROUP_NAME) flaw = this.#beginGroup(reader.latin1())
     else if (part === PART_GROUP && this.#group !== null) flaw = this.#group.read(reader)
-    else flaw = `part ${part} of a stream is unknown here`
+    else flaw = this.#readNewer(part, reader)
     return flaw ?? flawAtEnd(reader)
+  }
+
+  #readNewer(part: number, reader: Reader): string | null {
+    if (part === PART_LINEAGE && this.level >= JOIN_LEVEL) return this.#readLineage(reader)
+    if (part !== PART_QUEUE || this.level < JOBS_LEVEL)
+      return `part ${part} of a stream is unknown here`
+    const queue = QueueState.read(reader, this.#queue)
+    if (typeof queue === 'string') return queue
+    this.#queue = queue
+    return null
   }
 
   #readHead(reader: Reader): void {
@@ -163,6 +176,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (this.#limit !== null && compareIds(facts.lastId, this.#limit) < 0)
       return 'no entry comes after the last ID'
     const stream = Stream.of(facts, this.runs, this.#groups, this.#idempotence)
+    stream.queue = this.#queue
     stream.lineage = this.#lineage
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)

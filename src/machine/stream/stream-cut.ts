@@ -9,11 +9,13 @@
 //   idmp   := 4, a part of the idempotent producers                   (idempotence.ts; omitted without any)
 //   more   := 5, a part of stream-delivery.ts                         (omitted in a stream without it)
 //   past   := 7, lineage                                              (lineage.ts; from level 10 on, and not in dumps)
+//   queue  := 8, a part of jobs/queue-state.ts                        (from level 11 on, and not in dumps)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
 // the same blocks as its leader. Extents are only named, unless the cut is for a reader that has no access to them.
 
 import type { Writer } from '../../base/bytes.ts'
+import { JOBS_LEVEL, JOIN_LEVEL, type Level } from '../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
 import { writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
@@ -34,6 +36,7 @@ export const PART_IDEMPOTENCE = 4
 export const PART_DELIVERY = 5
 export const PART_RUNS = 6
 export const PART_LINEAGE = 7
+export const PART_QUEUE = 8
 
 type Cuttable = {
   readonly lastId: StreamId
@@ -41,6 +44,8 @@ type Cuttable = {
   readonly entriesAdded: Half
   readonly idempotence: { cut(): Cut } | null
   readonly delivery: { cut(): Cut } | null
+  readonly queue: { cut(): Cut } | null
+  readonly lineage: Lineage
   readonly groups: Groups
 }
 
@@ -99,10 +104,10 @@ export class StreamCut implements Cut, GroupGuard {
   #inlined: { readonly runs: Runs; from: StreamId } | null = null
 
   /** @param runs must not change any more */
-  constructor(stream: Cuttable, runs: readonly Run[], lineage: Lineage) {
+  constructor(stream: Cuttable, runs: readonly Run[], level: Level) {
     this.#source = stream.groups
     this.#runs = runs
-    this.#parts = cutOf(this.#write(stream, lineage))
+    this.#parts = cutOf(this.#write(stream, level))
   }
 
   inline(): void {
@@ -129,8 +134,9 @@ export class StreamCut implements Cut, GroupGuard {
     return isLast
   }
 
-  *#write(stream: Cuttable, lineage: Lineage): SnapshotParts {
-    const { lastId, maxDeletedId, entriesAdded } = stream
+  *#write(stream: Cuttable, level: Level): SnapshotParts {
+    const { lastId, maxDeletedId, entriesAdded, lineage } = stream
+    const queue = level >= JOBS_LEVEL ? stream.queue?.cut() : undefined
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)
@@ -141,13 +147,14 @@ export class StreamCut implements Cut, GroupGuard {
     writer.varint(entriesAdded)
     writer.varint(this.#runs.reduce((sum, { count }) => sum + count, 0))
     writer.varint(groups.length)
-    if (lineage !== NO_LINEAGE) {
+    if (lineage !== NO_LINEAGE && level >= JOIN_LEVEL) {
       const { writer } = yield
       writer.u8(PART_LINEAGE)
       writeLineage(writer, lineage)
     }
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
+    if (queue !== undefined) yield* partsOfCut(PART_QUEUE, queue)
     yield* this.#inlined === null ? partsOfRuns(this.#runs) : this.#partsOfAll(this.#inlined)
     groups.sort(([a], [b]) => (a < b ? -1 : 1))
     for (const [name, group] of groups) {

@@ -13,6 +13,7 @@ import { GroupBuilder } from './groups/group-builder.ts'
 import type { GroupGuard } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
 import { readIdempotence } from './idempotence.ts'
+import { QueueState } from './jobs/queue-state.ts'
 import type { Lineage } from './lineage.ts'
 import type { Stream, StreamFacts } from './stream.ts'
 
@@ -23,6 +24,7 @@ export class StreamSavepoint implements GroupGuard {
   readonly #runs: readonly Run[]
   readonly #idempotence: Cut | null
   readonly #delivery: Cut | null
+  readonly #queue: Cut | null
   readonly #groups: readonly (readonly [string, Group])[]
   readonly #changed = new Map<Referring, Cut>()
 
@@ -34,6 +36,7 @@ export class StreamSavepoint implements GroupGuard {
     this.#runs = stream.runs.frozen()
     this.#idempotence = stream.idempotence?.cut() ?? null
     this.#delivery = stream.delivery?.cut() ?? null
+    this.#queue = stream.queue?.cut() ?? null
     this.#groups = stream.groups.guard(this)
   }
 
@@ -51,6 +54,7 @@ export class StreamSavepoint implements GroupGuard {
     stream.lineage = this.#lineage
     stream.idempotence = readBack(this.#idempotence, readIdempotence)
     stream.delivery = readBack(this.#delivery, readDelivery)
+    stream.queue = readBack(this.#queue, QueueState.read)
     stream.groups.replace(this.#groups.map(([name, group]) => [name, this.#restored(group)]))
     return stream
   }

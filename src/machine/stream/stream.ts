@@ -8,6 +8,7 @@
 // Old blocks of a long stream are in extents (runs.ts). That changes the time of a command, but never its result.
 
 import type { Argv } from '../../base/argv.ts'
+import { LEVELS, type Level } from '../../base/level.ts'
 import type { Value } from '../keys/value.ts'
 import type { RateMeter } from '../queue-monitor/rate-meter.ts'
 import type { Reply } from '../replies/reply.ts'
@@ -35,6 +36,7 @@ import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
 import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
+import type { QueueState } from './jobs/queue-state.ts'
 import { type Lineage, NO_LINEAGE } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
 import { StreamCut } from './stream-cut.ts'
@@ -95,6 +97,8 @@ export class Stream implements Value {
   idempotence: Idempotence | null = null
   /** Standing trim, ends and redrives; null: it has used none of them. */
   delivery: StreamDelivery | null = null
+  /** Null: it has not served as a queue of jobs. */
+  queue: QueueState | null = null
   /** Both belong to machine/queue-monitor/queue-changes.ts. Not part of the state. */
   writes: RateMeter | null = null
   notedIn = 0
@@ -376,7 +380,7 @@ export class Stream implements Value {
   memoryBytes(samples: number): number {
     let bytes = this.storedBytes > 0 ? this.#residentBytes() : this.#sampledBytes(samples)
     for (const [name, group] of this.groups) bytes += name.length + group.memoryBytes()
-    bytes += this.delivery?.memoryBytes() ?? 0
+    bytes += (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
     return STREAM_OVERHEAD_BYTES + bytes + (this.idempotence?.memoryBytes() ?? 0)
   }
 
@@ -401,6 +405,7 @@ export class Stream implements Value {
     const groups = Array.from(this.groups, ([name, group]) => [name, group.copy()] as const)
     const copy = Stream.of(this, Runs.of(runs), groups, this.idempotence?.copy() ?? null)
     copy.delivery = this.delivery?.copy() ?? null
+    copy.queue = this.queue?.copy() ?? null
     copy.lineage = this.lineage
     return copy
   }
@@ -439,9 +444,9 @@ export class Stream implements Value {
     this.#length = runs.length
   }
 
-  /** The stream as of now, to be written while it changes. @param lineage NO_LINEAGE for older readers */
-  cut(lineage: Lineage = this.lineage): StreamCut {
-    return new StreamCut(this, this.runs.frozen(), lineage)
+  /** The stream as of now, to be written while it changes. @param level of its reader, which gets no newer parts */
+  cut(level: Level = LEVELS.max): StreamCut {
+    return new StreamCut(this, this.runs.frozen(), level)
   }
 }
 

@@ -3,7 +3,7 @@
 // Claiming an entry that was deleted from the stream removes it from the pending entries instead.
 
 import type { Argv } from '../../../base/argv.ts'
-import { UNDO_LEVEL } from '../../../base/level.ts'
+import { FIRST_LEVEL, JOBS_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { clampToSafe, INT64_MAX, parseInteger } from '../../integers.ts'
@@ -29,17 +29,20 @@ import { forecastIds, foreseeRows, storedAt } from '../extents/forecasts.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId, parseRangeEnd, parseRangeStart } from '../id-text.ts'
+import { noteRenewal } from '../jobs/tracking.ts'
 import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from '../stream-id.ts'
 import {
   callingConsumer,
   consumerBytes,
+  type FoundGroup,
   findGroup,
   forcedBytes,
   nameReply,
   shown,
   spareIndex,
 } from './group-lookup.ts'
+import { isRenewal, renew } from './job-leases.ts'
 
 /** A script's work for each consumer that the summary of XPENDING sorts. */
 const CONSUMER_WORK = 100
@@ -298,9 +301,7 @@ function parseClaimOptions(
 }
 
 /** The arguments are parsed here, because Redis reports a missing group first. */
-function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
-  const found = findGroup(state, argv.latin1(1), argv.latin1(2))
-  if ('kind' in found) return found
+function applyXclaim(state: Keyspace, found: FoundGroup, argv: Argv, at: ApplyContext): Reply {
   const minIdle = parseInteger(argv, 4)
   if (minIdle === null) return invalid('min-idle-time', 'XCLAIM')
   const ids: StreamId[] = []
@@ -333,6 +334,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     } else if (isPending) {
       if (!mayClaimHere(group, minIdle, at)) continue
       if (!claim.mayTake(id)) break
+      if (options.owned) noteRenewal(step, group, id, time)
       claim.take(id, time, options.retryCount)
       taken = true
     } else if (options.force) {
@@ -430,6 +432,16 @@ const xautoclaim = command('xautoclaim', {
 
 export const claimCommands: readonly CommandSpec[] = [
   command('xpending', { parse: parseXpending, query: queryXpending }),
-  command('xclaim', { parse: asIs, forecast: forecastIds, apply: applyXclaim }),
+  command('xclaim', {
+    parse: asIs,
+    forecast: forecastIds,
+    level: argv => (isRenewal(argv) ? JOBS_LEVEL : FIRST_LEVEL),
+    apply(state, argv, at) {
+      const found = findGroup(state, argv.latin1(1), argv.latin1(2))
+      if ('kind' in found) return found
+      if (at.level < JOBS_LEVEL || !isRenewal(argv)) return applyXclaim(state, found, argv, at)
+      return renew(stepOn(state, argv.latin1(1), found.stream, at), found.group, argv)
+    },
+  }),
   xautoclaim,
 ]

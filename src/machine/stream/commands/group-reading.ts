@@ -8,6 +8,7 @@ import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { noteRenewal } from '../jobs/tracking.ts'
 import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
 import { compareIds, type Half, type StreamId } from '../stream-id.ts'
 import type { ReadBudget } from './read-budget.ts'
@@ -169,6 +170,7 @@ export function history(reading: GroupRead, after: StreamId, counts: boolean): R
     budget.add(id, entry?.bounds ?? null)
     if (entry !== null) {
       group.pending.seek(id)
+      if (!counts) noteRenewal(reading, group, id, at.now)
       group.claim(id, consumer, at.now, counts ? group.countHere() : null)
     }
     if (at.asked)

@@ -68,6 +68,24 @@ xinfo|storage 3 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_
   O(N) where N is the number of the stream's extents.
 xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
   Returns information about a stream.
+xjob -2 1.0.0
+  A container for commands on the jobs of a queue.
+  Depends on subcommand.
+xjob|describe 3 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
+  Returns the counts of a queue's jobs by state, and its settings.
+xjob|get 5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
+  Returns the state, progress and result of a job.
+xjob|help 2 1.0.0 loading stale
+  Returns helpful text about the different subcommands.
+xjob|list 6 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns a page of the jobs with a state.
+  O(N) where N is the number of jobs that it looks at, at most 2000.
+xjob|remove 5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
+  Deletes a job or a schedule, and frees the job's id.
+xjob|retry 5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
+  Lets a dead or delayed job run now.
+xjob|wait 5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
+  Returns a job once it is done or dead. Blocks until then.
 xlen 2 5.0.0 readonly fast, key 1 RO
   Return the number of messages in a stream.
 xnack -7 8.8.0 write fast, key 1 RW UPDATE

@@ -28,6 +28,9 @@ export class ReadArgs<A> {
   noAck = false
   /** In a managed group, reading the consumer's pending entries does not count as a delivery. */
   resumes = false
+  /** Tells which streams have something, and delivers nothing. */
+  peeks = false
+  withLease = false
   /** Ms since the last delivery of pending entries to claim; null: claims none. */
   minIdle: number | null = null
   readonly keys: string[] = []
@@ -42,6 +45,8 @@ export class ReadArgs<A> {
     this.hasGroup = false
     this.noAck = false
     this.resumes = false
+    this.peeks = false
+    this.withLease = false
     this.minIdle = null
     this.keys.length = 0
     this.after.length = 0
@@ -71,6 +76,13 @@ function parseMinIdle(argv: Argv, i: number): number | ErrorReply {
   if (value === null) return minIdleNotInteger
   return value < 0 ? minIdleNegative : clampToSafe(value)
 }
+
+/** Options of XREADGROUP that Redis does not have. */
+const FLAGS = [
+  ['RESUME', 'resumes'],
+  ['PEEK', 'peeks'],
+  ['WITHLEASE', 'withLease'],
+] as const
 
 /** Options with a number. */
 const NUMBERS: readonly {
@@ -103,10 +115,6 @@ function parseOption<A>(
     args.noAck = true
     return isGroup ? i : onlyForGroups('NOACK')
   }
-  if (isGroup && argv.is(i, 'RESUME')) {
-    args.resumes = true
-    return i
-  }
   for (const { name, field, parse } of NUMBERS) {
     if (!argv.is(i, name)) continue
     if (more === 0) return syntaxError
@@ -116,7 +124,10 @@ function parseOption<A>(
     args[field] = value
     return i + 1
   }
-  return syntaxError
+  const flag = isGroup ? FLAGS.find(([name]) => argv.is(i, name)) : undefined
+  if (flag === undefined) return syntaxError
+  args[flag[1]] = true
+  return i
 }
 
 /** @param args gets the arguments, and is returned unless one is wrong */

@@ -5,6 +5,7 @@ import { xadd } from './xadd.ts'
 import { xcfgset, xidmprecord } from './xcfgset.ts'
 import { xdel } from './xdel.ts'
 import { xdelex } from './xdelex.ts'
+import { xjob } from './xjob.ts'
 import { xlen } from './xlen.ts'
 import { xrange, xrevrange } from './xrange.ts'
 import { xread } from './xread.ts'
@@ -17,6 +18,7 @@ export const streamCommands: readonly CommandSpec[] = [
   xdel,
   xdelex,
   xidmprecord,
+  xjob,
   xlen,
   xrange,
   xread,

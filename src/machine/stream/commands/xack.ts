@@ -1,16 +1,28 @@
-// XACK: removes entries from the pending ones.
+// XACK: removes entries from the pending ones. With RESULTS each ID is followed by the result of its job.
 
 import type { Argv } from '../../../base/argv.ts'
+import { FIRST_LEVEL, JOBS_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { integer, invalidStreamId, type Reply, ZERO } from '../../replies/reply.ts'
+import {
+  fail,
+  integer,
+  invalidStreamId,
+  type Reply,
+  syntaxError,
+  ZERO,
+} from '../../replies/reply.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { acknowledge } from '../delivery/settle.ts'
-import { stepOn } from '../delivery/step.ts'
+import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { forecastAck } from '../extents/forecasts.ts'
-import { parseIds } from '../id-text.ts'
+import type { Group } from '../groups/group.ts'
+import { parseId, parseIds } from '../id-text.ts'
+import { RESULT_BYTES_MAX } from '../jobs/format.ts'
 import type { StreamId } from '../stream-id.ts'
+
+const resultTooLarge = fail(`ERR the result of a job has at most ${RESULT_BYTES_MAX} bytes`)
 
 /** Reused by each call. */
 const ids: StreamId[] = []
@@ -25,6 +37,8 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (isError(stream)) return stream
   const group = stream?.groups.get(argv.key(2))
   if (stream === null || group === undefined) return ZERO
+  if (at.level >= JOBS_LEVEL && hasResults(argv))
+    return ackWithResults(stepOn(state, argv.key(1), stream, at), group, argv)
   if (parseIds(argv, 3, argv.count, ids) === null) return invalidStreamId
   let count = 0
   if (stream.isPlain) {
@@ -37,4 +51,30 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   return integer(count)
 }
 
-export const xack = command('xack', { parse: asIs, forecast: forecastAck, apply: applyXack })
+function hasResults(argv: Argv): boolean {
+  return argv.is(3, 'RESULTS')
+}
+
+/** `id VALUE result` or `id ERROR why`, repeated. */
+function ackWithResults(step: DeliveryStep, group: Group, argv: Argv): Reply {
+  if (argv.count === 4 || (argv.count - 4) % 3 !== 0) return syntaxError
+  for (let i = 4; i < argv.count; i += 3) {
+    if (parseId(argv, i) === null) return invalidStreamId
+    if (!argv.is(i + 1, 'VALUE') && !argv.is(i + 1, 'ERROR')) return syntaxError
+    if (argv.length(i + 2) > RESULT_BYTES_MAX) return resultTooLarge
+  }
+  let count = 0
+  for (let i = 4; i < argv.count; i += 3) {
+    const text = argv.latin1(i + 2)
+    const sent = argv.is(i + 1, 'VALUE') ? { result: text, error: '' } : { result: '', error: text }
+    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent)) count += 1
+  }
+  return integer(count)
+}
+
+export const xack = command('xack', {
+  parse: asIs,
+  level: argv => (hasResults(argv) ? JOBS_LEVEL : FIRST_LEVEL),
+  forecast: forecastAck,
+  apply: applyXack,
+})

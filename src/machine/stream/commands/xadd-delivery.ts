@@ -1,6 +1,7 @@
-// The options of XADD that Redis does not have: TTL, DELAY, AT, EVERY with FIRST, and ACK (docs/delivery.md).
+// The options of XADD that Redis does not have: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK and JOB (docs/delivery.md).
 
 import { Argv } from '../../../base/argv.ts'
+import { DELIVERY_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -38,6 +39,8 @@ const badRule = fail(
 )
 const tooLarge = fail(`ERR a recurring entry has at most ${limits.recurringBytesMax} bytes`)
 const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
+const skipAlone = fail('ERR syntax error, SKIP needs EVERY')
+const jobMixed = fail('ERR syntax error, JOB does not go with EVERY, ACK or IDMP')
 const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and no trimming option')
 
 type Ack = { readonly keyAt: number; readonly id: StreamId }
@@ -56,17 +59,27 @@ const OPTIONS = [
   ['EVERY', 3],
   ['FIRST', 2],
   ['ACK', 4],
+  ['JOB', 2],
+  ['SKIP', 1],
 ] as const
 
 export type DeliveryOption = (typeof OPTIONS)[number]
 
 /** The option at word i; undefined: it is another word, or its values are missing. */
-export function deliveryOptionAt(argv: Argv, i: number): DeliveryOption | undefined {
-  return OPTIONS.find(([name, words]) => argv.is(i, name) && i + words <= argv.count)
+export function deliveryOptionAt(
+  argv: Argv,
+  i: number,
+  knowsJobs: boolean,
+): DeliveryOption | undefined {
+  const option = OPTIONS.find(([name, words]) => argv.is(i, name) && i + words <= argv.count)
+  return knowsJobs || (option?.[0] !== 'JOB' && option?.[0] !== 'SKIP') ? option : undefined
 }
 
 export class XaddDelivery {
   ttl: Ms | null = null
+  /** The value of JOB. */
+  rememberMs: Ms | null = null
+  #skips = false
   readonly acks: Ack[] = []
   #when: 'DELAY' | 'AT' | 'EVERY' | null = null
   /** The value of DELAY or AT. */
@@ -78,7 +91,12 @@ export class XaddDelivery {
     return this.#when !== null
   }
 
+  get level(): Level {
+    return this.rememberMs !== null || this.#skips ? JOBS_LEVEL : DELIVERY_LEVEL
+  }
+
   parse(argv: Argv, i: number, [name]: DeliveryOption): ErrorReply | null {
+    if (name === 'JOB' || name === 'SKIP') return this.#parseOfJobs(argv, i, name)
     if (name === 'ACK') return this.#parseAck(argv, i)
     const before = name === 'TTL' ? this.ttl : name === 'FIRST' ? this.#first : this.#when
     if (before !== null) return twice
@@ -89,6 +107,14 @@ export class XaddDelivery {
     if (name === 'TTL') this.ttl = value
     else if (name === 'FIRST') this.#first = value
     else [this.#when, this.#time] = [name, value]
+    return null
+  }
+
+  #parseOfJobs(argv: Argv, i: number, name: 'JOB' | 'SKIP'): ErrorReply | null {
+    const value = name === 'JOB' ? parseBetween(argv, i + 1, name, 1, limits.durationMsMax) : null
+    if (isError(value)) return value
+    if (value === null) this.#skips = true
+    else this.rememberMs = value
     return null
   }
 
@@ -110,8 +136,11 @@ export class XaddDelivery {
   }
 
   /** Checks the combination of all options. @param isPlain the ID is `*`, and there is no trimming option */
-  finish(isPlain: boolean): ErrorReply | null {
+  finish(isPlain: boolean, hasProducer: boolean): ErrorReply | null {
     if (this.#first !== null && this.#every === null) return firstAlone
+    if (this.#skips && this.#every === null) return skipAlone
+    const isMixed = this.#every !== null || this.acks.length > 0 || hasProducer
+    if (this.rememberMs !== null && isMixed) return jobMixed
     return this.isDelayed && !isPlain ? notPlain : null
   }
 
@@ -137,10 +166,11 @@ export class XaddDelivery {
   /** The entry of a command with DELAY, AT or EVERY. */
   delayed(argv: Argv, firstField: number, now: Ms): Delayed {
     const fields = fieldsOf(argv, firstField)
-    return { key: argv.latin1(1), fields, at: this.#dueAt(now), ttl: this.ttl, every: this.#every }
+    const schedule = { every: this.#every, skips: this.#skips, hasFirst: this.#first !== null }
+    return { key: argv.latin1(1), fields, at: this.dueAt(now), ttl: this.ttl, ...schedule }
   }
 
-  #dueAt(now: Ms): Ms {
+  dueAt(now: Ms): Ms {
     if (this.#every === null) return this.#when === 'AT' ? this.#time : now + this.#time
     const interval = intervalOf(this.#every.rule)
     return this.#first ?? (interval === null ? UNPLANNED : now + interval)

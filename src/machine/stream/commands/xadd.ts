@@ -4,7 +4,7 @@
 // at once.
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { FIRST_LEVEL } from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
@@ -14,6 +14,7 @@ import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../../
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
 import { setEnd } from '../delivery/due-entries.ts'
+import { fieldsOf } from '../delivery/notes.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
@@ -22,6 +23,8 @@ import { foreseeAck, storedAt } from '../extents/forecasts.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
+import { addOnce } from '../jobs/actions.ts'
+import { jobIdOf } from '../jobs/format.ts'
 import { noteOrigin } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import {
@@ -34,7 +37,6 @@ import {
   nextId,
   type StreamId,
 } from '../stream-id.ts'
-import { isUpgraded } from './delivery-options.ts'
 import { Trim } from './trim-options.ts'
 import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
 
@@ -114,7 +116,7 @@ export function parseReplicatedXadd(argv: Argv): XaddArgs | ErrorReply {
   return parseXadd(argv, true)
 }
 
-function parseXadd(argv: Argv, isReplicated = false): XaddArgs | ErrorReply {
+function parseXadd(argv: Argv, isReplicated = false, knowsJobs = true): XaddArgs | ErrorReply {
   const args = xaddArgs
   args.argv = argv
   if (hasSameOptions(argv)) return (argv.count - args.firstField) % 2 === 1 ? arity : args
@@ -143,7 +145,7 @@ function parseXadd(argv: Argv, isReplicated = false): XaddArgs | ErrorReply {
       if (fault !== null) return fault
       i += 3
     } else {
-      const option = deliveryOptionAt(argv, i)
+      const option = deliveryOptionAt(argv, i, knowsJobs)
       if (option !== undefined) {
         args.delivery ??= new XaddDelivery()
         const fault = args.delivery.parse(argv, i, option)
@@ -161,7 +163,9 @@ function parseXadd(argv: Argv, isReplicated = false): XaddArgs | ErrorReply {
   }
   const isAutomatic = args.id === null && args.time === null
   const fault =
-    args.trim.finish(null) ?? args.delivery?.finish(isAutomatic && !args.trim.isGiven) ?? null
+    args.trim.finish(null) ??
+    args.delivery?.finish(isAutomatic && !args.trim.isGiven, args.producer > 0) ??
+    null
   if (fault !== null) return fault
   if (args.producer > 0 && !isAutomatic && !isReplicated) return onlyAutomatic
   args.firstField = i + 1
@@ -275,8 +279,6 @@ function applyWithDelivery(
   delivery: XaddDelivery,
   at: ApplyContext,
 ): Reply {
-  // Earlier builds take the first of these options for the ID.
-  if (!isUpgraded(at)) return invalidStreamId
   const argv = args.argv as Argv
   const refusal = delivery.refusalOf(argv, args.firstField)
   if (refusal !== null) return refusal
@@ -304,10 +306,23 @@ function applyWithDelivery(
   return reply
 }
 
+function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: ApplyContext): Reply {
+  const [argv, delivery] = [args.argv as Argv, args.delivery as XaddDelivery]
+  const id = jobIdOf(fieldsOf(argv, args.firstField))
+  const dueAt = delivery.isDelayed ? delivery.dueAt(at.now) : null
+  const job = { key: argv.key(1), id, rememberMs, dueAt }
+  return addOnce(state, job, at.now, () => applyWithDelivery(state, args, delivery, at))
+}
+
 function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
-  return args.delivery === null
-    ? append(state, args, at)
-    : applyWithDelivery(state, args, args.delivery, at)
+  const { delivery } = args
+  if (delivery === null) return append(state, args, at)
+  // Earlier builds take the first of these options for the ID.
+  if (at.level < delivery.level) return invalidStreamId
+  const { rememberMs } = delivery
+  return rememberMs === null
+    ? applyWithDelivery(state, args, delivery, at)
+    : applyJob(state, args, rememberMs, at)
 }
 
 /** `XADD key TTL ms * field value` */
@@ -324,7 +339,11 @@ const NO_KEYS: readonly number[] = []
 
 export const xadd = command('xadd', {
   parse: parseXadd,
-  level: argv => (deliveryOf(argv) === null ? FIRST_LEVEL : DELIVERY_LEVEL),
+  parseBeforeJobs(argv) {
+    if (xaddArgs.delivery !== null) optionsBytes = 0
+    return parseXadd(argv, false, false)
+  },
+  level: argv => deliveryOf(argv)?.level ?? FIRST_LEVEL,
   moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? NO_KEYS,
   prepared: (args, argv, calendar, clock) =>
     args.delivery?.prepared(argv, calendar, clock.now()) ?? null,

@@ -1,7 +1,7 @@
 // XCFGSET and XIDMPRECORD: the settings of a stream, and records of its idempotent producers.
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -11,6 +11,7 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import {
   type ErrorReply,
   fail,
+  integer,
   invalidStreamId,
   noSuchKey,
   notInteger,
@@ -33,9 +34,10 @@ import {
 import { forecastChange, forecastIds } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
+import { queueStateOf } from '../jobs/queue-state.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID } from '../stream-id.ts'
-import { isUpgraded, parseBetween } from './delivery-options.ts'
+import { parseBetween } from './delivery-options.ts'
 import { refPolicyAt } from './trim-options.ts'
 
 const noParameter = fail('ERR At least one parameter must be specified')
@@ -53,6 +55,9 @@ const LIMITS = [
   ['MAXBYTES', 'maxBytes', NO_LIMIT, RETAINED_MAX],
 ] as const
 
+/** With DEFAULTS, a pinned MAXLEN keeps the whole retention. WITHDELETED returns how many entries went at once. */
+const QUEUE_FLAGS = ['PIN', 'DEFAULTS', 'WITHDELETED'] as const
+
 /** null or absent: unchanged. */
 type Settings = {
   duration: number | null
@@ -60,6 +65,8 @@ type Settings = {
   readonly retention: { -readonly [K in keyof Retention]?: Retention[K] }
   /** Position of the dead-letter key; 0: none is named. */
   deadLetterAt: number
+  timeout: Ms | null
+  readonly flags: Set<(typeof QUEUE_FLAGS)[number]>
 }
 
 /** Parses IDMP-DURATION or IDMP-MAXSIZE at word i. @returns the position after it */
@@ -102,13 +109,35 @@ function parseRetention(argv: Argv, i: number, settings: Settings): number | Err
   return i + 2
 }
 
-/** @param knowsRetention false: as builds without the standing trim do */
-function parseSettings(argv: Argv, knowsRetention: boolean): Settings | ErrorReply {
+/** Parses an option for queues of jobs, like `parseRetention`. */
+function parseOfQueue(argv: Argv, i: number, settings: Settings): number | ErrorReply | null {
+  const flag = QUEUE_FLAGS.find(name => argv.is(i, name))
+  if (flag !== undefined) {
+    settings.flags.add(flag)
+    return i + 1
+  }
+  if (!argv.is(i, 'JOBTIMEOUT') || i + 1 >= argv.count) return null
+  const timeout = parseBetween(argv, i + 1, 'JOBTIMEOUT', 0, limits.durationMsMax)
+  if (isError(timeout)) return timeout
+  settings.timeout = timeout
+  return i + 2
+}
+
+/** As the builds of `level` do. */
+function parseSettings(argv: Argv, level: Level): Settings | ErrorReply {
   if (argv.count === 2) return noParameter
-  const settings: Settings = { duration: null, maxSize: null, retention: {}, deadLetterAt: 0 }
+  const settings: Settings = {
+    duration: null,
+    maxSize: null,
+    retention: {},
+    deadLetterAt: 0,
+    timeout: null,
+    flags: new Set(),
+  }
   for (let i = 2; i < argv.count; ) {
     const next =
-      (knowsRetention ? parseRetention(argv, i, settings) : null) ??
+      (level >= JOBS_LEVEL ? parseOfQueue(argv, i, settings) : null) ??
+      (level >= DELIVERY_LEVEL ? parseRetention(argv, i, settings) : null) ??
       parseIdempotence(argv, i, settings)
     if (isError(next)) return next
     i = next
@@ -140,9 +169,11 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(1)
   const stream = state.stream(key)
   if (!(stream instanceof Stream)) return stream ?? noSuchKey
-  const settings = parseSettings(argv, isUpgraded(at))
+  const settings = parseSettings(argv, at.level)
   if (isError(settings)) return settings
-  if (hasRetention(settings)) {
+  const { flags, timeout } = settings
+  const { length } = stream
+  if (hasRetention(settings) && !(flags.has('DEFAULTS') && stream.queue?.isPinned('maxLength'))) {
     const retention = retentionOf(stream, key, settings.retention, at.now)
     if (isError(retention)) return retention
     const own = stream.delivery === null ? HOLDER_BYTES : 0
@@ -152,6 +183,8 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     deliveryOf(stream).retention = retention
     groupsChanged(stepOn(state, key, stream, at))
   }
+  if (flags.has('PIN') && 'maxLength' in settings.retention) queueStateOf(stream).pin('maxLength')
+  if (timeout !== null) queueStateOf(stream).timeout = timeout
   const { duration, maxSize } = settings
   if (duration !== null || maxSize !== null) {
     const idempotence = stream.idempotence ?? new Idempotence()
@@ -159,15 +192,20 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     stream.idempotence = idempotence
   }
   noteUnannounced(state, key)
-  return OK
+  return flags.has('WITHDELETED') ? integer(length - stream.length) : OK
 }
 
 export const xcfgset = command('xcfgset', {
   parse: asIs,
   forecast: forecastChange,
-  level: argv => (hasRetention(parseSettings(argv, true)) ? DELIVERY_LEVEL : FIRST_LEVEL),
+  level(argv) {
+    const settings = parseSettings(argv, JOBS_LEVEL)
+    if (!isError(settings) && (settings.timeout !== null || settings.flags.size > 0))
+      return JOBS_LEVEL
+    return hasRetention(settings) ? DELIVERY_LEVEL : FIRST_LEVEL
+  },
   moreKeys(argv) {
-    const settings = parseSettings(argv, true)
+    const settings = parseSettings(argv, JOBS_LEVEL)
     return isError(settings) || settings.deadLetterAt === 0 ? [] : [settings.deadLetterAt]
   },
   apply: applyXcfgset,

@@ -1,7 +1,7 @@
 // XGROUP CFGSET and XGROUP REDRIVE (docs/delivery.md).
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, JOBS_LEVEL, LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
@@ -30,6 +30,8 @@ import { redrive } from '../delivery/redrive.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { forecastOrder, forecastRedrive } from '../extents/forecasts.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
+import { WORKERS } from '../jobs/format.ts'
+import { queueStateOf } from '../jobs/queue-state.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
 import { type FoundGroup, locatedGroup, shown } from './group-lookup.ts'
@@ -61,7 +63,10 @@ const OPTIONS: ReadonlyMap<string, readonly (keyof GroupSettings | 'pause')[]> =
   ['PAUSE', ['pause']],
   ['CONSUMERTTL', ['consumerTtl']],
   ['HISTORY', ['history']],
+  ['PIN', []],
+  ['DEFAULTS', []],
 ])
+const UNMARKED_OPTIONS = new Map([...OPTIONS].filter(([, names]) => names.length > 0))
 
 type Change = {
   readonly argv: Argv
@@ -71,6 +76,9 @@ type Change = {
   pause: Ms | null
   /** Position of the dead-letter key; 0: none is named. */
   deadLetterAt: number
+  /** The settings after the word PIN, and those after DEFAULTS, which yield to pinned ones. */
+  readonly marked: Map<string, 'PIN' | 'DEFAULTS'>
+  level: Level
 }
 
 /** Parses word i, a value of `option`, into `change`. */
@@ -97,13 +105,22 @@ function parseValue(
   return null
 }
 
-function parseChange(argv: Argv): Change | ErrorReply {
+function parseChange(argv: Argv, options = OPTIONS): Change | ErrorReply {
   const resets = argv.is(FIRST_OPTION, 'RESET')
-  const change: Change = { argv, resets, given: {}, pause: null, deadLetterAt: 0 }
+  const change: Change = {
+    argv,
+    resets,
+    given: {},
+    pause: null,
+    deadLetterAt: 0,
+    marked: new Map(),
+    level: DELIVERY_LEVEL,
+  }
+  let mark: 'PIN' | 'DEFAULTS' | null = null
   const seen = new Set<string>()
   for (let i = resets ? FIRST_OPTION + 1 : FIRST_OPTION; i < argv.count; ) {
     const option = argv.length(i) > ECHO_MAX ? '' : argv.upper(i)
-    const names = OPTIONS.get(option)
+    const names = options.get(option)
     if (names === undefined)
       return fail(
         `ERR Unrecognized XGROUP CFGSET option '${shown(argv.latin1(i).slice(0, ECHO_MAX))}'`,
@@ -111,9 +128,11 @@ function parseChange(argv: Argv): Change | ErrorReply {
     if (i + names.length >= argv.count) return syntaxError
     if (seen.has(option)) return fail(`ERR ${option} specified multiple times`)
     seen.add(option)
+    if (option === 'PIN' || option === 'DEFAULTS') [mark, change.level] = [option, JOBS_LEVEL]
     for (const [k, name] of names.entries()) {
       const error = parseValue(change, option, name, i + 1 + k)
       if (error !== null) return error
+      if (mark !== null) change.marked.set(name, mark)
     }
     i += 1 + names.length
   }
@@ -194,8 +213,23 @@ function pauseEnd(management: Management, pause: Ms, now: Ms): Ms {
   return Math.min(management.pausedUntil, now)
 }
 
+/** The given settings, without defaults for pinned ones. */
+function unpinned({ stream, group }: FoundGroup, name: string, change: Change): Change['given'] {
+  const { given, marked, resets } = change
+  if (name !== WORKERS || resets || group.management === null) return given
+  const yields = (setting: string): boolean =>
+    marked.get(setting) === 'DEFAULTS' && stream.queue?.isPinned(setting) === true
+  return Object.fromEntries(Object.entries(given).filter(([setting]) => !yields(setting)))
+}
+
+/** To be called before the group gets its settings. */
+function notePins({ stream, group }: FoundGroup, { marked, resets }: Change): void {
+  if (resets || group.management === null) stream.queue?.unpinGroup()
+  for (const [setting, mark] of marked) if (mark === 'PIN') queueStateOf(stream).pin(setting)
+}
+
 function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
-  if (!isUpgraded(at)) return notUpgraded
+  if (at.level < change.level) return notUpgraded
   const { argv, resets, given } = change
   const found = locatedGroup(state, argv)
   if (isError(found)) return found
@@ -203,12 +237,14 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   const key = argv.latin1(2)
   const name = argv.latin1(3)
   const base = (resets ? null : group.management?.settings) ?? DEFAULT_SETTINGS
-  const settings = resets && argv.count === FIRST_OPTION + 1 ? null : { ...base, ...given }
+  const settings =
+    resets && argv.count === FIRST_OPTION + 1 ? null : { ...base, ...unpinned(found, name, change) }
   const refusal = refusalOf(found, key, name, settings, at.level)
   if (refusal !== null) return refusal
   if (settings === null && group.management === null) return OK
   const full = state.shared.growth.tryTake(settings === null ? 0 : addedBytes(group, name, change))
   if (full !== null) return full
+  if (name === WORKERS) notePins(found, change)
   const management = settings === null ? null : managementWith(group, settings, at)
   if (management !== null && group.management === null) orderPending(found, management)
   const pause = change.pause ?? (resets ? 0 : null)
@@ -234,10 +270,14 @@ function parseRedrive(argv: Argv): { readonly argv: Argv; readonly count: number
 export const groupSettingsCommands: readonly CommandSpec[] = [
   command('xgroup|cfgset', {
     parse: parseChange,
+    parseBeforeJobs: argv => parseChange(argv, UNMARKED_OPTIONS),
     forecast(state, argv, _at, { given }) {
       if (given.orderBy) forecastOrder(state, argv)
     },
-    level: () => DELIVERY_LEVEL,
+    level(argv) {
+      const change = parseChange(argv)
+      return isError(change) ? DELIVERY_LEVEL : change.level
+    },
     moreKeys(argv) {
       const change = parseChange(argv)
       return isError(change) || change.deadLetterAt === 0 ? [] : [change.deadLetterAt]

@@ -3,6 +3,7 @@
 // As in Redis, options are checked before the key, and key and group before the ID.
 
 import type { Argv } from '../../../base/argv.ts'
+import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
@@ -20,6 +21,7 @@ import {
   type Reply,
   ZERO,
 } from '../../replies/reply.ts'
+import { HOLDER_BYTES } from '../delivery/growth.ts'
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { forecastChange } from '../extents/forecasts.ts'
@@ -78,6 +80,13 @@ function capped(entriesRead: Half | null, stream: Stream): Half | null {
     : entriesRead
 }
 
+/** Without a group nothing could drain these entries, so the first one is made from the reserve of a full node. */
+function isFirstToDrain(value: unknown, level: Level): boolean {
+  return (
+    level >= JOBS_LEVEL && value instanceof Stream && value.length > 0 && value.groups.size === 0
+  )
+}
+
 function applyCreate(
   state: Keyspace,
   { argv, makeStream, entriesRead }: XgroupArgs,
@@ -96,6 +105,10 @@ function applyCreate(
     state.put(key, stream)
   }
   if (stream.groups.has(name)) return busyGroup
+  const full = isFirstToDrain(stream, at.level)
+    ? state.shared.growth.tryTake(HOLDER_BYTES + name.length)
+    : null
+  if (full !== null) return full
   stream.groups.add(name, new Group(given ?? stream.lastId, capped(entriesRead, stream)))
   state.queues?.change(key)
   groupsChanged(stepOn(state, key, stream, at))
@@ -172,7 +185,8 @@ const create = command('xgroup|create', {
   forecast: forecastChange,
   apply: applyCreate,
   // Workers call it when they start, also when memory is full.
-  isThere: (state, argv) => groupThere(state, argv) !== undefined,
+  isThere: (state, argv, level) =>
+    groupThere(state, argv) !== undefined || isFirstToDrain(state.peek(argv.latin1(2)), level),
 })
 
 const xgroup = container(

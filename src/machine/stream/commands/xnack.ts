@@ -1,10 +1,10 @@
 // XNACK: releases pending entries, so that any consumer can claim them. In a managed group their delivery has failed
-// (delivery/failing.ts), and the options DELAY, REASON and OWNER are allowed.
+// (delivery/failing.ts), and the options DELAY, REASON, OWNER and DELIVERY are allowed.
 //
 // The arguments are parsed in `apply`, because a missing group comes first.
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -41,7 +41,7 @@ import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
 import { parseIds } from '../id-text.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
-import { isUpgraded, parseBetween } from './delivery-options.ts'
+import { parseBetween } from './delivery-options.ts'
 import { findGroup, forcedBytes, shown } from './group-lookup.ts'
 
 const badMode = fail('ERR mode must be SILENT, FAIL, or FATAL')
@@ -71,29 +71,32 @@ type XnackArgs = {
 }
 
 /** The options for managed groups; null: not given. */
-type More = { delay: Ms | null; reason: string | null; owner: string | null }
+type More = { delay: Ms | null; reason: string | null; owner: string | null; delivery: Half | null }
 
 /** Parses the option at word i, which has a value. @returns false: it is another word */
-function parseMore(argv: Argv, i: number, more: More): boolean | ErrorReply {
+function parseMore(argv: Argv, i: number, more: More, level: Level): boolean | ErrorReply {
   if (argv.is(i, 'REASON')) more.reason = argv.latin1(i + 1)
   else if (argv.is(i, 'OWNER')) more.owner = argv.latin1(i + 1)
   else if (argv.is(i, 'DELAY')) {
     const delay = parseBetween(argv, i + 1, 'DELAY', 0, limits.durationMsMax)
     if (isError(delay)) return delay
     more.delay = delay
+  } else if (level >= JOBS_LEVEL && argv.is(i, 'DELIVERY')) {
+    more.delivery = parseInteger(argv, i + 1)
+    if (more.delivery === null) return notInteger
   } else return false
   return true
 }
 
-/** @param knowsMore false: as builds without managed groups do */
-function parseXnack(argv: Argv, knowsMore: boolean): XnackArgs | ErrorReply {
+/** As the builds of `level` do. */
+function parseXnack(argv: Argv, level: Level): XnackArgs | ErrorReply {
   const mode = MODES.find(name => argv.is(3, name))
   if (mode === undefined) return badMode
   let first = 0
   let count = 0
   let retryCount: Half | null = null
   let force = false
-  const options: More = { delay: null, reason: null, owner: null }
+  const options: More = { delay: null, reason: null, owner: null, delivery: null }
   for (let i = 4; i < argv.count; i += 1) {
     const more = i + 1 < argv.count
     if (argv.is(i, 'IDS') && more && first === 0) {
@@ -112,7 +115,7 @@ function parseXnack(argv: Argv, knowsMore: boolean): XnackArgs | ErrorReply {
     } else if (argv.is(i, 'FORCE')) {
       force = true
     } else {
-      const isKnown = knowsMore && more && parseMore(argv, i, options)
+      const isKnown = level >= DELIVERY_LEVEL && more && parseMore(argv, i, options, level)
       if (isKnown === false) return fail(`ERR Unrecognized XNACK option '${shown(argv.latin1(i))}'`)
       if (isKnown !== true) return isKnown
       i += 1
@@ -153,6 +156,7 @@ function deliveriesOf(
   const holder = group.ownerHere()
   if (args.owner !== 'any' && holder !== args.owner) return null
   const count = group.pending.wide(PENDING_COUNT)
+  if (args.more.delivery !== null && args.more.delivery !== count) return null
   return args.retryCount ?? (args.mode === 'SILENT' && holder !== null ? decrement(count) : count)
 }
 
@@ -227,15 +231,15 @@ function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
   return integer(count)
 }
 
-function hasMore({ delay, reason, owner }: More): boolean {
-  return delay !== null || reason !== null || owner !== null
+function hasMore({ delay, reason, owner, delivery }: More): boolean {
+  return delay !== null || reason !== null || owner !== null || delivery !== null
 }
 
 function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(1)
   const found = findGroup(state, key, argv.latin1(2))
   if ('kind' in found) return found
-  const args = parseXnack(argv, isUpgraded(at))
+  const args = parseXnack(argv, at.level)
   if (isError(args)) return args
   const { stream, group } = found
   const { growth } = state.shared
@@ -266,8 +270,9 @@ export const xnack = command('xnack', {
   parse: asIs,
   forecast: forecastIds,
   level(argv) {
-    const args = parseXnack(argv, true)
-    return !isError(args) && hasMore(args.more) ? DELIVERY_LEVEL : FIRST_LEVEL
+    const args = parseXnack(argv, JOBS_LEVEL)
+    if (isError(args) || !hasMore(args.more)) return FIRST_LEVEL
+    return args.more.delivery === null ? DELIVERY_LEVEL : JOBS_LEVEL
   },
   apply: applyXnack,
 })

@@ -6,7 +6,7 @@
 // or waits again. Groups and streams with settings are read by managed-reading.ts.
 
 import { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL } from '../../../base/level.ts'
 import { optionAt } from '../../../base/read-options.ts'
 import { Wait } from '../../../base/wait.ts'
 import { groupQueue } from '../../blocking-queues.ts'
@@ -35,6 +35,7 @@ import { equalIds, MAX_ID, type StreamId } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
+import { mayDeliver, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
@@ -207,8 +208,27 @@ function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Sour
 
 function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
   if (args.resumes && !isUpgraded(at)) return syntaxError
+  if ((args.peeks || args.withLease) && at.level < JOBS_LEVEL) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
+  return args.peeks ? peek(sources, args, at) : readAll(state, sources, args, at)
+}
+
+function peek(sources: readonly Source[], args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
+  const ready = sources.filter(source => mayDeliver(source, args.consumer, at))
+  if (ready.length > 0)
+    return { kind: 'pairs', items: ready.flatMap(({ key }) => [keyReply(key), array([])]) }
+  return args.timeout === null
+    ? NULL_ARRAY
+    : new Wait(args.keys.slice(), args.timeout, groupQueue(args.group))
+}
+
+function readAll(
+  state: Keyspace,
+  sources: Source[],
+  args: XreadgroupArgs,
+  at: ApplyContext,
+): Reply | Wait {
   let bytes = 0
   for (const { group } of sources) bytes += consumerBytes(group, args.consumer)
   if (state.shared.growth.tryTake(bytes) !== null) return withoutMemory(state, args, at)
@@ -221,7 +241,10 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
     spareIndex(state, source.group)
     if (entries === null) continue
     if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
-    items.push(at.asked ? keyReply(source.key) : NULL, entries)
+    items.push(
+      at.asked ? keyReply(source.key) : NULL,
+      args.withLease ? withLeases(source, entries) : entries,
+    )
     if (source.group.isAwaited) {
       // Another reader waits for entries to claim. Now there are some.
       source.group.isAwaited = false
@@ -260,10 +283,16 @@ export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer'>
 
 export const xreadgroup = command('xreadgroup', {
   parse: argv => parseRead(argv, FORM, readArgs),
-  level: argv =>
-    optionAt(argv, 'RESUME', optionAt(argv, 'STREAMS', argv.count)) > 0
-      ? DELIVERY_LEVEL
-      : FIRST_LEVEL,
+  parseBeforeJobs(argv) {
+    const args = parseRead(argv, FORM, readArgs)
+    return readArgs.peeks || readArgs.withLease ? syntaxError : args
+  },
+  level(argv) {
+    const streams = optionAt(argv, 'STREAMS', argv.count)
+    if (optionAt(argv, 'PEEK', streams) + optionAt(argv, 'WITHLEASE', streams) > 0)
+      return JOBS_LEVEL
+    return optionAt(argv, 'RESUME', streams) > 0 ? DELIVERY_LEVEL : FIRST_LEVEL
+  },
   bounded,
   forecast: (state, _argv, at, args) => forecastGroupRead(state, args, at),
   apply: applyXreadgroup,

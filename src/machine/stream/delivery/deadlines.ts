@@ -156,6 +156,11 @@ export class Ends {
     return outdated
   }
 
+  /** Rising. */
+  recurringIds(): StreamId[] {
+    return Array.from(this.#byName.values(), ({ id }) => id).sort(compareIds)
+  }
+
   isRecurring(id: StreamId): boolean {
     return this.#recurring.size > 0 && this.#recurring.has(formatId(id))
   }

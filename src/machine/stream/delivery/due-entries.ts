@@ -1,13 +1,18 @@
 // Entries whose end has come. One with a TTL is deleted or becomes a dead letter. A delayed one leaves `{key}:later`
 // and arrives in its stream. A recurring one arrives as a copy, and waits again.
 
+import { Argv } from '../../../base/argv.ts'
+import { JOBS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
+import { parseId } from '../id-text.ts'
+import { WORKERS } from '../jobs/format.ts'
+import { noteArrival } from '../jobs/tracking.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
-import { formatId, type StreamId } from '../stream-id.ts'
+import { compareIds, formatId, type StreamId } from '../stream-id.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
@@ -106,6 +111,26 @@ function count({ at }: DeliveryStep, end: End, how: 'deleted' | 'moved' | 'recur
   at.counters.late(at.now - end.at)
 }
 
+/** Ends the wait of a delayed entry. If its stream refuses it, it is tried again soon. @returns false: it recurs */
+export function arriveNow(step: DeliveryStep, id: StreamId): boolean {
+  const entry = step.stream.get(id)
+  if (entry === null || deliveryOf(step.stream).ends.isRecurring(id)) return false
+  arrive(step, { id, at: step.at.now, kind: 'arrives' }, entry)
+  trimAndReschedule(step)
+  return true
+}
+
+/** Whether a group has yet to get the entry `last`. It reads no entry, since that one may be on disk. */
+function isWaiting(stream: Stream, last: string): boolean {
+  const id = parseId(Argv.of(last), 0)
+  if (id === null || stream.length === 0) return false
+  if (compareIds(id, stream.firstId()) < 0 || compareIds(id, stream.topId()) > 0) return false
+  const group = stream.groups.get(WORKERS)
+  if (group === undefined) return stream.groups.size === 0 || stream.groups.references.isAhead(id)
+  if (group.pending.seek(id)) return group.ownerHere() === null
+  return compareIds(id, group.lastId) > 0 || group.refersTo(id)
+}
+
 function arrive(step: DeliveryStep, end: End, entry: StreamEntry): void {
   const { key, stream, at } = step
   const { ends } = deliveryOf(stream)
@@ -126,19 +151,37 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry): void {
     if (at.counters !== null) at.counters.refused += 1
     return
   }
+  const last = recurs && at.level >= JOBS_LEVEL ? noted.notes.get('@last') : undefined
+  if (last !== undefined && isWaiting(target.stream, last)) {
+    recur(step, end.id, noted, dueAt, null)
+    return
+  }
   const id = append(target, noted.own)
+  noteArrival(target, noted.own, { place: 'later', entryId: end.id }, id)
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
   trimAndReschedule(target)
-  if (recurs) recur(step, end.id, noted, dueAt)
+  if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : id)
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')
 }
 
-function recur(step: DeliveryStep, id: StreamId, noted: Noted, last: Ms): void {
-  const interval = intervalOf(noted.notes.get('@rule') ?? '')
-  if (interval === null || !isValidInterval(interval)) setEnd(step.stream, id, UNPLANNED, 'arrives')
-  else plan(step, id, noted, nextByInterval(last, interval, step.at.now))
+/** @param arrived the new entry, if the next arrival depends on it */
+function recur(
+  step: DeliveryStep,
+  id: StreamId,
+  { own, notes }: Noted,
+  last: Ms,
+  arrived: StreamId | null,
+): void {
+  const noted = { own, notes: arrived ? new Map(notes).set('@last', formatId(arrived)) : notes }
+  const interval = intervalOf(notes.get('@rule') ?? '')
+  if (interval !== null && isValidInterval(interval)) {
+    plan(step, id, noted, nextByInterval(last, interval, step.at.now))
+    return
+  }
+  if (arrived !== null) plan(step, id, noted, last)
+  setEnd(step.stream, id, UNPLANNED, 'arrives')
 }
 
 /** Sets the next occurrence of a recurring entry, also in its note. */

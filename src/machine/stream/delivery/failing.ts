@@ -6,6 +6,7 @@ import { isError } from '../../command.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
+import { noteDeath, noteProgress } from '../jobs/tracking.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
@@ -99,7 +100,7 @@ export function letterBytes(
 
 /** Lets a pending entry wait until `delay` after `from`. */
 export function giveBack(
-  { state, key }: DeliveryStep,
+  step: DeliveryStep,
   group: Group,
   id: StreamId,
   deliveries: Half,
@@ -108,7 +109,8 @@ export function giveBack(
 ): void {
   group.pending.seek(id)
   group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
-  state.wake(key)
+  noteProgress(step, group, id, '', from + delay)
+  step.state.wake(step.key)
 }
 
 /**
@@ -162,7 +164,7 @@ export function failEntry(
   const letter = withNotes(entry, notes)
   // The entry stays in its stream, so a transaction could copy it again and again.
   step.at.taking.entry(letter.bounds)
-  append(target, letter)
+  noteDeath(step, group, entry, append(target, letter), attempt)
   trimAndReschedule(target)
   settle(step, group, id, 'dead-letter')
   if (counters !== null) counters.deadLetters += 1

@@ -4,6 +4,8 @@ import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
+import { WORKERS } from '../jobs/format.ts'
+import { noteArrival } from '../jobs/tracking.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.ts'
 import { deadLetterKeyOf } from './companions.ts'
@@ -77,12 +79,12 @@ function moveOthersOn(stream: Stream, name: string, top: StreamId): void {
   }
 }
 
-/** @returns how many entries were appended, at most `count` */
+/** @param wanted how many of the oldest letters, or which one @returns how many entries were appended */
 export function redrive(
   step: DeliveryStep,
   name: string,
   group: Group,
-  count: number,
+  wanted: number | Letter,
 ): number | ErrorReply {
   const { state, key, stream, at } = step
   const deadKey = deadLetterKeyOf(key, name, group)
@@ -98,10 +100,13 @@ export function redrive(
   // A run of redriven entries keeps the name of its group.
   const refusal = state.shared.growth.tryTake(PENDING_BYTES + name.length)
   if (refusal !== null) return refusal
-  for (const { id, own } of findLetters(dead, key, name, group, count)) {
+  const letters =
+    typeof wanted === 'number' ? findLetters(dead, key, name, group, wanted) : [wanted]
+  for (const { id, own } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
-    append(step, own)
+    const newId = append(step, own)
+    if (name === WORKERS) noteArrival(step, own, { place: 'dead', entryId: id }, newId)
     remove(source, id)
     moved += 1
   }

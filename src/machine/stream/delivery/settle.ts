@@ -7,6 +7,7 @@
 
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { hasJobs, type JobResult, noteDone } from '../jobs/tracking.ts'
 import type { StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf } from './attempts.ts'
 import { PENDING_BYTES } from './growth.ts'
@@ -39,8 +40,14 @@ export function settle(
 }
 
 /** @returns false: the entry is not pending, and nothing changes */
-export function acknowledge(step: DeliveryStep, group: Group, id: StreamId): boolean {
+export function acknowledge(
+  step: DeliveryStep,
+  group: Group,
+  id: StreamId,
+  result: JobResult | null = null,
+): boolean {
   if (!group.pending.seek(id)) return false
+  if (hasJobs(step, group)) noteDone(step, group, id, result)
   group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
   settle(step, group, id, 'acknowledged')
   return true

@@ -12,6 +12,7 @@ import { deadLetterKeyOf } from '../delivery/companions.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
+import { WORKERS } from '../jobs/format.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
@@ -66,17 +67,27 @@ export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): 
   foreseeStandingTrim(stream, now)
 }
 
-/** An acknowledgement reads its entry only to remove it. */
+/** An acknowledgement reads its entry only to remove it, or to find the record of a job. */
+function readsOnAck({ delivery, groups }: Stream): boolean {
+  return delivery?.retention.policy === 'acked' || groups.has(WORKERS)
+}
+
 export function forecastAck(state: Keyspace, argv: Argv, at: Forecasting): void {
-  const policy = storedAt(state, argv.key(1))?.delivery?.retention.policy
-  if (policy === 'acked') forecastIds(state, argv, at)
+  const stream = storedAt(state, argv.key(1))
+  if (stream !== null && readsOnAck(stream)) forecastIds(state, argv, at)
 }
 
 /** The same for one that comes with another command. */
 export function foreseeAck(state: Keyspace, key: string, id: StreamId, now: Ms): void {
   const stream = storedAt(state, key)
+  if (stream !== null) foreseeDeletion(state, key, readsOnAck(stream) ? id : null, now)
+}
+
+/** An entry is read and removed, if one is named, and the standing trim follows. */
+export function foreseeDeletion(state: Keyspace, key: string, id: StreamId | null, now: Ms): void {
+  const stream = storedAt(state, key)
   if (stream === null) return
-  if (stream.delivery?.retention.policy === 'acked') foreseeRemoval(stream, id)
+  if (id !== null) foreseeRemoval(stream, id)
   foreseeStandingTrim(stream, now)
 }
 

@@ -74,6 +74,10 @@ export class Groups {
     this.#guards.delete(guard)
   }
 
+  is(name: string, group: Group): boolean {
+    return this.#byName.get(name) === group
+  }
+
   has(name: string): boolean {
     return this.#byName.has(name)
   }

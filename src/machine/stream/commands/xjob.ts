@@ -1,0 +1,218 @@
+// XJOB: the jobs of a queue, by their `id` or their entry (docs/jobs.md).
+
+import { Argv } from '../../../base/argv.ts'
+import { JOBS_LEVEL } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import { Wait } from '../../../base/wait.ts'
+import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../command.ts'
+import { command } from '../../commands/command-info.ts'
+import { container } from '../../commands/containers.ts'
+import { parseTimeoutMs } from '../../integers.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import {
+  array,
+  type ErrorReply,
+  fail,
+  integer,
+  mapOf,
+  NULL,
+  type Reply,
+  text,
+} from '../../replies/reply.ts'
+import { laterKeyOf } from '../delivery/companions.ts'
+import { scheduleIn } from '../delivery/delaying.ts'
+import { NO_LIMIT } from '../delivery/stream-delivery.ts'
+import { foreseeDeletion } from '../extents/forecasts.ts'
+import { parseId } from '../id-text.ts'
+import { removeJob, retryJob } from '../jobs/actions.ts'
+import { JOB_STATES, WORKERS } from '../jobs/format.ts'
+import { type FoundJob, JobQueue, type JobSelector, keyAt, placeText } from '../jobs/job-queue.ts'
+import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
+import { decodeRecord, type JobPlace, recordKeyOf } from '../jobs/record.ts'
+import { MIN_ID } from '../stream-id.ts'
+import { notUpgraded, parseBetween } from './delivery-options.ts'
+import { nameReply } from './group-lookup.ts'
+
+const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
+const PLACE_BYTES_MAX = 64
+/** Approximate size of a job in a reply, beside its texts and fields. */
+const JOB_BYTES = 2048
+
+const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
+const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
+const badPlace = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
+const badCursor = fail('ERR invalid cursor')
+const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
+
+type Named = { readonly key: string; readonly job: JobSelector | { readonly schedule: string } }
+
+function parsePlace(argv: Argv, i: number): JobPlace | null {
+  if (argv.length(i) > PLACE_BYTES_MAX) return null
+  const [, place = 'queue', id = ''] = /^(?:(later|dead):)?(.*)$/.exec(argv.latin1(i)) ?? []
+  const entryId = parseId(Argv.of(id), 0)
+  return entryId && { place: place as JobPlace['place'], entryId }
+}
+
+function parseName(argv: Argv, i: number): string | ErrorReply {
+  return argv.length(i) === 0 || argv.length(i) > limits.keyBytesMax ? badId : argv.latin1(i)
+}
+
+function parseNamed(argv: Argv): Named | ErrorReply {
+  const key = argv.latin1(2)
+  if (argv.is(3, 'ENTRY')) {
+    const job = parsePlace(argv, 4)
+    return job === null ? badPlace : { key, job }
+  }
+  const name = parseName(argv, 4)
+  if (isError(name)) return name
+  if (argv.is(3, 'SCHEDULE')) return { key, job: { schedule: name } }
+  return argv.is(3, 'ID') ? { key, job: name } : badSelector
+}
+
+/** A schedule that does not exist becomes an entry that cannot. */
+function selectorOf(state: Keyspace, { key, job }: Named): JobSelector {
+  if (typeof job === 'string' || 'place' in job) return job
+  const later = state.inspect(laterKeyOf(key) ?? '')
+  const id = later?.type === 'stream' ? scheduleIn(later, key, job.schedule) : null
+  return { place: 'later', entryId: id ?? MIN_ID }
+}
+
+function jobReply(job: FoundJob | null, { room }: ApplyContext): Reply {
+  if (job === null) return NULL
+  const { fields, notes } = job
+  room.item(JOB_BYTES + job.id.length + job.result.length + job.error.length)
+  if (fields !== null) room.entry(fields.bounds)
+  return mapOf({
+    id: nameReply(job.id),
+    entry: text(placeText(job)),
+    state: text(job.state),
+    deliveries: integer(job.deliveries),
+    worker: nameReply(job.worker),
+    progress: nameReply(job.progress),
+    result: nameReply(job.result),
+    error: nameReply(job.error),
+    'added-at': integer(job.addedAt),
+    'due-at': integer(job.dueAt),
+    'started-at': integer(job.startedAt),
+    'ended-at': integer(job.endedAt),
+    schedule: nameReply(notes?.get('@name') ?? ''),
+    rule: nameReply(notes?.get('@rule') ?? ''),
+    fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
+  })
+}
+
+function describe(queue: JobQueue): Reply {
+  const stream = queue.streamAt('queue')
+  const management = queue.group?.management
+  const settings = management?.settings
+  const figures = {
+    ...countsOf(queue),
+    managed: Number(settings !== undefined),
+    paused: Number((management?.pausedUntil ?? 0) > queue.now),
+    lease: settings?.lease,
+    maxdeliveries: settings?.maxDeliveries,
+    'backoff-min': settings?.backoffMin,
+    'backoff-max': settings?.backoffMax,
+    'rate-count': settings?.rateCount,
+    'rate-ms': settings?.rateMs,
+    timeout: stream?.queue?.timeout,
+    maxlen: stream?.delivery?.retention.maxLength ?? NO_LIMIT,
+  }
+  return mapOf(
+    Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
+  )
+}
+
+function reading<A extends { readonly key: string }>(
+  name: string,
+  parse: (argv: Argv) => A | ErrorReply,
+  read: (queue: JobQueue, args: A, at: ApplyContext) => Reply | Wait,
+): CommandSpec {
+  return command(name, {
+    parse,
+    level: () => JOBS_LEVEL,
+    query(state, args, at) {
+      const queue = JobQueue.open(state, args.key, at.now)
+      return isError(queue) ? queue : read(queue, args, at)
+    },
+  })
+}
+
+function forecast(state: Keyspace, _argv: Argv, { now }: Forecasting, named: Named): void {
+  const { key } = named
+  const job = selectorOf(state, named)
+  const found =
+    typeof job === 'string' ? decodeRecord(key, state.inspect(recordKeyOf(key, job) ?? '')) : job
+  if (found === null) return
+  const value = state.inspect(key)
+  const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined
+  foreseeDeletion(state, keyAt(key, group ?? null, found.place) ?? '', found.entryId, now)
+  foreseeDeletion(state, key, null, now)
+}
+
+function writing(name: string, act: typeof retryJob): CommandSpec {
+  return command(name, {
+    parse: parseNamed,
+    level: () => JOBS_LEVEL,
+    forecast,
+    apply(state, args, at) {
+      const queue = at.level < JOBS_LEVEL ? notUpgraded : JobQueue.open(state, args.key, at.now)
+      const isDone = isError(queue) ? queue : act(queue, selectorOf(state, args), at)
+      return isError(isDone) ? isDone : integer(Number(isDone))
+    },
+  })
+}
+
+function parseWait(argv: Argv): { key: string; id: string; timeout: Ms } | ErrorReply {
+  const [id, timeout] = [parseName(argv, 3), parseTimeoutMs(argv, 4)]
+  if (isError(id)) return id
+  return isError(timeout) ? timeout : { key: argv.latin1(2), id, timeout }
+}
+
+function parseList(
+  argv: Argv,
+): { key: string; listed: Listed; after: JobPlace; count: number } | ErrorReply {
+  const listed = LISTED.find(state => argv.is(3, state.toUpperCase()))
+  const after = parsePlace(argv, 4)
+  const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
+  if (listed === undefined) return badState
+  if (after === null) return badCursor
+  return isError(count) ? count : { key: argv.latin1(2), listed, after, count }
+}
+
+export const xjob = container(
+  'xjob',
+  [
+    reading('xjob|get', parseNamed, (queue, args, at) =>
+      jobReply(queue.find(selectorOf(queue.state, args)), at),
+    ),
+    reading('xjob|wait', parseWait, (queue, { key, id, timeout }, at) => {
+      const job = queue.find(id)
+      if (job === null || job.state === 'done' || job.state === 'dead')
+        return jobReply(job && { ...job, fields: null }, at)
+      return new Wait([recordKeyOf(key, id) as string], timeout)
+    }),
+    reading('xjob|list', parseList, (queue, { listed, after, count }, at) => {
+      const { jobs, next } = new JobPage(queue, listed, after, count)
+      return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])
+    }),
+    reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
+    writing('xjob|retry', retryJob),
+    writing('xjob|remove', removeJob),
+  ],
+  [
+    'DESCRIBE <key>',
+    '    Show the counts of jobs by state, and the settings of the queue.',
+    'GET <key> <ID id | ENTRY entry | SCHEDULE name>',
+    '    Show a job, or null if its state is unknown.',
+    'LIST <key> <state> <cursor> <count>',
+    '    List jobs that are delayed, waiting, running, done, dead or recurring. The first and last cursor is 0.',
+    'REMOVE <key> <ID id | ENTRY entry | SCHEDULE name>',
+    '    Delete a job, and free its id.',
+    'RETRY <key> <ID id | ENTRY entry>',
+    '    Let a dead or delayed job run now.',
+    'WAIT <key> <id> <milliseconds>',
+    '    Show a job once it is done or dead.',
+  ],
+)

@@ -1,0 +1,140 @@
+// Adds, retries and removes one job.
+
+import type { Ms } from '../../../base/types.ts'
+import { type ApplyContext, isError } from '../../command.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  fail,
+  ONE,
+  type Reply,
+  text,
+  ZERO,
+} from '../../replies/reply.ts'
+import { Text } from '../../string/text.ts'
+import { arriveNow } from '../delivery/due-entries.ts'
+import { giveBack } from '../delivery/failing.ts'
+import { redrive } from '../delivery/redrive.ts'
+import { entriesRemoved, trimAndReschedule } from '../delivery/reschedule.ts'
+import { settle } from '../delivery/settle.ts'
+import { type DeliveryStep, stepOn } from '../delivery/step.ts'
+import { remove } from '../delivery/target.ts'
+import type { Stream } from '../stream.ts'
+import { WORKERS } from './format.ts'
+import { type JobQueue, type JobSelector, keyAt, placeText } from './job-queue.ts'
+import { queueStateOf } from './queue-state.ts'
+import {
+  decodeRecord,
+  idKeyOf,
+  type JobPlace,
+  readRecord,
+  recordKeyOf,
+  setText,
+  UNSTARTED,
+  writeRecord,
+} from './record.ts'
+
+const needsId = fail('ERR JOB needs a field id that is not empty')
+const noRecordKey = fail('ERR the id is too long, or the key has no companions')
+const noWorkers = fail('NOGROUP the queue has no group of workers: start a worker first')
+
+export type NewJob = {
+  readonly key: string
+  readonly id: string
+  readonly rememberMs: Ms
+  /** Null: it is not delayed. */
+  readonly dueAt: Ms | null
+}
+
+/** XADD JOB. @param append adds the entry @returns the place of the first job with this `id`, and 1 if that is another */
+export function addOnce(state: Keyspace, job: NewJob, now: Ms, append: () => Reply): Reply {
+  const { key, id, rememberMs, dueAt } = job
+  if (id === '') return needsId
+  const recordKey = recordKeyOf(key, id)
+  if (recordKey === null) return noRecordKey
+  const idKey = idKeyOf(key, id) as string
+  const first = state.text(idKey)
+  if (first !== null) return isError(first) ? first : array([placeIn(first), ONE])
+  const added = append()
+  if (added.kind !== 'id') return added
+  const place: JobPlace = { place: dueAt === null ? 'queue' : 'later', entryId: added.id }
+  const name = placeText(place)
+  setText(state, idKey, new Text(name), now + rememberMs)
+  // Programs were free to use this name before there were records. Their key stays, and the job gets none.
+  const before = state.peek(recordKey)
+  if (before === null || decodeRecord(key, before) !== null) {
+    const record = { ...UNSTARTED, ...place, rememberMs, addedAt: now }
+    writeRecord(state, key, id, record, Math.max(now, dueAt ?? now))
+  }
+  return array([text(name), ZERO])
+}
+
+const PLACE = /^(?:later:)?\d+-\d+$/
+const PLACE_BYTES_MAX = 64
+
+/** The caller may have no right to read this key, so it gets nothing but a place. */
+function placeIn(value: Text): Reply {
+  const isPlace = value.length <= PLACE_BYTES_MAX && PLACE.test(value.view().latin1Slice())
+  return isPlace ? bulk(value.bytes()) : text('')
+}
+
+/** @param place its stream must exist */
+function stepAt(
+  { state, key, group }: JobQueue,
+  place: JobPlace['place'],
+  at: ApplyContext,
+): DeliveryStep {
+  const own = keyAt(key, group, place) as string
+  return stepOn(state, own, state.stream(own) as Stream, at)
+}
+
+/** Lets a dead or delayed job run now. @returns false: it is neither */
+export function retryJob(
+  queue: JobQueue,
+  selector: JobSelector,
+  at: ApplyContext,
+): boolean | ErrorReply {
+  const job = queue.find(selector)
+  if (!job?.fields || (job.state !== 'dead' && job.state !== 'delayed')) return false
+  const { entryId, fields } = job
+  if (job.place === 'later') return arriveNow(stepAt(queue, 'later', at), entryId)
+  const { group } = queue
+  if (group === null) return noWorkers
+  const step = stepAt(queue, 'queue', at)
+  if (job.place === 'dead') {
+    const moved = redrive(step, WORKERS, group, { id: entryId, own: fields })
+    return isError(moved) ? moved : moved > 0
+  }
+  giveBack(step, group, entryId, job.deliveries, at.now, 0)
+  trimAndReschedule(step, group)
+  return true
+}
+
+/** Deletes a job, and frees its `id`. @returns false: there was neither an entry nor a record */
+export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyContext): boolean {
+  const { state, key } = queue
+  const job = queue.find(selector)
+  // Other groups may still need the entry of a finished job.
+  if (job?.fields && job.state !== 'done') removeEntry(queue, job, at)
+  const id = typeof selector === 'string' ? selector : job?.hasRecord ? job.id : ''
+  if (readRecord(state, key, id) === null) return job !== null
+  for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
+    if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
+  return true
+}
+
+function removeEntry(queue: JobQueue, { place, entryId }: JobPlace, at: ApplyContext): void {
+  const step = stepAt(queue, place, at)
+  const { group } = queue
+  remove(step, entryId)
+  if (place === 'queue' && group?.refersTo(entryId)) {
+    // A running job stays pending, so that the next one of its order waits for its handler.
+    if (group.pending.seek(entryId) && group.ownerHere() !== null)
+      queueStateOf(step.stream).noteRemoval(group, entryId)
+    else settle(step, group, entryId)
+  }
+  entriesRemoved(step)
+}

@@ -1,0 +1,26 @@
+// The names and limits that make a stream a queue of jobs (docs/jobs.md). They change only with a level.
+
+import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
+
+/** The group whose progress is a job's state. */
+export const WORKERS = 'workers'
+
+export const JOB_FIELDS = {
+  data: 'data',
+  id: 'id',
+  order: 'order',
+  timeout: 'timeout-ms',
+  keepResult: 'keep-result',
+} as const
+
+export const RESULT_BYTES_MAX = 1024 * 1024
+export const PROGRESS_BYTES_MAX = 1024
+
+export const JOB_STATES = ['delayed', 'waiting', 'running', 'done', 'dead'] as const
+export type JobState = (typeof JOB_STATES)[number]
+
+/** As latin1 text; '': the entry has none. */
+export function jobIdOf(entry: EntryFields): string {
+  const at = findValue(entry, JOB_FIELDS.id)
+  return at < 0 ? '' : wordAt(entry, at)
+}

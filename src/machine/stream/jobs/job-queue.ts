@@ -1,0 +1,158 @@
+// A queue with its companion streams: finds a job, and tells how it stands. It changes nothing.
+
+import type { Ms } from '../../../base/types.ts'
+import { isError } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { type ErrorReply, wrongType } from '../../replies/reply.ts'
+import { companionOf, deadLetterKeyOf, laterKeyOf, noCompanion } from '../delivery/companions.ts'
+import { UNPLANNED } from '../delivery/deadlines.ts'
+import { type EntryFields, type Notes, numberOf, readNotes } from '../delivery/notes.ts'
+import { TIME_MAX } from '../delivery/recurrence.ts'
+import type { Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import { isSkipped } from '../lineage.ts'
+import type { Stream } from '../stream.ts'
+import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
+import { type JobState, jobIdOf, WORKERS } from './format.ts'
+import { type JobPlace, type JobRecord, readRecord, UNSTARTED } from './record.ts'
+
+/** An `id` as latin1 text, or the place of an entry. */
+export type JobSelector = string | JobPlace
+
+export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
+  readonly id: string
+  readonly state: JobState
+  readonly hasRecord: boolean
+  /** Null: its entry is gone. */
+  readonly fields: EntryFields | null
+  readonly dueAt: Ms
+  /** Those of an entry in a companion stream. */
+  readonly notes?: Notes
+}
+
+type Standing = Partial<FoundJob> & { readonly state: JobState }
+
+/** How callers name an entry. IDs of the three streams may be equal. */
+export function placeText({ place, entryId }: JobPlace): string {
+  return `${place === 'later' || place === 'dead' ? `${place}:` : ''}${formatId(entryId)}`
+}
+
+export class JobQueue {
+  readonly state: Keyspace
+  readonly key: string
+  readonly now: Ms
+  readonly group: Group | null
+
+  static open(state: Keyspace, key: string, now: Ms): JobQueue | ErrorReply {
+    if (isError(state.stream(key))) return wrongType
+    return laterKeyOf(key) === null ? noCompanion : new JobQueue(state, key, now)
+  }
+
+  private constructor(state: Keyspace, key: string, now: Ms) {
+    this.state = state
+    this.key = key
+    this.now = now
+    this.group = this.streamAt('queue')?.groups.get(WORKERS) ?? null
+  }
+
+  streamAt(place: JobPlace['place']): Stream | null {
+    const key = keyAt(this.key, this.group, place)
+    const value = key === null ? null : this.state.peek(key)
+    return value?.type === 'stream' ? value : null
+  }
+
+  /** @returns null: the queue does not know what became of it */
+  find(selector: JobSelector): FoundJob | null {
+    if (typeof selector !== 'string') return this.#at(selector)
+    const record = readRecord(this.state, this.key, selector)
+    if (record === null) return null
+    const { place } = record
+    const found = place === 'done' ? null : this.#at(record)
+    if (found?.id === selector) return found
+    if (place !== 'done' && place !== 'dead') return null
+    return { ...record, id: selector, state: place, hasRecord: true, fields: null, dueAt: 0 }
+  }
+
+  #at({ place, entryId }: JobPlace): FoundJob | null {
+    const stream = this.streamAt(place)
+    const entry = stream?.get(entryId) ?? null
+    if (stream === null || entry === null) return null
+    const standing =
+      place === 'queue'
+        ? this.#inQueue(stream, entryId)
+        : this.#inCompanion(stream, entry, place === 'dead')
+    const fields = standing?.fields ?? entry
+    const id = jobIdOf(fields)
+    const named = readRecord(this.state, this.key, id)
+    const wanted = standing === null && place === 'queue' ? 'done' : place
+    const record = named?.place === wanted && equalIds(named.entryId, entryId) ? named : null
+    if (standing === null && record?.place !== 'done') return null
+    const addedAt = place === 'dead' || entryId.ms > TIME_MAX ? 0 : Number(entryId.ms)
+    const known = record ?? { ...UNSTARTED, place, entryId, addedAt }
+    return {
+      ...known,
+      id,
+      state: 'done',
+      hasRecord: record !== null,
+      fields,
+      dueAt: 0,
+      ...standing,
+    }
+  }
+
+  /** @returns null: the group is past the entry, in whichever way it ended */
+  #inQueue(stream: Stream, id: StreamId): Standing | null {
+    const { group } = this
+    if (group === null) return { state: 'waiting' }
+    if (group.pending.seek(id)) return this.#pendingHere(stream, group, id)
+    const isNew =
+      compareIds(id, group.lastId) > 0 &&
+      !isSkipped(stream.lineage, WORKERS, id) &&
+      stream.delivery?.redrives.isForOther(id, WORKERS) !== true
+    return isNew || group.refersTo(id) ? { state: 'waiting' } : null
+  }
+
+  #pendingHere({ queue }: Stream, group: Group, id: StreamId): Standing {
+    const deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
+    const failure = group.management?.attempts.failing.of(id).at(-1)
+    const past = { deliveries, error: failure?.reason ?? '', worker: failure?.consumer ?? '' }
+    const owner = group.ownerHere()
+    if (owner !== null) {
+      const startedAt = queue?.startedAt(group, id) ?? group.timeHere()
+      return { ...past, state: 'running', worker: owner.name, startedAt }
+    }
+    const dueAt = group.retryAtHere()
+    return dueAt > this.now ? { ...past, state: 'delayed', dueAt } : { ...past, state: 'waiting' }
+  }
+
+  /** @returns null: the entry belongs to another stream or group */
+  #inCompanion(
+    { delivery }: Stream,
+    entry: EntryFields & { readonly id: StreamId },
+    isDead: boolean,
+  ): Standing | null {
+    const noted = readNotes(entry)
+    if (noted?.notes.get('@key') !== this.key) return null
+    const { own: fields, notes } = noted
+    if (!isDead) {
+      const end = delivery?.ends.of(entry.id)
+      if (end?.kind !== 'arrives') return null
+      return { state: 'delayed', fields, notes, dueAt: end.at === UNPLANNED ? 0 : end.at }
+    }
+    if (notes.get('@group') !== WORKERS) return null
+    return {
+      ...{ state: 'dead', fields, notes },
+      deliveries: numberOf(notes, '@deliveries', Number.MAX_SAFE_INTEGER) ?? 0,
+      endedAt: numberOf(notes, '@at', TIME_MAX) ?? 0,
+      worker: notes.get('@consumer') ?? '',
+      error: notes.get('@reason') ?? '',
+    }
+  }
+}
+
+/** The key of the stream that has the queue's entries of `place`. */
+export function keyAt(key: string, group: Group | null, place: JobPlace['place']): string | null {
+  if (place === 'later') return laterKeyOf(key)
+  if (place !== 'dead') return key
+  return group === null ? companionOf(key, `dead:${WORKERS}`) : deadLetterKeyOf(key, WORKERS, group)
+}

@@ -1,0 +1,142 @@
+// Lists and counts the jobs of a queue by their state. A page ends at its bounds, so it may be empty and not the last.
+
+import { figuresOf, lagCounter } from '../delivery/figures.ts'
+import { bytesOfWords } from '../delivery/notes.ts'
+import { finishedTo } from '../join-plan.ts'
+import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import { type JobState, WORKERS } from './format.ts'
+import { type FoundJob, type JobQueue, placeText } from './job-queue.ts'
+import { type JobPlace, recordKeyOf } from './record.ts'
+
+export const PAGE_JOBS_MAX = 1_000
+/** Entries or records that one page looks at. */
+const VISITS_MAX = 2_000
+const KEYS_SCANNED_MAX = 20_000
+/** Of the jobs that a page looks at. The last one may exceed it. */
+const PAGE_BYTES_MAX = 1024 * 1024
+
+export type Listed = JobState | 'recurring'
+
+export class JobPage {
+  readonly jobs: FoundJob[] = []
+  /** Where the next page begins; null: this is the last. */
+  next: string | null = null
+  readonly #queue: JobQueue
+  readonly #listed: Listed
+  readonly #count: number
+  #visits = 0
+  #bytes = 0
+
+  /** @param after the last entry that was looked at. For finished jobs, its time is a cursor of SCAN */
+  constructor(queue: JobQueue, listed: Listed, after: JobPlace, count: number) {
+    this.#queue = queue
+    this.#listed = listed
+    this.#count = count
+    if (listed === 'done') this.#scanRecords(Number(after.entryId.ms))
+    else
+      for (const place of candidatesOf(queue, listed, after)) {
+        this.#visit(queue.find(place))
+        if (!this.#isFull) continue
+        this.next = placeText(place)
+        break
+      }
+  }
+
+  get #isFull(): boolean {
+    return (
+      this.jobs.length >= this.#count || this.#visits >= VISITS_MAX || this.#bytes >= PAGE_BYTES_MAX
+    )
+  }
+
+  #visit(job: FoundJob | null): void {
+    this.#visits += 1
+    if (job === null) return
+    this.#bytes += job.id.length + job.result.length + job.error.length + job.worker.length
+    this.#bytes += job.progress.length + (job.fields === null ? 0 : bytesOfWords(job.fields))
+    const recurs = job.place === 'later' && job.notes?.has('@name') === true
+    if ((recurs ? 'recurring' : job.state) === this.#listed) this.jobs.push(job)
+  }
+
+  /** Only records tell of finished jobs. */
+  #scanRecords(from: number): void {
+    const queue = this.#queue
+    const prefix = recordKeyOf(queue.key, '') as string
+    const keys: string[] = []
+    const end = queue.state.scan(from, KEYS_SCANNED_MAX, key => {
+      if (key.startsWith(prefix)) keys.push(key)
+    })
+    for (const key of keys) {
+      if (this.#isFull) {
+        this.next = String(queue.state.recordOf(key)?.number)
+        return
+      }
+      this.#visit(queue.find(key.slice(prefix.length)))
+    }
+    if (end !== 0) this.next = String(end)
+  }
+}
+
+function* candidatesOf(queue: JobQueue, listed: Listed, after: JobPlace): Generator<JobPlace> {
+  const { group } = queue
+  const from = (place: JobPlace['place']): StreamId =>
+    after.place === place ? after.entryId : MIN_ID
+  if (listed === 'waiting')
+    yield* entriesOf(queue, 'queue', laterId(from('queue'), group ? finishedTo(group) : MIN_ID))
+  else if (listed === 'dead') yield* entriesOf(queue, 'dead', from('dead'))
+  else if (listed === 'recurring') {
+    for (const entryId of queue.streamAt('later')?.delivery?.ends.recurringIds() ?? [])
+      if (compareIds(entryId, from('later')) > 0) yield { place: 'later', entryId }
+  } else if (after.place === 'queue') yield* pendingOf(queue, after.entryId)
+  if (listed === 'delayed') yield* entriesOf(queue, 'later', from('later'))
+}
+
+function* entriesOf(
+  queue: JobQueue,
+  place: JobPlace['place'],
+  after: StreamId,
+): Generator<JobPlace> {
+  const stream = queue.streamAt(place)
+  if (stream === null) return
+  stream.foresee({ from: after, count: VISITS_MAX + 1, bytesMax: PAGE_BYTES_MAX })
+  for (let entryId = stream.idAfter(after); entryId !== null; entryId = stream.idAfter(entryId))
+    yield { place, entryId }
+}
+
+/** Seeks for each entry, because the caller moves the cursor. */
+function* pendingOf({ group }: JobQueue, after: StreamId): Generator<JobPlace> {
+  if (group === null) return
+  const { pending } = group
+  for (let entryId = after; ; ) {
+    if (pending.seek(entryId)) pending.next()
+    if (!pending.valid) return
+    entryId = pending.id()
+    yield { place: 'queue', entryId }
+  }
+}
+
+/** `done` counts all acks since the queue was made. */
+export function countsOf(queue: JobQueue): Record<Listed, number> {
+  const { state, key, group, now } = queue
+  const stream = queue.streamAt('queue')
+  const later = queue.streamAt('later')
+  const recurring = later?.delivery?.ends.recurringCount ?? 0
+  const counts = {
+    delayed: Math.max(0, (later?.length ?? 0) - recurring),
+    waiting: stream?.length ?? 0,
+    running: 0,
+    done: stream?.queue?.doneCount ?? 0,
+    dead: queue.streamAt('dead')?.length ?? 0,
+    recurring,
+  }
+  if (stream === null || group === null) return counts
+  const { waiting: inBackoff, leased } = figuresOf(
+    state,
+    { key, stream },
+    WORKERS,
+    group,
+    now,
+    null,
+  )
+  const waiting = Number(lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff
+  return { ...counts, delayed: counts.delayed + inBackoff, waiting, running: leased }
+}

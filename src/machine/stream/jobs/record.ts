@@ -1,0 +1,103 @@
+// The record of a job with an `id`: where its entry is, its progress and its outcome. It is the string `{queue}:job:ID`.
+//
+//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 5 (NUMBERS), text x 4 (TEXTS)
+//
+// `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
+
+import { Reader, Writer } from '../../../base/bytes.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import { readId, writeId } from '../../encoding/tagged-parts.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { AnyValue } from '../../keys/value-types.ts'
+import { contentFrom, Text } from '../../string/text.ts'
+import { companionOf } from '../delivery/companions.ts'
+import type { StreamId } from '../stream-id.ts'
+import { RESULT_BYTES_MAX } from './format.ts'
+
+const MARK = 0x4a
+/** By their numbers in records. The first three are streams. */
+const PLACES = ['queue', 'later', 'dead', 'done'] as const
+const NUMBERS = ['rememberMs', 'addedAt', 'startedAt', 'endedAt', 'deliveries'] as const
+const TEXTS = ['worker', 'progress', 'result', 'error'] as const
+const RECORD_BYTES_MAX = RESULT_BYTES_MAX + 4096
+
+export type JobPlace = { readonly place: (typeof PLACES)[number]; readonly entryId: StreamId }
+
+/** Texts are latin1. What is not known is 0 or empty. The `error` of a finished job says why it has no result. */
+export type JobRecord = JobPlace &
+  Readonly<Record<(typeof NUMBERS)[number], number> & Record<(typeof TEXTS)[number], string>>
+
+export const UNSTARTED = {
+  ...{ startedAt: 0, endedAt: 0, deliveries: 0 },
+  ...{ worker: '', progress: '', result: '', error: '' },
+} as const
+
+export function recordKeyOf(queue: string, id: string): string | null {
+  return companionOf(queue, `job:${id}`)
+}
+
+/** The key that makes a second job with this `id` a duplicate. Released clients write it by a script. */
+export function idKeyOf(queue: string, id: string): string | null {
+  return companionOf(queue, `id:${id}`)
+}
+
+/** @returns null: `value` is no record of `queue` */
+export function decodeRecord(queue: string, value: AnyValue | null): JobRecord | null {
+  if (!(value instanceof Text) || value.length > RECORD_BYTES_MAX) return null
+  const bytes = value.view()
+  const reader = new Reader(bytes, 0, bytes.length, true)
+  if (reader.u8() !== MARK || reader.count() !== queue.length) return null
+  const place = PLACES[reader.u8()]
+  if (place === undefined) return null
+  const record: JobRecord = {
+    place,
+    entryId: readId(reader),
+    rememberMs: reader.count(),
+    addedAt: reader.count(),
+    startedAt: reader.count(),
+    endedAt: reader.count(),
+    deliveries: reader.count(),
+    worker: reader.latin1(),
+    progress: reader.latin1(),
+    result: reader.latin1(),
+    error: reader.latin1(),
+  }
+  const fits = record.rememberMs > 0 && record.rememberMs <= limits.durationMsMax
+  return reader.flaw === null && fits ? record : null
+}
+
+export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
+  const key = id === '' ? null : recordKeyOf(queue, id)
+  return key === null ? null : decodeRecord(queue, state.peek(key))
+}
+
+const writer = new Writer()
+
+/** @param from when its time to live begins */
+export function writeRecord(
+  state: Keyspace,
+  queue: string,
+  id: string,
+  record: JobRecord,
+  from: Ms,
+): void {
+  writer.clear()
+  writer.u8(MARK)
+  writer.varint(queue.length)
+  writer.u8(PLACES.indexOf(record.place))
+  writeId(writer, record.entryId)
+  for (const name of NUMBERS) writer.varint(record[name])
+  for (const name of TEXTS) writer.latin1(record[name])
+  const key = recordKeyOf(queue, id) as string
+  const content = contentFrom(writer.view(0, writer.length), 0, writer.length)
+  setText(state, key, new Text(content), from + record.rememberMs)
+  state.wake(key)
+}
+
+export function setText(state: Keyspace, key: string, value: Text, expiry: Ms): void {
+  state.replace(key, value)
+  state.setExpiry(key, expiry)
+  state.notify(EVENT.STRING, 'set', key)
+}

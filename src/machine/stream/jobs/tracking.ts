@@ -1,0 +1,130 @@
+// Keeps a job's record up to date in the log entry that moves or ends the job. A record changes only if it names that
+// very entry, since a later job may have its `id`.
+
+import { JOBS_LEVEL } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
+import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
+import { type EntryFields, findValue } from '../delivery/notes.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
+import type { Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import { equalIds, type StreamId } from '../stream-id.ts'
+import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
+import { queueStateOf } from './queue-state.ts'
+import { type JobPlace, type JobRecord, readRecord, UNSTARTED, writeRecord } from './record.ts'
+
+/** Latin1 text. `error` says why there is no result. */
+export type JobResult = Pick<JobRecord, 'result' | 'error'>
+
+const NO_RESULT: JobResult = { result: '', error: '' }
+const NOT_SENT: JobResult = { result: '', error: 'its worker has sent none' }
+const NO_MEMORY: JobResult = { result: '', error: 'memory was full' }
+
+type Scope = Pick<DeliveryStep, 'stream' | 'at'>
+
+/** Whether the entries of `group` are jobs. */
+export function hasJobs({ stream, at }: Scope, group: Group): boolean {
+  return at.level >= JOBS_LEVEL && group.management !== null && stream.groups.is(WORKERS, group)
+}
+
+/** @param step on the queue */
+function update(
+  { state, key, at }: DeliveryStep,
+  entry: EntryFields,
+  { place, entryId }: JobPlace,
+  change: (record: JobRecord) => Partial<JobRecord>,
+  from: Ms = at.now,
+): void {
+  const id = jobIdOf(entry)
+  const record = readRecord(state, key, id)
+  if (record?.place === place && equalIds(record.entryId, entryId))
+    writeRecord(state, key, id, { ...record, ...change(record) }, Math.max(from, at.now))
+}
+
+/** A delayed job or a dead letter has become the entry `entryId` of the queue. */
+export function noteArrival(
+  step: DeliveryStep,
+  entry: EntryFields,
+  from: JobPlace,
+  entryId: StreamId,
+): void {
+  if (step.at.level >= JOBS_LEVEL)
+    update(step, entry, from, () => ({ ...UNSTARTED, place: 'queue', entryId }))
+}
+
+/** To be called before a renewal, with the cursor of `group` on the entry. */
+export function noteRenewal(scope: Scope, group: Group, id: StreamId, time: Ms): void {
+  if (hasJobs(scope, group)) queueStateOf(scope.stream).noteRenewal(group, id, time)
+}
+
+/** A pending job has made progress, or with '' waits until `from` for its next attempt. */
+export function noteProgress(
+  step: DeliveryStep,
+  group: Group,
+  entryId: StreamId,
+  progress: string,
+  from?: Ms,
+): void {
+  const entry = hasJobs(step, group) ? step.stream.get(entryId) : null
+  const change = (record: JobRecord): Partial<JobRecord> =>
+    spares(step, progress.length - record.progress.length) ? { progress } : {}
+  if (entry !== null) update(step, entry, { place: 'queue', entryId }, change, from)
+}
+
+/** The pending job `entryId` has become the dead letter `letterId`. */
+export function noteDeath(
+  step: DeliveryStep,
+  group: Group,
+  entry: EntryFields & { readonly id: StreamId },
+  letterId: StreamId,
+  attempt: DeliveryAttempt,
+): void {
+  if (!hasJobs(step, group) || !group.pending.seek(entry.id)) return
+  update(step, entry, { place: 'queue', entryId: entry.id }, () => ({
+    ...endOf(step, group, entry.id, attempt),
+    place: 'dead',
+    entryId: letterId,
+  }))
+}
+
+/** The job under the cursor of `group` is about to be acknowledged. */
+export function noteDone(
+  step: DeliveryStep,
+  group: Group,
+  entryId: StreamId,
+  sent: JobResult | null,
+): void {
+  const entry = step.stream.get(entryId)
+  if (entry !== null)
+    update(step, entry, { place: 'queue', entryId }, () => {
+      const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
+      const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
+      const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, error)
+      return { ...endOf(step, group, entryId, attempt), place: 'done', result }
+    })
+  queueStateOf(step.stream).noteDone(entryId)
+}
+
+function endOf(
+  step: DeliveryStep,
+  group: Group,
+  id: StreamId,
+  { consumer, reason }: DeliveryAttempt,
+): Partial<JobRecord> {
+  const hasRoom = spares(step, consumer.length + reason.length)
+  return {
+    startedAt: queueStateOf(step.stream).startedAt(group, id),
+    endedAt: step.at.now,
+    deliveries: Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER),
+    worker: hasRoom ? consumer : '',
+    error: hasRoom || reason === '' ? reason : NO_MEMORY.error,
+  }
+}
+
+/** Takes memory for what a queue can drain without. */
+function spares({ state }: DeliveryStep, bytes: number): boolean {
+  const { growth } = state.shared
+  if (bytes > 0 && !growth.spares(bytes)) return false
+  growth.take(bytes)
+  return true
+}
