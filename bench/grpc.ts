@@ -63,6 +63,8 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
   readonly self = { id: 1, mode: 'cluster' } as const
   readonly access = openAccess
+  /** The benchmark makes no call on jobs. */
+  declare readonly jobs: BrokerPort['jobs']
   readonly forwarder = { execute: () => assert.fail('gRPC forwards nothing') }
 
   assume(): void {}

@@ -43,6 +43,7 @@ import { Pause } from './dispatch/pause.ts'
 import { Request } from './dispatch/request.ts'
 import { Router } from './dispatch/router.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
+import { JobService } from './jobs/job-service.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
 import { NoSlots } from './no-slots/no-slots.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
@@ -103,6 +104,7 @@ export class Broker {
   readonly keyspaceEvents: KeyspaceEvents
   /** Runs commands on any node. The node connects it with its peers. */
   readonly forwarder: Forwarder
+  readonly jobs: JobService
   /** The queue monitor. The node starts and stops its history. */
   readonly queues: Queues
   readonly #flushListeners: (() => void)[] = []
@@ -131,6 +133,7 @@ export class Broker {
   readonly #ledShards = () => this.#shards().filter(({ replica }) => replica.isLeader)
   readonly #onLeader = () => this.#context.noSlots?.followLeader()
   readonly #wake = (session: Session) => this.#sessions.wake(session)
+  readonly #describe = (session: Session): string => clientLine(this.#context, session)
   readonly #onHeld = () => this.#held.release()
   readonly #dispatch = (request: Request) => this.#dispatcher.take(request)
   /**
@@ -156,13 +159,13 @@ export class Broker {
     const startedAt = clock.monotonic()
     const aclLog = this.#makeAclLog()
     const users = new Users({ ...ports, store: ports.users, commands: index.acl, settings })
+    this.#users = users
     this.forwarder = new Forwarder({ ...ports, faults, index, router, users, broker: this })
+    this.jobs = this.#makeJobs(ports)
     const audit = new Audit(clock, logger)
     const logins = new Logins(clock, metrics, users, aclLog, audit, this.#wake)
     const throttle = this.#throttle(ports, users, logins, maps.byId)
-    const describe = (session: Session): string => clientLine(this.#context, session)
-    const rights = new Rights(clock, metrics, users, aclLog, describe)
-    this.#users = users
+    const rights = new Rights(clock, metrics, users, aclLog, this.#describe)
     this.access = new RequestAuth(users, logins, rights, throttle, index)
     const counts = { tally: newServerStats(), writeTimes: new ReplyTimeMetrics(ports, 'write') }
     this.queues = new Queues({ ...counts, ports, settings, faults, ledShards: this.#ledShards })
@@ -221,6 +224,16 @@ export class Broker {
       aclLog.lengthMax = this.settings.aclLogLengthMax
     })
     return aclLog
+  }
+
+  #makeJobs(ports: BrokerPorts): JobService {
+    const { faults, forwarder } = this
+    return new JobService({
+      ...ports,
+      faults,
+      forwarder,
+      managedGroup: this.managedGroup.bind(this),
+    })
   }
 
   #makeNoSlots(ports: BrokerPorts, sessions: ReadonlyMap<number, Session>): NoSlots | null {

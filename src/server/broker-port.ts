@@ -11,6 +11,7 @@ import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
 import type { Account } from '../broker/acl/account.ts'
 import type { RequestAuth } from '../broker/acl/request-auth.ts'
 import type { ForwarderPort } from '../broker/forwarding/port.ts'
+import type { JobService } from '../broker/jobs/job-service.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { ProducerMark } from '../broker/ports.ts'
 import type { ByteBudget } from '../broker/sessions/byte-budget.ts'
@@ -63,6 +64,7 @@ export interface BrokerPort<S = unknown> {
   readonly access: AccessPort
   /** Runs commands on any node. */
   readonly forwarder: ForwarderPort
+  readonly jobs: JobService
   connect(client: SessionClient, options: SessionOptions): S
   /** `session` acts for `account` from now on, whose client is at `address`. */
   assume(

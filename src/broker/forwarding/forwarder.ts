@@ -96,6 +96,33 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     }
   }
 
+  /**
+   * Like `execute` for the leader, but `argv` must not change. If this node leads, the command begins at once and takes
+   * none of the room for forwarded ones.
+   */
+  atLeader(caller: ForwardCaller, argv: Argv, done: Forwarded['done']): Cancel {
+    const { self, broker, clock } = this.#ports
+    if (this.leaderOf(argv) !== self) return this.execute(caller, 'leader', argv, done)
+    let cancel: Cancel | null = runForwarded(broker, caller, self, argv, reply =>
+      clock.soon(() => {
+        if (cancel === null) return
+        if (reply.kind === 'error' && isMisdirected(reply))
+          cancel = this.execute(caller, 'leader', argv, done)
+        else done(reply)
+      }),
+    )
+    return () => {
+      cancel?.()
+      cancel = null
+    }
+  }
+
+  /** NO_NODE: none is known that is up. */
+  leaderOf(argv: Argv): NodeId {
+    const command = this.#ports.index.find(argv)
+    return 'kind' in command ? this.#ports.self : this.#leaderOf(command, argv)
+  }
+
   pipeline(
     caller: ForwardCaller,
     node: NodeId,

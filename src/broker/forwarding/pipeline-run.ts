@@ -109,7 +109,11 @@ export class PipelineRun implements SessionClient {
         return
       }
       const isQueued = this.#isExecDue && this.#at < this.#end
-      broker.execute(session, this.#next(), isQueued ? 0 : 1, null)
+      const { producer } = this.#pipeline
+      const mark = producer
+        ? { ...producer, sequence: producer.sequence + this.#writes.length }
+        : null
+      broker.execute(session, this.#next(), isQueued ? 0 : 1, mark)
     }
   }
 

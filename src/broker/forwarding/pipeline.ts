@@ -3,6 +3,7 @@
 // The leader keeps nothing between two pipelines. Each brings its databases and watched keys with it.
 
 import type { Database } from '../../base/database.ts'
+import type { ProducerMark } from '../../base/producer-mark.ts'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { readTransaction, type Watched, writeTransaction } from '../../base/transaction.ts'
 import type { NodeId } from '../../base/types.ts'
@@ -17,6 +18,8 @@ export type Pipeline = {
   readonly isTransaction: boolean
   /** The client's version of RESP. */
   readonly protocol: 2 | 3
+  /** The mark of the first command. Each further one has the next sequence. Older builds would ignore it. */
+  readonly producer?: ProducerMark | undefined
 }
 
 export type PipelineOutcome = {

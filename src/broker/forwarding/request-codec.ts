@@ -23,13 +23,14 @@ export type ForwardedRequest = {
 }
 
 /** More than the tags, lengths and numbers take. */
-const FIELDS_BYTES = 64
+const FIELDS_BYTES = 96
 
 export function encodeRequest(request: ForwardedRequest): Buffer {
   const { login, address, traceparent, argv, pipeline, listener = '' } = request
   const texts =
     login.name.length +
     listener.length +
+    (pipeline?.producer?.id.length ?? 0) * 3 +
     (login.proof.length + address.length + traceparent.length) * 3
   const writer = new ProtobufWriter(
     Buffer.allocUnsafeSlow(
@@ -49,7 +50,23 @@ export function encodeRequest(request: ForwardedRequest): Buffer {
     writer.flag(10, pipeline.protocol === 3)
   }
   writer.text(11, listener)
+  if (pipeline?.producer !== undefined) {
+    writer.text(12, pipeline.producer.id)
+    writer.uint(13, pipeline.producer.epoch)
+    writer.uint(14, pipeline.producer.sequence)
+  }
   return writer.take()
+}
+
+function readProducer(
+  reader: ProtobufReader,
+  tag: number,
+  producer: { id: string; epoch: number; sequence: number },
+): void {
+  if (tag === ((12 << 3) | BYTES)) producer.id = reader.bytes().toString()
+  else if (tag === ((13 << 3) | VARINT)) producer.epoch = reader.uint()
+  else if (tag === ((14 << 3) | VARINT)) producer.sequence = reader.uint()
+  else reader.skip(tag)
 }
 
 /** The command is a view of `body`. @throws ProtobufError */
@@ -62,6 +79,7 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
   let database = 0
   let command: Buffer = NO_BYTES
   const pipeline = { commands: NO_BYTES as Buffer, isTransaction: false, protocol: 2 as 2 | 3 }
+  const producer = { id: '', epoch: 0, sequence: 0 }
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === ((1 << 3) | BYTES)) login.name = reader.bytes().toString('latin1')
     else if (tag === ((2 << 3) | BYTES)) login.proof = reader.bytes().toString()
@@ -74,8 +92,9 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
     else if (tag === ((9 << 3) | VARINT)) pipeline.isTransaction = reader.flag()
     else if (tag === ((10 << 3) | VARINT)) pipeline.protocol = reader.flag() ? 3 : 2
     else if (tag === ((11 << 3) | BYTES)) named = { listener: reader.bytes().toString() }
-    else reader.skip(tag)
+    else readProducer(reader, tag, producer)
   }
+  if (producer.id !== '') Object.assign(pipeline, { producer })
   const argv = new Argv()
   if (pipeline.commands.length > 0) return { ...named, login, address, traceparent, argv, pipeline }
   if (parseMultibulk(argv, command, 0, command.length) !== command.length)

@@ -2,6 +2,7 @@
 // and its wait ends with that session.
 
 import type { Argv } from '../../base/argv.ts'
+import type { ProducerMark } from '../../base/producer-mark.ts'
 import type { NodeId } from '../../base/types.ts'
 import { internalError, type Reply } from '../../machine/replies/reply.ts'
 import type { Session } from '../sessions/session.ts'
@@ -13,7 +14,7 @@ import { unanswered } from './refusals.ts'
 /** The part of the broker that a server uses. */
 export type SessionPort = {
   connect(client: SessionClient, options: SessionOptions): Session
-  execute(session: Session, argv: Argv, tag: number, producer: null): boolean
+  execute(session: Session, argv: Argv, tag: number, producer: ProducerMark | null): boolean
   disconnect(session: Session): void
 }
 

@@ -19,6 +19,7 @@ import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { ConsumeRequest } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import { HashServiceService } from '../../gen/slotcast/v1/hash_service.ts'
+import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
 import { KeyServiceService } from '../../gen/slotcast/v1/key_service.ts'
 import { ListServiceService } from '../../gen/slotcast/v1/list_service.ts'
 import type { SubscribeRequest } from '../../gen/slotcast/v1/pubsub.ts'
@@ -27,6 +28,7 @@ import { SetServiceService } from '../../gen/slotcast/v1/set_service.ts'
 import { SortedSetServiceService } from '../../gen/slotcast/v1/sorted_set_service.ts'
 import { StreamServiceService } from '../../gen/slotcast/v1/stream_service.ts'
 import { StringServiceService } from '../../gen/slotcast/v1/string_service.ts'
+import type { JobServiceWorkRequest } from '../../gen/slotcast/v1/work.ts'
 import { internalError } from '../../machine/replies/reply.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import type { BrokerPort } from '../broker-port.ts'
@@ -40,6 +42,8 @@ import { ConsumeCall } from './consume/consume-call.ts'
 import { executeMapping } from './execute.ts'
 import { bounded, brief } from './field-limit.ts'
 import { HealthHandlers } from './health.ts'
+import { jobHandlers } from './jobs/unary-calls.ts'
+import { WorkCall } from './jobs/work-call.ts'
 import { adminMappings } from './mapping/admin.ts'
 import { groupMappings } from './mapping/group.ts'
 import { hashMappings } from './mapping/hash.ts'
@@ -108,6 +112,7 @@ const SERVICES = [
   '',
   ...TYPED_SERVICES.map(([definition]) => serviceName(definition)),
   serviceName(ClusterServiceService),
+  serviceName(JobServiceService),
   serviceName(CommandServiceService),
   // Tools ask for each service that reflection lists.
   serviceName(HealthService),
@@ -283,6 +288,12 @@ export class GrpcServer {
         }),
       })
     }
+    this.#clients.serve(bounded(JobServiceService), {
+      ...jobHandlers(this.#broker),
+      work: this.#handler<JobServiceWorkRequest, unknown>(
+        call => new WorkCall(call, this.#broker, local(call.listener)),
+      ),
+    })
     this.#clients.serve(bounded(ClusterServiceService), {
       getTopology: this.#cluster.getTopology,
       watchTopology: this.#cluster.watchTopology,

@@ -827,6 +827,12 @@ export interface ForwardedRequest {
   isResp3: boolean;
   /** The name of the listener that the client came through; empty for the default one. */
   listener: string;
+  /** From level 11 on: the producer of the commands of `pipeline`, if they have one. */
+  producerId: string;
+  /** Its epoch. */
+  producerEpoch: number;
+  /** The sequence of the first command. Each further one has the next. */
+  firstSequence: bigint;
 }
 
 /** The reply to a forwarded command, or an item of it. */
@@ -4429,6 +4435,9 @@ function createBaseForwardedRequest(): ForwardedRequest {
     isTransaction: false,
     isResp3: false,
     listener: "",
+    producerId: "",
+    producerEpoch: 0,
+    firstSequence: 0n,
   };
 }
 
@@ -4469,6 +4478,18 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     }
     if (message.listener !== "") {
       writer.uint32(90).string(message.listener);
+    }
+    if (message.producerId !== "") {
+      writer.uint32(98).string(message.producerId);
+    }
+    if (message.producerEpoch !== 0) {
+      writer.uint32(104).uint32(message.producerEpoch);
+    }
+    if (message.firstSequence !== 0n) {
+      if (BigInt.asUintN(64, message.firstSequence) !== message.firstSequence) {
+        throw new globalThis.Error("value provided for field message.firstSequence of type uint64 too large");
+      }
+      writer.uint32(112).uint64(message.firstSequence);
     }
     return writer;
   },
@@ -4574,6 +4595,30 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
             message.listener = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.producerId = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.producerEpoch = reader.uint32();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.firstSequence = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4611,6 +4656,21 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         ? globalThis.Boolean(object.is_resp3)
         : false,
       listener: isSet(object.listener) ? globalThis.String(object.listener) : "",
+      producerId: isSet(object.producerId)
+        ? globalThis.String(object.producerId)
+        : isSet(object.producer_id)
+        ? globalThis.String(object.producer_id)
+        : "",
+      producerEpoch: isSet(object.producerEpoch)
+        ? globalThis.Number(object.producerEpoch)
+        : isSet(object.producer_epoch)
+        ? globalThis.Number(object.producer_epoch)
+        : 0,
+      firstSequence: isSet(object.firstSequence)
+        ? BigInt(object.firstSequence)
+        : isSet(object.first_sequence)
+        ? BigInt(object.first_sequence)
+        : 0n,
     };
   },
 
@@ -4649,6 +4709,15 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     if (message.listener !== "") {
       obj.listener = message.listener;
     }
+    if (message.producerId !== "") {
+      obj.producerId = message.producerId;
+    }
+    if (message.producerEpoch !== 0) {
+      obj.producerEpoch = Math.round(message.producerEpoch);
+    }
+    if (message.firstSequence !== 0n) {
+      obj.firstSequence = message.firstSequence.toString();
+    }
     return obj;
   },
 
@@ -4670,6 +4739,11 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     message.isTransaction = object.isTransaction ?? false;
     message.isResp3 = object.isResp3 ?? false;
     message.listener = object.listener ?? "";
+    message.producerId = object.producerId ?? "";
+    message.producerEpoch = object.producerEpoch ?? 0;
+    message.firstSequence = (object.firstSequence !== undefined && object.firstSequence !== null)
+      ? BigInt(object.firstSequence)
+      : 0n;
     return message;
   },
 };

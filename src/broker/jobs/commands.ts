@@ -1,0 +1,148 @@
+// Runs the commands of one call on queues, as its caller, at whichever node leads them.
+
+import { Argv } from '../../base/argv.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Database } from '../../base/database.ts'
+import { NOT_UPGRADED } from '../../base/error-texts.ts'
+import { clientErrorOf } from '../../base/errors.ts'
+import type { Faults } from '../../base/faults.ts'
+import { JOBS_LEVEL } from '../../base/level.ts'
+import type { Ms } from '../../base/types.ts'
+import { type ErrorReply, internalError, type Reply } from '../../machine/replies/reply.ts'
+import { COMMANDS_MAX } from '../forwarding/bounds.ts'
+import type { Forwarder } from '../forwarding/forwarder.ts'
+import type { Cancel, ForwardCaller } from '../forwarding/port.ts'
+import type { ManagedGroup } from '../managed-group.ts'
+import type { BrokerPorts } from '../ports.ts'
+
+/** Waits that a node forwards. The rest is room for acks, here and at a leader that several nodes ask. */
+const FORWARDED_WAITS_MAX = COMMANDS_MAX / 4
+/** A wait that finds no room asks again after this time. */
+const POLL_MS: Ms = 1_000
+export const RETRY_MS: Ms = 100
+/** How long a unary call tries to get through. It outlasts an election after a hung leader. */
+export const PERSIST_MS: Ms = 8_000
+
+export type JobCaller = ForwardCaller & { readonly database: Database }
+export type Word = string | Uint8Array
+type Done = (reply: Reply) => void
+
+export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'random' | 'health'> & {
+  readonly clock: Clock
+  readonly faults: Faults
+  readonly forwarder: Forwarder
+  readonly forwardedWaits: Set<object>
+  managedGroup(key: string, group: string, database: Database): ManagedGroup | null
+}
+
+/** Whether the same command may succeed later. */
+export function isTransient({ text }: ErrorReply): boolean {
+  return clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text)
+}
+
+/** Whether the error comes from a change of the leader, or from the way to it. */
+export function isFailover({ text }: ErrorReply): boolean {
+  return /^(?:CLUSTERDOWN|MASTERDOWN|INDOUBT|UNBLOCKED|TRYAGAIN(?! the quota)) /.test(text)
+}
+
+/** No callback runs within the method that took it, or after `close`. */
+export class JobCommands {
+  readonly ports: JobPorts
+  readonly caller: JobCaller
+  readonly #onBug: (error: ErrorReply) => void
+  readonly #open = new Set<Cancel>()
+  #isClosed = false
+
+  /** @param onBug ends the call after a callback has thrown */
+  constructor(ports: JobPorts, caller: JobCaller, onBug: (error: ErrorReply) => void) {
+    this.ports = ports
+    this.caller = caller
+    this.#onBug = onBug
+  }
+
+  get isUpgraded(): boolean {
+    return this.ports.directory.map().level >= JOBS_LEVEL
+  }
+
+  argvOf(words: readonly Word[]): Argv {
+    const argv = Argv.from(words)
+    argv.database = this.caller.database
+    return argv
+  }
+
+  run(words: readonly Word[], done: Done): Cancel {
+    const argv = this.argvOf(words)
+    return this.track(end => this.ports.forwarder.atLeader(this.caller, argv, end), done)
+  }
+
+  /** For a command that is safe to repeat. */
+  persist(words: readonly Word[], done: Done, since = this.ports.clock.monotonic()): void {
+    this.run(words, reply => {
+      const hasTime = this.ports.clock.monotonic() - since < PERSIST_MS
+      if (reply.kind === 'error' && isFailover(reply) && hasTime)
+        this.after(RETRY_MS, () => this.persist(words, done, since))
+      else done(reply)
+    })
+  }
+
+  /** Runs a command that may block. Without room it runs in its other form, and finding nothing takes a while. */
+  wait(wordsOf: (blocks: boolean) => readonly Word[], done: Done): Cancel {
+    const { forwarder, forwardedWaits: waits, self } = this.ports
+    const argv = this.argvOf(wordsOf(true))
+    const isForwarded = forwarder.leaderOf(argv) !== self
+    if (isForwarded && waits.size >= FORWARDED_WAITS_MAX) {
+      let cancel = this.run(wordsOf(false), reply => {
+        cancel = this.after(reply.kind === 'null-array' ? POLL_MS : 0, () => done(reply))
+      })
+      return () => cancel()
+    }
+    if (isForwarded) waits.add(argv)
+    return this.track(end => {
+      const cancel = forwarder.atLeader(this.caller, argv, end)
+      return () => {
+        waits.delete(argv)
+        cancel()
+      }
+    }, done)
+  }
+
+  after(delay: Ms, done: () => void): Cancel {
+    return this.track<void>(end => {
+      const timer = this.ports.clock.after(delay, end)
+      return () => timer.cancel()
+    }, done)
+  }
+
+  soon(done: () => void): void {
+    this.ports.clock.soon(() => this.#guard(done, undefined))
+  }
+
+  /** @param begin must not call `end` at once. What it returns is called in any case, also after the end */
+  track<T>(begin: (end: (value: T) => void) => Cancel, done: (value: T) => void): Cancel {
+    const cancel = (): void => {
+      if (this.#open.delete(cancel)) release()
+    }
+    const release = begin(value => {
+      if (!this.#open.has(cancel)) return
+      cancel()
+      this.#guard(done, value)
+    })
+    this.#open.add(cancel)
+    if (this.#isClosed) cancel()
+    return cancel
+  }
+
+  #guard<T>(done: (value: T) => void, value: T): void {
+    try {
+      if (!this.#isClosed) done(value)
+    } catch (error) {
+      this.ports.faults.survive(error, 'a call on jobs')
+      this.#onBug(internalError)
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const cancel of this.#open) cancel()
+  }
+}

@@ -1,0 +1,92 @@
+// What a worker and its node tell each other. work.proto explains the fields.
+
+import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
+import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
+import type { EntryField } from '../replies.ts'
+import {
+  nameFault,
+  needsUpgrade,
+  type QueueSettings,
+  rangeFault,
+  settingsFault,
+} from '../settings.ts'
+import { Attempt, type CancelReason } from './attempt.ts'
+
+const QUEUES_MAX = 64
+const CONCURRENCY_MAX = 65_536
+
+export type WorkOpen = {
+  readonly queues: readonly string[]
+  readonly group: string
+  readonly worker: string
+  readonly concurrency: number
+  readonly settings: QueueSettings
+  readonly held: readonly string[]
+  readonly resumes: boolean
+}
+
+export type Outcome =
+  | { readonly kind: 'done'; readonly result: Uint8Array }
+  | { readonly kind: 'doneWithoutResult' | 'failed' | 'rejected'; readonly reason: string }
+  | { readonly kind: 'released'; readonly delayMs: Ms }
+
+export type WorkerFrame = {
+  readonly running?: readonly string[]
+  readonly progress?: readonly { readonly token: string; readonly value: Uint8Array }[]
+  readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
+  readonly drain?: boolean
+}
+
+export type LeasedJob = {
+  readonly token: string
+  readonly queue: string
+  readonly entry: string
+  readonly id: string
+  readonly data: Buffer
+  readonly delivery: number
+  readonly keepResult: boolean
+  readonly fields: EntryField[]
+}
+
+export type NodeFrame = {
+  readonly confirmed: string[]
+  readonly cancelled: { readonly token: string; readonly reason: CancelReason }[]
+  readonly jobs: LeasedJob[]
+  /** 0: no ping. */
+  pingMs: Ms
+  ready: boolean
+  readonly warnings: string[]
+}
+
+/** The server's end of a `WorkSession`. Its methods must not call the session. */
+export interface WorkClient {
+  /** The worker does not read. It gets no jobs until the next `receive`. */
+  readonly isFull: boolean
+  send(frame: NodeFrame): void
+  /** @param error null: the worker has drained */
+  end(error: ErrorReply | null): void
+}
+
+export function openFault(
+  { queues, group, worker, concurrency, settings, held }: WorkOpen,
+  level: Level,
+): ErrorReply | null {
+  if (queues.length === 0 || queues.length > QUEUES_MAX || new Set(queues).size < queues.length)
+    return fail(`ERR a worker needs 1 to ${QUEUES_MAX} different queues`)
+  if ([group, worker].some(name => Buffer.byteLength(name) > ATTEMPT_TEXT_MAX))
+    return fail(`ERR the name of a worker or its group has at most ${ATTEMPT_TEXT_MAX} bytes`)
+  if (
+    held.length > 2 * CONCURRENCY_MAX ||
+    (held.length > 0 && worker === '') ||
+    held.some(token => Attempt.of(token, queues.length) === null)
+  )
+    return fail('ERR held tokens must come from an earlier call with the same queues and worker')
+  if (settings.timeoutMs && level < JOBS_LEVEL) return needsUpgrade
+  return (
+    queues.map(nameFault).find(fault => fault !== null) ??
+    rangeFault('the concurrency', concurrency, 1, CONCURRENCY_MAX) ??
+    settingsFault(settings)
+  )
+}

@@ -1,0 +1,200 @@
+// The jobs that a worker runs: their time limits, their cancellations, and what their outcomes mean.
+
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import {
+  JOB_FIELDS,
+  PROGRESS_BYTES_MAX,
+  RESULT_BYTES_MAX,
+} from '../../../machine/stream/jobs/format.ts'
+import type { JobCommands } from '../commands.ts'
+import { fieldsIn, NO_BYTES } from '../replies.ts'
+import { Attempt, type CancelReason } from './attempt.ts'
+import type { Feed, ReadEntry } from './feed.ts'
+import type { NodeFrame, Outcome } from './frames.ts'
+import type { QueueLink } from './link.ts'
+import { isAck, type Outbox } from './outbox.ts'
+import type { Renewals } from './renewals.ts'
+
+const TIMER_MS_MAX: Ms = 2 ** 31 - 1
+/** The outcome of a job from an earlier call may follow in the next frame. */
+const ADOPTED_GRACE_MS: Ms = 1_000
+const DELIVERY_MAX = 0xffff_ffff
+
+const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
+const NO_DATA: Outcome = { kind: 'rejected', reason: 'the entry has no field data' }
+const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
+/** A failure settles an entry that was deleted. */
+const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
+
+export type WorkedQueue = {
+  readonly link: QueueLink
+  readonly feed: Feed
+  readonly outbox: Outbox
+  readonly renewals: Renewals
+}
+
+export class HeldJobs {
+  readonly byToken = new Map<string, Attempt>()
+  readonly #commands: JobCommands
+  readonly #queues: readonly WorkedQueue[]
+  readonly #out: () => NodeFrame
+  #marks: number
+
+  /** @param out the next frame to the worker */
+  constructor(commands: JobCommands, queues: readonly WorkedQueue[], out: () => NodeFrame) {
+    this.#commands = commands
+    this.#queues = queues
+    this.#out = out
+    this.#marks = commands.ports.random.below(2 ** 30)
+  }
+
+  #queueOf({ queue }: Attempt): WorkedQueue {
+    return this.#queues[queue] as WorkedQueue
+  }
+
+  /** Takes over the attempts of earlier calls. */
+  adopt(tokens: readonly string[]): void {
+    const attempts = [...new Set(tokens)].flatMap(
+      token => Attempt.of(token, this.#queues.length) ?? [],
+    )
+    const now = this.#commands.ports.clock.now()
+    for (const attempt of attempts.sort((a, b) => Number(a.delivery) - Number(b.delivery))) {
+      this.#note(attempt)
+      this.#hold(attempt, Math.max(ADOPTED_GRACE_MS, attempt.deadline - now))
+      this.#queueOf(attempt).renewals.add(attempt)
+    }
+  }
+
+  /** @param hasRoom false: the job goes back */
+  deliver(queue: number, read: ReadEntry, hasRoom: boolean): void {
+    const { clock } = this.#commands.ports
+    const { known, others: fields } = fieldsIn(read.fields)
+    const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
+    const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
+    this.#marks += 1
+    const attempt = new Attempt(
+      queue,
+      read.entry,
+      read.delivery,
+      deadline,
+      this.#marks.toString(36),
+    )
+    const { link, outbox } = this.#queueOf(attempt)
+    const data = known.get(JOB_FIELDS.data)
+    this.#note(attempt)
+    if (data === undefined || !hasRoom) {
+      outbox.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
+      return
+    }
+    const keepResult = known.has(JOB_FIELDS.keepResult)
+    attempt.mayKeepResult = keepResult
+    attempt.renewedAt = clock.monotonic()
+    this.#hold(attempt, timeoutMs)
+    const { token, entry } = attempt
+    const id = known.get(JOB_FIELDS.id)?.toString() ?? ''
+    const delivery = Math.min(Number(read.delivery), DELIVERY_MAX)
+    this.#out().jobs.push({
+      token,
+      queue: link.name,
+      entry,
+      id,
+      data,
+      delivery,
+      keepResult,
+      fields,
+    })
+  }
+
+  #note(attempt: Attempt): void {
+    const { attempts } = this.#queueOf(attempt).link
+    const earlier = attempts.get(attempt.entry)
+    if (earlier?.isLeased === true) this.cancel(earlier, 'lost')
+    attempts.set(attempt.entry, attempt)
+  }
+
+  #hold(attempt: Attempt, leftMs: Ms): void {
+    this.byToken.set(attempt.token, attempt)
+    if (attempt.deadline === 0) return
+    attempt.stopTimer = this.#commands.after(Math.min(leftMs, TIMER_MS_MAX), () =>
+      leftMs > TIMER_MS_MAX ? this.#hold(attempt, leftMs - TIMER_MS_MAX) : this.#timeOut(attempt),
+    )
+  }
+
+  /** The failure is stored first. Otherwise the worker could release the job by a later call, and it would not count. */
+  #timeOut(attempt: Attempt): void {
+    if (!attempt.isLeased) return
+    const { outbox, link } = this.#queueOf(attempt)
+    attempt.isLeased = false
+    outbox.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
+    link.host.proceed()
+  }
+
+  cancel(attempt: Attempt, reason: CancelReason): void {
+    const { token, entry } = attempt
+    const { attempts } = this.#queueOf(attempt).link
+    if (reason === 'lost') {
+      attempt.isLeased = false
+      if (attempts.get(entry) === attempt) attempts.delete(entry)
+    }
+    if (attempt.cancelled !== null || !this.byToken.has(token)) return
+    attempt.cancelled = { reason, at: this.#commands.ports.clock.monotonic() }
+    this.#out().cancelled.push({ token, reason })
+  }
+
+  /** @param freshMs a younger lease is left alone */
+  renew(token: string, freshMs: Ms): void {
+    const attempt = this.byToken.get(token)
+    const now = this.#commands.ports.clock.monotonic()
+    if (attempt === undefined || now - attempt.renewedAt < freshMs) return
+    attempt.renewedAt = now
+    this.#queueOf(attempt).renewals.add(attempt)
+  }
+
+  noteProgress(token: string, value: Uint8Array): void {
+    const attempt = this.byToken.get(token)
+    if (attempt === undefined) return
+    const { link, renewals } = this.#queueOf(attempt)
+    // A copy, or it would keep its whole frame in memory.
+    if (value.length <= PROGRESS_BYTES_MAX) renewals.add(attempt, Buffer.from(value))
+    else
+      link.warn(
+        `the progress of job ${attempt.entry} is dropped: it has over ${PROGRESS_BYTES_MAX} bytes`,
+      )
+  }
+
+  /** @returns false: the worker does not hold this job */
+  finish(token: string, given: Outcome): boolean {
+    const attempt = this.byToken.get(token)
+    if (attempt === undefined) return false
+    const confirm = (): void => void this.#out().confirmed.push(token)
+    const reason = attempt.cancelled?.reason
+    // Work that was done counts even after its lease, as any late ack does.
+    const counts = attempt.isLeased || (reason === 'lost' && isAck(given))
+    this.byToken.delete(token)
+    attempt.stopTimer?.()
+    attempt.isLeased = false
+    const outcome = reason === 'removed' ? REMOVED : this.#fitting(attempt, given)
+    if (counts) this.#queueOf(attempt).outbox.add(attempt, outcome, confirm)
+    else confirm()
+    return true
+  }
+
+  #fitting(attempt: Attempt, outcome: Outcome): Outcome {
+    if (outcome.kind !== 'done' || outcome.result.length === 0) return outcome
+    if (!attempt.mayKeepResult) return { kind: 'done', result: NO_BYTES }
+    const { length } = outcome.result
+    if (length <= RESULT_BYTES_MAX) return { kind: 'done', result: Buffer.from(outcome.result) }
+    const reason = `it has ${length} bytes, and the limit is ${RESULT_BYTES_MAX}`
+    this.#queueOf(attempt).link.warn(
+      `job ${attempt.entry} is done, but its result is dropped: ${reason}`,
+    )
+    return { kind: 'doneWithoutResult', reason }
+  }
+}
+
+/** Any client can write the field. */
+function timeoutIn(field: Buffer | undefined): Ms | null {
+  const text = field?.toString('latin1', 0, 32) ?? ''
+  return /^[1-9]\d*$/.test(text) ? Math.min(Number(text), limits.durationMsMax) : null
+}

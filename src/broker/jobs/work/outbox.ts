@@ -1,0 +1,134 @@
+// Takes the outcomes of a worker's jobs to one queue, and repeats them until they have arrived.
+
+import type { ErrorReply } from '../../../machine/replies/reply.ts'
+import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
+import type { Word } from '../commands.ts'
+import type { Attempt } from './attempt.ts'
+import type { Outcome } from './frames.ts'
+import { isUnset, type QueueLink } from './link.ts'
+
+/** Each nack has a reason of its own, and so takes a command. */
+const COMMANDS_MAX = 32
+const ACKS_MAX = 1_000
+const ACK_BYTES_SOFT_MAX = 256 * 1024
+
+type Item = { readonly attempt: Attempt; readonly outcome: Outcome; readonly settled: () => void }
+
+export function isAck({ kind }: Outcome): boolean {
+  return kind === 'done' || kind === 'doneWithoutResult'
+}
+
+function bytesOf({ outcome }: Item): number {
+  if (outcome.kind === 'released') return 0
+  return outcome.kind === 'done' ? outcome.result.length : outcome.reason.length
+}
+
+export class Outbox {
+  /** Outcomes that have not arrived yet, and their size. */
+  count = 0
+  bytes = 0
+  readonly #link: QueueLink
+  readonly #acks: Item[] = []
+  readonly #nacks: Item[] = []
+  #inFlight = 0
+
+  constructor(link: QueueLink) {
+    this.#link = link
+  }
+
+  /** @param settled is called once nothing more can be done about it */
+  add(attempt: Attempt, outcome: Outcome, settled: () => void): void {
+    const item = { attempt, outcome, settled }
+    this.count += 1
+    this.bytes += bytesOf(item)
+    if (isAck(outcome)) this.#acks.push(item)
+    else this.#nacks.push(item)
+  }
+
+  flush(): void {
+    while (this.#inFlight < COMMANDS_MAX && this.#acks.length + this.#nacks.length > 0) {
+      this.#inFlight += 1
+      this.#send(this.#acks.length > 0 ? this.#takeAcks() : this.#nacks.splice(0, 1))
+    }
+  }
+
+  #takeAcks(): Item[] {
+    const most = Math.min(this.#acks.length, ACKS_MAX)
+    let count = 0
+    for (let bytes = 0; count < most && bytes < ACK_BYTES_SOFT_MAX; count += 1)
+      bytes += bytesOf(this.#acks[count] as Item)
+    return this.#acks.splice(0, count)
+  }
+
+  #send(items: readonly Item[]): void {
+    const link = this.#link
+    const { commands } = link.host
+    const { attempt, outcome } = items[0] as Item
+    // A release does not count, so its repetition could pass for one of the next attempt.
+    if (!isAck(outcome) && link.attempts.get(attempt.entry) !== attempt) {
+      commands.soon(() => this.#settle(items))
+      return
+    }
+    commands.run(
+      isAck(outcome) ? this.#ackWords(items) : this.#nackWords(attempt, outcome),
+      reply => {
+        if (reply.kind !== 'error') link.succeeded()
+        const delay =
+          reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
+        if (delay === null) this.#settle(items)
+        else commands.after(delay, () => this.#send(items))
+      },
+    )
+  }
+
+  /** The worker must go on draining a node that has no memory for a dead letter. */
+  #drops(error: ErrorReply, { entry }: Attempt): boolean {
+    if (!error.text.startsWith('OOM')) return isUnset(error)
+    this.#link.warn(`job ${entry} fails only when its lease ends: ${error.text}`)
+    return true
+  }
+
+  #settle(items: readonly Item[]): void {
+    const { attempts, host } = this.#link
+    this.#inFlight -= 1
+    for (const item of items) {
+      const { attempt } = item
+      this.count -= 1
+      this.bytes -= bytesOf(item)
+      if (attempts.get(attempt.entry) === attempt) attempts.delete(attempt.entry)
+      item.settled()
+    }
+    host.proceed()
+  }
+
+  #ackWords(items: readonly Item[]): Word[] {
+    const { name, host } = this.#link
+    const words: Word[] = ['XACK', name, host.open.group]
+    const hasResults =
+      host.commands.isUpgraded && items.some(({ attempt }) => attempt.mayKeepResult)
+    if (hasResults) words.push('RESULTS')
+    for (const { attempt, outcome } of items) {
+      words.push(attempt.entry)
+      if (!hasResults) continue
+      if (outcome.kind === 'done') words.push('VALUE', outcome.result)
+      else words.push('ERROR', reasonOf(outcome) || 'its worker has sent none')
+    }
+    return words
+  }
+
+  #nackWords({ entry, delivery }: Attempt, outcome: Outcome): Word[] {
+    const { name, host } = this.#link
+    const { group, worker } = host.open
+    const mode =
+      outcome.kind === 'released' ? 'SILENT' : outcome.kind === 'failed' ? 'FAIL' : 'FATAL'
+    const words = ['XNACK', name, group, mode, 'IDS', '1', entry, 'OWNER', worker]
+    if (host.commands.isUpgraded) words.push('DELIVERY', delivery)
+    if (outcome.kind === 'released') words.push('DELAY', String(outcome.delayMs))
+    else if (reasonOf(outcome) !== '') words.push('REASON', reasonOf(outcome))
+    return words
+  }
+}
+
+function reasonOf(outcome: Outcome): string {
+  return 'reason' in outcome ? outcome.reason.slice(0, ATTEMPT_TEXT_MAX) : ''
+}

@@ -1,0 +1,248 @@
+// One call of JobService.Work: decides which queue is read next, and when the call ends.
+//
+// A call that breaks returns no jobs, since they may still run. The worker names them in its next one.
+
+import type { Database } from '../../../base/database.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
+import { WORKERS } from '../../../machine/stream/jobs/format.ts'
+import type { Cancel } from '../../forwarding/port.ts'
+import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
+import { rangeFault } from '../settings.ts'
+import type { CancelReason } from './attempt.ts'
+import { Feed, type ReadEntry } from './feed.ts'
+import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
+import { HeldJobs, type WorkedQueue } from './held-jobs.ts'
+import { type LinkHost, QueueLink } from './link.ts'
+import { Outbox } from './outbox.ts'
+import { Renewals } from './renewals.ts'
+
+/** A worker learns of a removal by a renewal, so long leases are renewed this often too. */
+const PING_MS_MAX: Ms = 2_000
+const PING_MS_MIN: Ms = 20
+const PINGS_PER_LEASE = 4
+/** Workers leave a node that is silent for two pings, but not for a pause of its garbage collector. */
+const SILENCE_MS_MIN: Ms = 1_500
+const WARNINGS_MAX = 8
+/** Approximate memory of a job that is held or being settled. */
+const ATTEMPT_BYTES = 400
+
+const unknownToken = fail(
+  'ERR an outcome needs the token of a job that this call has sent, or that `held` has named, and comes once',
+)
+
+/** A handler that still runs after it was cancelled. */
+export type Overrun = Readonly<Record<'queue' | 'group' | 'worker' | 'entry', string>> & {
+  readonly database: Database
+  readonly reason: CancelReason
+  readonly overMs: Ms
+}
+
+export class WorkSession implements LinkHost {
+  readonly commands: JobCommands
+  readonly open: WorkOpen
+  readonly #client: WorkClient
+  readonly #all: Set<WorkSession>
+  readonly #queues: readonly WorkedQueue[]
+  readonly #held: HeldJobs
+  #frame: NodeFrame | null = null
+  #ping: { readonly ms: Ms; readonly cancel: Cancel } | null = null
+  #isReady = false
+  #isDraining = false
+  /** The worker sends nothing more. */
+  #hasLeft = false
+  /** What the call ends with, once the running jobs are settled. */
+  #error: ErrorReply | null = null
+
+  /** @param all has this session until it is closed */
+  constructor(
+    ports: JobPorts,
+    caller: JobCaller,
+    open: WorkOpen,
+    client: WorkClient,
+    all: Set<WorkSession>,
+  ) {
+    const worker =
+      open.worker || `${caller.address}-${Buffer.from(ports.random.bytes(4)).toString('hex')}`
+    this.open = { ...open, group: open.group || WORKERS, worker, held: [] }
+    this.commands = new JobCommands(ports, caller, error => this.#end(error))
+    this.#client = client
+    this.#all = all.add(this)
+    this.#queues = open.queues.map((name, i) => {
+      const link = new QueueLink(this, name)
+      const feed = new Feed(link, entries => this.#deliver(i, entries))
+      const renewals = new Renewals(link, (attempt, reason) => this.#held.cancel(attempt, reason))
+      return { link, feed, renewals, outbox: new Outbox(link) }
+    })
+    this.#held = new HeldJobs(this.commands, this.#queues, () => this.#out())
+    this.#held.adopt(open.held)
+  }
+
+  /** Of results and reasons that have not reached their queues. */
+  get outcomeBytes(): number {
+    return this.#queues.reduce((sum, { outbox }) => sum + outbox.bytes, 0)
+  }
+
+  get memoryBytes(): number {
+    const count = this.#queues.reduce(
+      (sum, { outbox }) => sum + outbox.count,
+      this.#held.byToken.size,
+    )
+    return this.outcomeBytes + count * ATTEMPT_BYTES
+  }
+
+  /** The session begins with the first frame, which may be empty. */
+  receive({ running = [], progress = [], outcomes = [], drain }: WorkerFrame): void {
+    if (!this.#all.has(this)) return
+    const held = this.#held
+    for (const token of running) held.renew(token, (this.#ping?.ms ?? 0) / 2)
+    for (const { token, value } of progress) held.noteProgress(token, value)
+    // The last progress of a job goes ahead of its outcome.
+    if (progress.length > 0) for (const { renewals } of this.#queues) renewals.flush()
+    for (const { token, outcome } of outcomes) {
+      const fault =
+        outcome.kind === 'released' ? rangeFault('the delay in ms', outcome.delayMs, 0) : null
+      if (fault === null && held.finish(token, outcome)) continue
+      this.giveUp(fault ?? unknownToken)
+      this.#hasLeft = true
+    }
+    if (drain === true) this.#drain()
+    this.proceed()
+  }
+
+  /** Ends the call once the outcomes so far have arrived. */
+  leave(): void {
+    this.#hasLeft = true
+    this.receive({ drain: true })
+  }
+
+  close(): void {
+    this.#all.delete(this)
+    this.commands.close()
+  }
+
+  *overruns(): Generator<Overrun> {
+    const { group, worker, queues } = this.open
+    const { caller, ports } = this.commands
+    for (const { cancelled, queue, entry } of this.#held.byToken.values()) {
+      if (cancelled === null) continue
+      const names = {
+        database: caller.database,
+        queue: queues[queue] as string,
+        group,
+        worker,
+        entry,
+      }
+      yield { ...names, reason: cancelled.reason, overMs: ports.clock.monotonic() - cancelled.at }
+    }
+  }
+
+  warn(text: string): void {
+    if (this.#client.isFull) return
+    const { warnings } = this.#out()
+    if (warnings.length < WARNINGS_MAX) warnings.push(text)
+  }
+
+  giveUp(error: ErrorReply): void {
+    this.#error ??= error
+    this.#drain()
+  }
+
+  /** This node may be the one that is cut off. */
+  stalled({ text }: ErrorReply): void {
+    const why = this.commands.ports.health()
+    if (why !== null) this.#end(fail(`CLUSTERDOWN Try another node, because ${why} (${text})`))
+  }
+
+  proceed(): void {
+    if (!this.#all.has(this)) return
+    const queues = this.#queues
+    // Outcomes go first, so that they share a log entry with the read that takes their places.
+    for (const { renewals, outbox, feed } of queues) {
+      renewals.flush()
+      outbox.flush()
+      if (!this.#client.isFull) feed.prepare()
+    }
+    if (!this.#isDraining) this.#read()
+    if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()
+    if (
+      !this.#isReady &&
+      !this.#isDraining &&
+      queues.every(({ feed }) => feed.phase !== 'set-up')
+    ) {
+      this.#isReady = true
+      this.#out().ready = true
+    }
+    const isSettled = queues.every(
+      ({ feed, outbox }) => feed.phase === 'ended' && outbox.count === 0,
+    )
+    if (isSettled && (this.#hasLeft || this.#held.byToken.size === 0)) this.#end(this.#error)
+  }
+
+  get #room(): number {
+    return this.#isDraining ? 0 : this.open.concurrency - this.#held.byToken.size
+  }
+
+  /** One read at a time has all the room, and goes to the first queue that may have jobs. */
+  #read(): void {
+    const queues = this.#queues
+    if (this.#room <= 0 || this.#client.isFull) return
+    if (queues.some(({ feed }) => feed.isBusy && feed.phase === 'ready')) return
+    const next = queues.find(({ feed, link, outbox }) => {
+      if (feed.phase === 'dry') return false
+      return !link.isFailing || (feed.phase === 'ready' && outbox.count === 0)
+    })
+    if (next?.feed.phase === 'ready' && next.outbox.count <= this.open.concurrency)
+      next.feed.read(this.#room, queues.length === 1)
+  }
+
+  #deliver(queue: number, entries: readonly ReadEntry[]): void {
+    for (const entry of entries) this.#held.deliver(queue, entry, this.#room > 0)
+    this.#send()
+  }
+
+  #drain(): void {
+    this.#isDraining = true
+    for (const { feed } of this.#queues) feed.drain()
+  }
+
+  get #pingMs(): Ms {
+    let ms = PING_MS_MAX
+    for (const { link } of this.#queues)
+      if (link.leaseMs > 0) ms = Math.min(ms, link.leaseMs / PINGS_PER_LEASE)
+    return Math.max(PING_MS_MIN, Math.floor(ms))
+  }
+
+  #beat(): void {
+    const ms = this.#pingMs
+    this.#ping?.cancel()
+    this.#ping = { ms, cancel: this.commands.after(ms, () => this.#beat()) }
+    if (!this.#client.isFull) this.#out().pingMs = Math.max(SILENCE_MS_MIN, 2 * ms)
+  }
+
+  #out(): NodeFrame {
+    if (this.#frame === null) this.commands.soon(() => this.#send())
+    this.#frame ??= {
+      confirmed: [],
+      cancelled: [],
+      jobs: [],
+      pingMs: 0,
+      ready: false,
+      warnings: [],
+    }
+    return this.#frame
+  }
+
+  #send(): void {
+    const frame = this.#frame
+    this.#frame = null
+    if (frame !== null) this.#client.send(frame)
+  }
+
+  #end(error: ErrorReply | null): void {
+    if (!this.#all.has(this)) return
+    this.close()
+    this.#send()
+    this.#client.end(error)
+  }
+}

@@ -1,0 +1,92 @@
+// Converts between the messages of JobService and the broker's types. The broker checks the values.
+
+import type { Ms } from '../../../base/types.ts'
+import type { NewJob } from '../../../broker/jobs/adding.ts'
+import type { QueueDescription } from '../../../broker/jobs/job-service.ts'
+import type { JobInfo } from '../../../broker/jobs/replies.ts'
+import type { QueueSettings } from '../../../broker/jobs/settings.ts'
+import type { Duration } from '../../../gen/google/protobuf/duration.ts'
+import type { Recurrence } from '../../../gen/slotcast/v1/delivery.ts'
+import type * as wire from '../../../gen/slotcast/v1/job.ts'
+import type { JobServiceDescribeResponse } from '../../../gen/slotcast/v1/job_service.ts'
+import { JOB_STATES } from '../../../machine/stream/jobs/format.ts'
+import { durationOf } from '../mapping/reading.ts'
+import { milliseconds } from '../mapping/writing.ts'
+
+const UINT32_MAX = 0xffff_ffff
+
+/** Also of a Timestamp. @returns -1 if it is negative or malformed */
+export function msOf(duration: Duration | undefined): Ms | undefined {
+  return duration && Number(milliseconds(duration) ?? -1)
+}
+
+/** Also a Timestamp. */
+export function durationOrNone(ms: Ms): Duration | undefined {
+  return ms === 0 ? undefined : durationOf(BigInt(ms))
+}
+
+export function settingsOf(given: wire.QueueSettings | undefined): QueueSettings {
+  if (given === undefined) return {}
+  const { backoff, rate, keepFinished, maxDeliveries, paused } = given
+  return {
+    leaseMs: msOf(given.lease),
+    maxDeliveries,
+    backoffMs: backoff && [msOf(backoff.min) ?? 0, msOf(backoff.max) ?? 0],
+    rate: rate && [rate.count, msOf(rate.period) ?? 0],
+    keepFinished: keepFinished === undefined ? undefined : Number(keepFinished),
+    timeoutMs: msOf(given.timeout),
+    paused,
+  }
+}
+
+export function newJobOf({ when, timeout, ...job }: wire.NewJob): NewJob {
+  return {
+    ...job,
+    delayMs: when?.$case === 'delay' ? msOf(when.value) : undefined,
+    at: when?.$case === 'at' ? msOf(when.value) : undefined,
+    every: when?.$case === 'every' ? scheduleOf(when.value) : undefined,
+    timeoutMs: msOf(timeout),
+  }
+}
+
+function scheduleOf({ name, rule }: Recurrence): NewJob['every'] {
+  const text = rule?.$case === 'interval' ? String(msOf(rule.value)) : (rule?.value ?? '')
+  return { name, rule: text }
+}
+
+export function jobMessageOf(job: JobInfo): wire.Job {
+  return {
+    ...job,
+    state: (JOB_STATES.indexOf(job.state) + 1) as wire.JobState,
+    deliveries: Math.min(job.deliveries, UINT32_MAX),
+    addTime: durationOrNone(job.addedAt),
+    dueTime: durationOrNone(job.dueAt),
+    startTime: durationOrNone(job.startedAt),
+    endTime: durationOrNone(job.endedAt),
+  }
+}
+
+export function descriptionMessageOf({
+  counts,
+  settings,
+}: QueueDescription): JobServiceDescribeResponse {
+  const wide = Object.fromEntries(Object.entries(counts).map(([name, n]) => [name, BigInt(n)]))
+  return {
+    counts: wide as Record<keyof typeof counts, bigint>,
+    settings:
+      settings === null
+        ? undefined
+        : {
+            lease: durationOrNone(settings.leaseMs),
+            maxDeliveries: settings.maxDeliveries,
+            backoff: {
+              min: durationOrNone(settings.backoffMs[0]),
+              max: durationOrNone(settings.backoffMs[1]),
+            },
+            rate: { count: settings.rate[0], period: durationOrNone(settings.rate[1]) },
+            keepFinished: BigInt(settings.keepFinished),
+            timeout: durationOrNone(settings.timeoutMs),
+            paused: settings.paused,
+          },
+  }
+}

@@ -1,0 +1,103 @@
+// The unary calls of JobService.
+
+import type { Cancel } from '../../../broker/forwarding/port.ts'
+import { type AddedJob, BATCH_JOBS_MAX } from '../../../broker/jobs/adding.ts'
+import type { JobCaller } from '../../../broker/jobs/commands.ts'
+import type { Done, JobList, OfJob } from '../../../broker/jobs/job-service.ts'
+import type { JobInfo } from '../../../broker/jobs/replies.ts'
+import type * as wire from '../../../gen/slotcast/v1/job_service.ts'
+import { isError } from '../../../machine/command.ts'
+import { JOB_STATES } from '../../../machine/stream/jobs/format.ts'
+import type { BrokerPort } from '../../broker-port.ts'
+import { type Handler, oneRequest } from '../call.ts'
+import { producerFault, producerOf } from '../producer.ts'
+import { errorWord, invalid, retryDelay, statusOf } from '../status.ts'
+import { descriptionMessageOf, jobMessageOf, msOf, newJobOf, settingsOf } from './messages.ts'
+
+/** @returns a text: what is wrong with the request */
+type Begin<Q, T> = (caller: JobCaller, request: Q, done: Done<T>) => Cancel | string
+
+function unary<Q, T, A>(begin: Begin<Q, T>, answer: (outcome: T) => A): Handler<Q, A> {
+  return oneRequest((call, request) => {
+    const cancel = begin(call, request, outcome => {
+      if (!isError(outcome)) call.write(answer(outcome))
+      call.end(isError(outcome) ? statusOf(outcome, null) : undefined)
+    })
+    if (typeof cancel === 'string') call.end(invalid(cancel))
+    else call.on('close', cancel)
+  })
+}
+
+function onJob<T>(begin: Begin<OfJob, T>): Begin<wire.JobServiceGetRequest, T> {
+  return (caller, { queue, job }, done) =>
+    job?.by === undefined
+      ? 'job needs an id, an entry or a schedule'
+      : begin(caller, { queue, by: job.by.$case, name: job.by.value }, done)
+}
+
+function addedMessageOf(added: AddedJob): wire.AddedJob {
+  if (!isError(added)) return { ...added, error: undefined }
+  const error = {
+    code: errorWord(added.text),
+    text: added.text,
+    retryDelay: retryDelay(added) ?? undefined,
+  }
+  return { entry: '', duplicate: false, error }
+}
+
+function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {
+  return { job: job === null ? undefined : jobMessageOf(job) }
+}
+
+export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
+  return {
+    add: unary(
+      (caller, request: wire.JobServiceAddRequest, done: Done<AddedJob[]>) => {
+        const producer = producerOf(request.producer) ?? undefined
+        const batch = { queue: request.queue, rememberMs: msOf(request.remember), producer }
+        const given = request.jobs.slice(0, BATCH_JOBS_MAX + 1).map(newJobOf)
+        return (
+          (producer && producerFault(producer)) ?? jobs.add(caller, { ...batch, jobs: given }, done)
+        )
+      },
+      added => ({ jobs: added.map(addedMessageOf) }),
+    ),
+    get: unary(
+      onJob<JobInfo | null>((caller, job, done) => jobs.get(caller, job, done)),
+      foundOf,
+    ),
+    wait: unary(
+      (caller, { queue, id, timeout }: wire.JobServiceWaitRequest, done) =>
+        jobs.wait(caller, { queue, id, timeoutMs: msOf(timeout) }, done),
+      foundOf,
+    ),
+    list: unary(
+      (caller, { which, ...page }: wire.JobServiceListRequest, done: Done<JobList>) => {
+        const listed =
+          which?.$case === 'schedules' ? 'recurring' : JOB_STATES[(which?.value ?? 0) - 1]
+        return listed === undefined
+          ? 'a state or schedules is required'
+          : jobs.list(caller, { ...page, listed }, done)
+      },
+      page => ({ ...page, jobs: page.jobs.map(jobMessageOf) }),
+    ),
+    retry: unary(
+      onJob<boolean>((caller, job, done) => jobs.retry(caller, job, done)),
+      retried => ({ retried }),
+    ),
+    remove: unary(
+      onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done)),
+      removed => ({ removed }),
+    ),
+    configure: unary(
+      (caller, { queue, settings }: wire.JobServiceConfigureRequest, done: Done<null>) =>
+        jobs.configure(caller, { queue, settings: settingsOf(settings) }, done),
+      () => ({}),
+    ),
+    describe: unary(
+      (caller, request: wire.JobServiceDescribeRequest, done) =>
+        jobs.describe(caller, request, done),
+      descriptionMessageOf,
+    ),
+  }
+}
