@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../../support/until.ts'
 
 const GROUP = 'workers'
-const HOUR_MS = 3_600_000
+export const HOUR_MS = 3_600_000
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
 const PAYLOADS = [
   { to: 'Zoë 🎉 <a&b>', tags: ['"', '\\', '\n\0'], n: -1.5, none: null },
@@ -15,10 +15,10 @@ const PAYLOADS = [
   null,
 ]
 
-const soon = (what, holds) => until(holds, what, 30_000, 100)
+export const soon = (what, holds) => until(holds, what, 30_000, 100)
 
 /** Waits until every job is acknowledged and deleted. */
-const drained = (admin, queue) =>
+export const drained = (admin, queue) =>
   soon(`${queue} is empty`, async () => (await admin.streams.length(queue)) === 0)
 
 async function deadLetters(admin, queue, count) {

@@ -13,7 +13,16 @@ const RECOVERY_MS_MAX = 30_000
 /** Longer than a lease, after which jobs that were in transit to a worker run again. */
 const DRAIN_MS_MAX = 60_000
 
-export async function outlastFaults(cluster, admin, programs) {
+/** Jobs on one queue of each shard. */
+export type Load = {
+  readonly queues: readonly string[]
+  /** Adds no more. */
+  stop(): void
+  check(): Promise<void>
+}
+
+/** Uses only what the clients of release 0.3 have. */
+export async function plainJobs(cluster, admin, programs): Promise<Load> {
   const queues = await namesOfShards(cluster, 'shared', 1)
   for (const queue of queues) {
     // A group that reads nothing keeps every entry in the stream.
@@ -32,32 +41,45 @@ export async function outlastFaults(cluster, admin, programs) {
       adds.push(program.add(queue, number, options).then(note, error => errors.push(error.message)))
     }
   }, ADD_EVERY_MS)
-  const goOn = () =>
-    Promise.all(
-      programs.flatMap(program =>
-        queues.map(queue =>
-          program.until('finished', queue, program.told('finished', queue).length + 3),
-        ),
+  const check = async () => {
+    await Promise.all(adds)
+    assert.deepEqual(errors, [])
+    for (const queue of queues) await checkQueue(admin, programs, queue, added.get(queue))
+  }
+  return { queues, stop: () => clearInterval(adding), check }
+}
+
+/** Waits until each program has finished further jobs of each queue. */
+export function goOn(programs, loads: readonly Load[]) {
+  const queues = loads.flatMap(load => load.queues)
+  return Promise.all(
+    programs.flatMap(program =>
+      queues.map(queue =>
+        program.until('finished', queue, program.told('finished', queue).length + 3),
       ),
-    )
+    ),
+  )
+}
+
+export async function outlastFaults(cluster, admin, programs, kinds = [plainJobs]) {
+  const loads: Load[] = []
   try {
-    await goOn()
+    for (const begin of kinds) loads.push(await begin(cluster, admin, programs))
+    await goOn(programs, loads)
     for (const [i, fault] of [KILLED, PAUSED].entries()) {
-      const node = cluster.node(await cluster.leaderOf(queues[i]))
+      const node = cluster.node(await cluster.leaderOf(loads[0].queues[i]))
       await fault.strike(node)
-      await goOn()
+      await goOn(programs, loads)
       fault.heal(node)
       await cluster.awaitReady()
-      await goOn()
+      await goOn(programs, loads)
     }
-    await moveSlot(cluster, admin, queues[0])
-    await goOn()
+    for (const { queues } of loads) await moveSlot(cluster, admin, queues[0])
+    await goOn(programs, loads)
   } finally {
-    clearInterval(adding)
+    for (const load of loads) load.stop()
   }
-  await Promise.all(adds)
-  assert.deepEqual(errors, [])
-  for (const queue of queues) await checkQueue(admin, programs, queue, added.get(queue))
+  for (const load of loads) await load.check()
 }
 
 /** Moves the slot of `key` to another shard. */

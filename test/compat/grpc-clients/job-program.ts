@@ -1,7 +1,45 @@
-// A program that adds jobs and runs workers with one of the clients. It reads and prints lines of JSON.
+// A program that adds jobs and runs workers with one of the clients. It reads orders `{do, queue, ...}` and prints
+// events `{event, ...}`, as lines of JSON. Times are in milliseconds, and an option that is left out is not passed on.
 //
-// Its handler tells `started`. It sleeps for the `sleepMs` of the job's data, and returns if it is `lost` meanwhile. It
-// throws an error with the text `fail`, or an unrecoverable one with the text `reject`. Otherwise it tells `finished`.
+//   JOB      data, id, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
+//   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs
+//   STATUS   id, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt, endedAt as
+//            Unix times. What a job lacks is left out, null, '' or 0
+//
+// `work` has `concurrency` and SETTINGS. With `queues` it works on those, of which `queue` is the first. A worker that
+// ends with an error tells `failed {text}`. `add` has `tag`, JOB and `traceparent`, and tells `added {tag, entryId}` or
+// `failed {tag, text}`. The programs of release 0.3 know only these two orders.
+//
+// All other orders have a `tag` too, and hundreds may be open at once. Each tells `answered {tag, value}`, or
+// `refused {tag, text}` with the library's error. For `run` and `wait` that also has `why`: `dead`, `unknown` (also if
+// removed), `dropped` (the result) or `timeout`.
+//
+//   addMany         jobs: [JOB]           [{entryId, duplicate}]
+//   run             data, waitMs          the result
+//   wait            id, waitMs            the result, or null
+//   get             id                    STATUS, or null
+//   list            state                 [STATUS], of all pages
+//   retry, remove   id                    true or false
+//   retry, remove   state                 the same, for the first job of that list
+//   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
+//   removeSchedule  name                  true or false
+//   configure       SETTINGS, paused      anything
+//   describe                              {counts: {delayed, waiting, running, done, dead, schedules},
+//                                          settings: SETTINGS with paused, or null}
+//   deadLetters                           [{data, reason}]
+//   close           timeoutMs             anything, once the last worker of `queue` has closed
+//
+// The handler tells `started {queue, id, entryId, delivery, data, traceparent}`, with the job's own queue. Then it follows
+// these fields of the job's data, in this order:
+//
+//   progress      reports it
+//   hangMs        sleeps, and ignores its signal
+//   sleepMs       sleeps until its signal fires. If that has fired by now, it tells `lost {queue, entryId}` and returns
+//   laterMs       asks for a retry after this time, unless this program has done so for that queue and entry before
+//   fail, reject  throws an error with this text, or an unrecoverable one
+//
+// Otherwise it tells `finished {queue, entryId}`. It returns a text of `resultBytes` letters x, or with `badResult` a value
+// that JSON cannot hold, or else `result`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,7 +55,7 @@ export class JobProgram {
   /** Resolves with its exit code, or the name of a signal. */
   readonly ended: Promise<number | string>
   readonly #child
-  readonly #adds = new Map()
+  readonly #calls = new Map()
   #errors = ''
   #tag = 0
 
@@ -31,10 +69,10 @@ export class JobProgram {
     createInterface(this.#child.stdout).on('line', line => {
       const event = { ...JSON.parse(line), at: performance.now() }
       this.events.push(event)
-      this.#adds.get(event.tag)?.(event)
+      this.#calls.get(event.tag)?.(event)
     })
     this.ended = once(this.#child, 'close').then(([code, signal]) => {
-      for (const answer of this.#adds.values()) answer({ text: `it ended: ${this.#errors}` })
+      for (const answer of this.#calls.values()) answer({ text: `it ended: ${this.#errors}` })
       return code ?? signal
     })
   }
@@ -47,13 +85,25 @@ export class JobProgram {
 
   /** @returns the ID of the entry */
   async add(queue: string, data: unknown, options = {}): Promise<string> {
-    if (this.#child.exitCode !== null) throw new Error(`${this.name} ended: ${this.#errors}`)
-    const tag = ++this.#tag
-    this.#say({ do: 'add', tag, queue, data, ...options })
-    const { entryId, text } = await new Promise(answer => this.#adds.set(tag, answer))
-    this.#adds.delete(tag)
+    const { entryId, text } = await this.#call({ do: 'add', queue, data, ...options })
     if (entryId === undefined) throw new Error(`${this.name} could not add a job: ${text}`)
     return entryId
+  }
+
+  /** @returns the `value` of the answer. A refusal is thrown, with its `why` */
+  async ask(verb: string, queue: string, values = {}) {
+    const { event, value = null, text, why } = await this.#call({ do: verb, queue, ...values })
+    if (event === 'answered') return value
+    throw Object.assign(new Error(`${this.name}: ${verb} on ${queue}: ${text}`), { why })
+  }
+
+  async #call(order: object) {
+    if (this.#child.exitCode !== null) throw new Error(`${this.name} ended: ${this.#errors}`)
+    const tag = ++this.#tag
+    this.#say({ ...order, tag })
+    const answer = await new Promise(resolve => this.#calls.set(tag, resolve))
+    this.#calls.delete(tag)
+    return answer
   }
 
   work(queue: string, options = {}): void {

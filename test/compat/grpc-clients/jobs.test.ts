@@ -9,8 +9,10 @@ import { LocalCluster } from '../../chaos/cluster.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { CASES } from './job-cases.ts'
-import { outlastFaults } from './job-faults.ts'
+import { outlastFaults, plainJobs } from './job-faults.ts'
 import { JobProgram } from './job-program.ts'
+import { STATE_CASES } from './job-state-cases.ts'
+import { trackedJobs } from './job-tracking.ts'
 import { chosenLanguages } from './languages.ts'
 
 const CERTIFICATES = await makeCertificates()
@@ -42,17 +44,19 @@ test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
           await Promise.all(commands.map(start)),
         ]
         const own = all.map((_, i) => spares.map(round => round[i]))
-        const runs = Object.entries(CASES).flatMap(([title, run], number) =>
-          all.map((program, i) =>
-            t.test(`${program.name}: ${title}`, () => {
-              const queue = `${program.name}-${number}`
-              return run({ program, all, admin, queue, another: () => own[i].pop() })
-            }),
-          ),
-        )
-        await Promise.all(runs)
-        await t.test('no job is lost or stored twice while leaders fail and a slot moves', () =>
-          outlastFaults(cluster, admin, all),
+        for (const [round, cases] of [CASES, STATE_CASES].entries()) {
+          const runs = Object.entries(cases).flatMap(([title, run], number) =>
+            all.map((program, i) =>
+              t.test(`${program.name}: ${title}`, () => {
+                const queue = `${program.name}-${round}-${number}`
+                return run({ program, all, admin, queue, another: () => own[i].pop() })
+              }),
+            ),
+          )
+          await Promise.all(runs)
+        }
+        await t.test('jobs, states and waits outlast failing nodes and a slot move', () =>
+          outlastFaults(cluster, admin, all, [plainJobs, trackedJobs]),
         )
         for (const program of all) program.signal('SIGTERM')
         for (const program of all) {

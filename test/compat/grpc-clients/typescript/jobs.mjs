@@ -2,7 +2,7 @@
 
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, UnrecoverableError } from 'slotcast-client'
+import { connect, RetryLater, UnrecoverableError } from 'slotcast-client'
 import { access, tell } from './access.mjs'
 
 let active
@@ -13,6 +13,7 @@ const propagator = {
 }
 const client = await connect(process.argv[2], { ...access, propagator })
 const workers = []
+const postponed = new Set()
 
 function add({ tag, queue, data, traceparent, ...options }) {
   active = traceparent
@@ -25,30 +26,69 @@ function add({ tag, queue, data, traceparent, ...options }) {
     )
 }
 
-async function handle(queue, { id, entryId, delivery, data, context, signal }) {
+async function handle(job) {
+  const { queue, id, entryId, delivery, data, context, signal } = job
   tell('started', { queue, id, entryId, delivery, data, traceparent: context })
+  if (data?.progress) await job.progress(data.progress)
+  if (data?.hangMs) await sleep(data.hangMs)
   if (data?.sleepMs) await sleep(data.sleepMs, null, { signal }).catch(() => {})
   if (signal.aborted) return tell('lost', { queue, entryId })
+  if (data?.laterMs && !postponed.has(`${queue} ${entryId}`)) {
+    postponed.add(`${queue} ${entryId}`)
+    throw new RetryLater(data.laterMs)
+  }
   if (data?.fail) throw new Error(data.fail)
   if (data?.reject) throw new UnrecoverableError(data.reject)
   tell('finished', { queue, entryId })
+  if (data?.resultBytes) return 'x'.repeat(data.resultBytes)
+  return data?.badResult ? Number.NaN : data?.result
 }
 
-function work({ queue, ...options }) {
-  const worker = client.queue(queue).work(job => handle(queue, job), options)
+function work({ queue, queues, ...options }) {
+  const worker = queues
+    ? client.work(queues, handle, options)
+    : client.queue(queue).work(handle, options)
   worker.done.catch(error => tell('failed', { text: String(error) }))
-  workers.push(worker)
+  workers.push({ queue, worker })
+}
+
+const flat = status => status && { ...status, ...status.times }
+const chosen = async (queue, { id, state }) => id ?? (await queue.list(state).next()).value
+
+const CALLS = {
+  addMany: (queue, { jobs }) => queue.addMany(jobs),
+  run: (queue, { data, ...options }) => queue.run(data, options),
+  wait: (queue, { id, ...options }) => queue.wait(id, options),
+  get: (queue, { id }) => queue.get(id).then(flat),
+  list: (queue, { state }) => Array.fromAsync(queue.list(state), flat),
+  retry: async (queue, which) => queue.retry(await chosen(queue, which)),
+  remove: async (queue, which) => queue.remove(await chosen(queue, which)),
+  schedules: queue => queue.schedules(),
+  removeSchedule: (queue, { name }) => queue.removeSchedule(name),
+  configure: (queue, settings) => queue.configure(settings),
+  describe: queue => queue.describe(),
+  deadLetters: async queue =>
+    (await queue.deadLetters()).map(({ data, reason }) => ({ data, reason })),
+  close: ({ name }, options) => workers.findLast(each => each.queue === name).worker.close(options),
+}
+
+function call(verb, { tag, queue, ...values }) {
+  CALLS[verb](client.queue(queue), values).then(
+    value => tell('answered', { tag, value }),
+    error => tell('refused', { tag, text: String(error), why: error.why }),
+  )
 }
 
 process.on('SIGTERM', () => process.stdin.destroy())
 // The client stays open, since closing the workers must be enough to end the process.
 process.stdin.on('close', () => {
-  for (const worker of workers) void worker.close()
+  for (const { worker } of workers) void worker.close()
   if (workers.length === 0) void client.close()
 })
 createInterface(process.stdin).on('line', line => {
   const { do: verb, ...rest } = JSON.parse(line)
   if (verb === 'add') add(rest)
-  else work(rest)
+  else if (verb === 'work') work(rest)
+  else call(verb, rest)
 })
 tell('ready')
