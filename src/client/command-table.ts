@@ -130,6 +130,7 @@ export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, Co
   ['WAITAOF', { key: 0 }],
   ['XGROUP', { key: 2 }],
   ['XINFO', { key: 2, reads: true }],
+  ['XJOB', { key: 2 }],
   ['XLEN', { reads: true }],
   ['XPENDING', { reads: true }],
   ['XRANGE', { reads: true }],
