@@ -46,6 +46,18 @@ export function checkWhole(name: string, value: number | undefined, least = 0): 
     throw new UsageError(`${name} must be a whole number of at least ${least}, not ${value}`)
 }
 
+/** @throws UsageError unless `value` is absent, or has some text */
+export function checkText(name: string, value: string | undefined): void {
+  if (value !== undefined && (typeof value !== 'string' || value === ''))
+    throw new UsageError(`${name} must be a string that is not empty`)
+}
+
+/** @throws UsageError unless `value` is absent, or a boolean */
+export function checkFlag(name: string, value: boolean | undefined): void {
+  if (value !== undefined && typeof value !== 'boolean')
+    throw new UsageError(`${name} must be true or false`)
+}
+
 /** A misspelled setting would otherwise be ignored. @throws UsageError if `given` has a name that is not `known` */
 export function checkNames(given: object, known: readonly string[]): void {
   for (const name of Object.keys(given))

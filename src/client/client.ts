@@ -4,9 +4,14 @@ import { wrongWords } from './arguments.ts'
 import { routingOf } from './command-routing.ts'
 import { type ConsumeOptions, Consumer } from './consume/consumer.ts'
 import type { Entry, Fields, FieldsOf } from './entry.ts'
-import { DeadlineError } from './errors.ts'
+import { ClosedError, DeadlineError, UsageError } from './errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from './executor.ts'
-import { Queue, type QueueOptions, type WorkerWatch } from './jobs/queue.ts'
+import { Adder } from './jobs/adder.ts'
+import type { JobHandler } from './jobs/job.ts'
+import { JobCalls } from './jobs/job-calls.ts'
+import { Queue, type QueueHost, type QueueOptions } from './jobs/queue.ts'
+import type { WorkOptions } from './jobs/work-options.ts'
+import { Worker } from './jobs/worker.ts'
 import { slotOfKey } from './key-slot.ts'
 import { type ClientOptions, type ClientSettings, settingsOf } from './options.ts'
 import { Relay, type RelayOptions } from './relay.ts'
@@ -56,15 +61,9 @@ export class Client implements Executor {
   readonly #clusterMap: ClusterMap
   readonly #requests: Requests
   readonly #readers = new Set<{ stop(): Promise<void> }>()
-  readonly #workers = new Set<{ close(): Promise<void> }>()
-  readonly #workerWatch: WorkerWatch = {
-    started: worker => this.#workers.add(worker),
-    ended: worker => {
-      this.#workers.delete(worker)
-      // A process that has closed its worker expects to exit.
-      this.#dispatcher.disconnectWhenIdle()
-    },
-  }
+  readonly #workers = new Set<Worker>()
+  readonly #jobs: QueueHost
+  #isClosed = false
 
   /** Made by `connect`. */
   constructor(settings: ClientSettings) {
@@ -98,6 +97,13 @@ export class Client implements Executor {
     this.sortedSets = new SortedSets(this)
     this.strings = new Strings(this)
     this.#requests = new Requests(this, this.streams, settings)
+    this.#jobs = {
+      client: this,
+      propagator,
+      // The other half is left to the application's other calls.
+      adder: new Adder(this, () => this.#dispatcher.open < settings.maxQueued / 2),
+      calls: new JobCalls(this.#clusterMap, settings),
+    }
   }
 
   /** Waits for the first slot map: from the node that is asked first or, soon after, from any seed. */
@@ -158,7 +164,31 @@ export class Client implements Executor {
     name: string,
     options: QueueOptions<Data, Input> = {},
   ): Queue<Data, Input> {
-    return new Queue(this, this.#settings.propagator, this.#workerWatch, name, options)
+    return new Queue(this.#jobs, name, options)
+  }
+
+  /** Starts one worker for several queues, or their names. Jobs of earlier queues come first. */
+  work<Data = unknown>(
+    queues: readonly (string | Queue<Data, never>)[],
+    handler: JobHandler<Data>,
+    options: WorkOptions<Data> = {},
+  ): Worker {
+    if (!Array.isArray(queues) || queues.length === 0)
+      throw new UsageError('queues must be an array that is not empty')
+    const source = {
+      clusterMap: this.#clusterMap,
+      settings: this.#settings,
+      queues: queues.map(each => (each instanceof Queue ? each : this.queue(each))),
+    }
+    const ended = (): void => {
+      this.#workers.delete(worker)
+      // A process that has closed its worker expects to exit.
+      this.#dispatcher.disconnectWhenIdle()
+    }
+    const worker = new Worker(source, handler as JobHandler<unknown>, options as WorkOptions, ended)
+    this.#workers.add(worker)
+    if (this.#isClosed) Worker.fail(worker, new ClosedError())
+    return worker
   }
 
   /** A consumer of a group, for any streams. Each entry goes to one consumer of the group. */
@@ -225,9 +255,11 @@ export class Client implements Executor {
    * acks. Calls and requests without an answer fail.
    */
   async close(): Promise<void> {
+    this.#isClosed = true
     if (this.#workers.size > 0) await Promise.all([...this.#workers].map(worker => worker.close()))
     await Promise.all([...this.#readers].map(reader => reader.stop()))
     await this.#requests.close()
+    this.#jobs.calls.close()
     this.#dispatcher.close()
   }
 }

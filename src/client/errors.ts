@@ -123,6 +123,19 @@ export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError'
 }
 
+/** `wait` or `run` has no result. After `timeout` the job may still run, and after `dropped` it is done. */
+export class JobError extends SlotcastError {
+  override readonly name = 'JobError'
+  readonly id: string
+  readonly why: 'dead' | 'unknown' | 'dropped' | 'timeout'
+
+  constructor(id: string, why: JobError['why'], what: string, cause?: unknown) {
+    super('JOB', `job ${id} ${what}`, false, cause)
+    this.id = id
+    this.why = why
+  }
+}
+
 /** The node violated the protocol. */
 export class ProtocolError extends SlotcastError {
   override readonly name = 'ProtocolError'

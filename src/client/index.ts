@@ -11,6 +11,7 @@ export {
   DeadlineError,
   FencedError,
   InDoubtError,
+  JobError,
   NoReplyError,
   ProtocolError,
   QueueFullError,
@@ -21,9 +22,14 @@ export {
   UsageError,
 } from './errors.ts'
 export type { CallOptions, ExecuteOptions } from './executor.ts'
-export { Job, type JobHandler } from './jobs/job.ts'
+export { AddManyError } from './jobs/adder.ts'
+export { Job, type JobHandler, RetryLater } from './jobs/job.ts'
+export type { AddedJob, AddOptions, NewJob } from './jobs/new-job.ts'
 export type { Schema } from './jobs/payload.ts'
-export { type AddOptions, Queue, type QueueOptions } from './jobs/queue.ts'
+export { type DeadJob, Queue, type QueueOptions, type RunOptions } from './jobs/queue.ts'
+export type { QueueSettings } from './jobs/queue-settings.ts'
+export type { JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
+export type { WaitOptions } from './jobs/waiting.ts'
 export type { WorkOptions } from './jobs/work-options.ts'
 export { type CloseOptions, Worker } from './jobs/worker.ts'
 export type { ClientOptions } from './options.ts'

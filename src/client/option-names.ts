@@ -1,6 +1,6 @@
 // Reports options that a function does not know. JavaScript would ignore a misspelt one.
 
-import { nearest } from '../base/nearest.ts'
+import { editDistance, nearest } from '../base/nearest.ts'
 import { UsageError } from './errors.ts'
 
 /** Names may come from data, so there is a limit on how many are remembered, and on how much of one is compared. */
@@ -12,9 +12,18 @@ const warned = new Set<string>()
 export class OptionNames<Options> {
   readonly #owner: string
   readonly #known: readonly string[]
+  readonly #hints: Readonly<Record<string, string>>
 
-  /** @param known an object, so that the compiler notices a name that is missing */
-  constructor(owner: string, known: Readonly<Record<keyof Options, true>>) {
+  /**
+   * @param known an object, so that the compiler notices a name that is missing
+   * @param hints what to do instead of options that other libraries have
+   */
+  constructor(
+    owner: string,
+    known: Readonly<Record<keyof Options, true>>,
+    hints: Readonly<Record<string, string>> = {},
+  ) {
+    this.#hints = hints
     this.#owner = owner
     this.#known = Object.keys(known)
   }
@@ -41,7 +50,16 @@ export class OptionNames<Options> {
 
   #complaint(name: string): string {
     const shown = name.slice(0, NAME_LENGTH_MAX)
-    const meant = nearest(shown, this.#known)
-    return `${this.#owner} has no option ${shown}; did you mean ${meant}? It has ${this.#known.join(', ')}`
+    return `${this.#owner} has no option ${shown}${this.#hint(shown)} It has ${this.#known.join(', ')}`
+  }
+
+  /** A name that is merely the nearest may mean something else. */
+  #hint(name: string): string {
+    if (Object.hasOwn(this.#hints, name)) return `; ${this.#hints[name]}.`
+    const meant = nearest(name, this.#known)
+    const [given, known] = [name.toLowerCase(), meant.toLowerCase()]
+    const isClose =
+      known.includes(given) || editDistance(given, known) <= Math.min(2, name.length / 2)
+    return isClose ? `; did you mean ${meant}?` : '.'
   }
 }

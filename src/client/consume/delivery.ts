@@ -77,15 +77,10 @@ export class Delivery {
     this.context = context
   }
 
-  /** Aborts the signal of `delivery`. Only for its consumer or worker. */
+  /** Aborts the signal of `delivery`. Only for its consumer. */
   static abort(delivery: Delivery, reason: Error): void {
     delivery.#lost ??= new AbortController()
     delivery.#lost.abort(reason)
-  }
-
-  /** Whether its signal is aborted. It makes no signal, which is costly. Only for a worker. */
-  static isLost(delivery: Delivery): boolean {
-    return delivery.#lost?.signal.aborted === true
   }
 
   get id(): string {

@@ -1,12 +1,19 @@
 // A job, as its handler sees it.
 
-import type { Delivery } from '../consume/delivery.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { limits } from '../../base/limits.ts'
+import { UsageError } from '../errors.ts'
+import type { Attempt } from './attempt.ts'
+import { jsonBytesOf } from './payload.ts'
 
 /** The group that all workers of a queue share. */
 export const GROUP = 'workers'
+const PROGRESS_BYTES_MAX = 1024
 
 export class Job<Data> {
   readonly data: Data
+  /** The name of its queue. */
+  readonly queue: string
   /** The `id` that the job was added with, or else `entryId`. */
   readonly id: string
   /** The ID of its entry in the queue's stream. A delayed job gets it on arrival. */
@@ -15,23 +22,52 @@ export class Job<Data> {
   readonly delivery: number
   /** The trace context that the client's propagator found. */
   readonly context: unknown
-  readonly #source: Delivery
+  readonly #attempt: Attempt
 
   /** Made by a worker. */
-  constructor(source: Delivery, data: Data) {
+  constructor(attempt: Attempt, data: Data, context: unknown) {
+    const { queue, id, entry, delivery } = attempt.leased
     this.data = data
-    this.id = source.entry.get('id') || source.id
-    this.entryId = source.id
-    this.delivery = (source.deliveriesBefore ?? 0) + 1
-    this.context = source.context
-    this.#source = source
+    this.queue = queue
+    this.id = id || entry
+    this.entryId = entry
+    this.delivery = delivery
+    this.context = context
+    this.#attempt = attempt
   }
 
-  /** Fires when the lease is lost, or `close` has run out of time. The handler's result then does not count. */
+  /**
+   * Fires when the job's time is over, it is removed, its lease is lost, or `close` has run out of time. The handler's
+   * result then does not count.
+   */
   get signal(): AbortSignal {
-    return this.#source.signal
+    return this.#attempt.signal
+  }
+
+  /**
+   * Reports up to 1 KiB of JSON, which `get` soon shows for a job with an `id`.
+   *
+   * @returns after a turn of the event loop, so that a handler that computes keeps its lease
+   * @throws UsageError at once, so that it fails the job also without `await`
+   */
+  progress(value: unknown): Promise<void> {
+    this.#attempt.report(jsonBytesOf('the progress', value, PROGRESS_BYTES_MAX))
+    return nextTurn()
   }
 }
 
 /** Returning acknowledges the job, and throwing fails it. */
 export type JobHandler<Data> = (job: Job<Data>) => unknown
+
+/** Thrown by a handler whose job should run again after `delayMs`. The attempt does not count. */
+export class RetryLater extends Error {
+  override readonly name = 'RetryLater'
+  readonly delayMs: number
+
+  constructor(delayMs: number) {
+    super(`retry in ${delayMs} ms`)
+    if (!(typeof delayMs === 'number' && delayMs >= 0 && delayMs <= limits.durationMsMax))
+      throw new UsageError(`RetryLater takes 0 to ${limits.durationMsMax} ms, not ${delayMs}`)
+    this.delayMs = Math.ceil(delayMs)
+  }
+}

@@ -1,8 +1,7 @@
-// The data of a job: JSON in the field `data`, and the schema that checks it.
+// The data, progress and result of a job as JSON, and the schema that checks the data.
 
 import { isUtf8 } from 'node:buffer'
 import { inspect, types } from 'node:util'
-import type { Entry } from '../entry.ts'
 import { UnrecoverableError, UsageError } from '../errors.ts'
 
 const ISSUES_SHOWN = 3
@@ -30,15 +29,7 @@ export type Schema<Output, Input = Output> = {
  * @throws UsageError
  */
 export function encode(data: unknown, schema: Schema<unknown> | null): string | Promise<string> {
-  let json: string | undefined
-  try {
-    json = JSON.stringify(data)
-    // A replacer is slow, and what it refuses leaves one of these.
-    if (json?.includes('null') || json?.includes('{}')) JSON.stringify(data, refuseLosses)
-  } catch (error) {
-    throw new UsageError(`the data of a job cannot be written as JSON: ${reasonOf(error)}`)
-  }
-  if (json === undefined) throw new UsageError(`the data of a job is ${typeof data}, not JSON`)
+  const json = jsonOf('the data of a job', data)
   if (schema === null) return json
   const judge = ({ issues }: Verdict<unknown>): string => {
     if (issues) throw new UsageError(complaintOf(issues))
@@ -48,31 +39,81 @@ export function encode(data: unknown, schema: Schema<unknown> | null): string | 
   return 'then' in verdict ? verdict.then(judge) : judge(verdict)
 }
 
-/** JSON would silently turn these into `null` and `{}`. */
-function refuseLosses(name: string, value: unknown): unknown {
-  const isOddNumber = typeof value === 'number' && !Number.isFinite(value)
-  if (!isOddNumber && !types.isMap(value) && !types.isSet(value)) return value
-  throw new Error(`${name || 'it'} is ${isOddNumber ? value : 'a Map or a Set'}`)
+/** @throws UsageError */
+export function jsonOf(what: string, value: unknown): string {
+  let json: string | undefined
+  try {
+    json = JSON.stringify(value)
+    refuseLosses('', value)
+  } catch (error) {
+    throw new UsageError(`${what} cannot be written as JSON: ${reasonOf(error)}`)
+  }
+  if (json === undefined) throw new UsageError(`${what} is ${typeof value}, not JSON`)
+  return json
 }
 
-/** @throws UnrecoverableError if the entry is no valid job; whatever the schema throws */
-export async function decode<Data>(
-  entry: Entry,
-  schema: Schema<Data, unknown> | null,
-): Promise<Data> {
-  const bytes = entry.bytes('data')
-  if (bytes === undefined) throw new UnrecoverableError('the entry has no field data')
+/** @throws UsageError */
+export function jsonBytesOf(what: string, value: unknown, bytesMax: number): Buffer {
+  const bytes = Buffer.from(jsonOf(what, value))
+  if (bytes.length <= bytesMax) return bytes
+  throw new UsageError(`${what} has ${bytes.length} bytes, and the limit is ${bytesMax}`)
+}
+
+/** Finds what JSON silently turns into `null` or `{}`. A replacer would be slower. `given` has no cycles. */
+function refuseLosses(name: string | number, given: unknown): void {
+  if (typeof given === 'string') return
+  const { toJSON } = (given ?? {}) as { toJSON?: unknown }
+  const value: unknown = typeof toJSON === 'function' ? toJSON.call(given, String(name)) : given
+  const loss = value === null && types.isDate(given) ? 'an invalid Date' : lossOf(value)
+  if (loss !== null) throw new Error(`${name === '' ? 'it' : name} is ${loss}`)
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i += 1) refuseLosses(i, value[i])
+  else if (typeof value === 'object' && value !== null)
+    for (const key of Object.keys(value)) refuseLosses(key, value[key as keyof object])
+}
+
+function lossOf(value: unknown): string | null {
+  if (typeof value === 'number') return Number.isFinite(value) ? null : String(value)
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return null
+  // Unlike `instanceof`, this knows the objects of other realms.
+  const tag = Object.prototype.toString.call(value)
+  if (tag === '[object Object]' || types.isTypedArray(value)) return null
+  if (types.isBoxedPrimitive(value)) return lossOf(value.valueOf())
+  if (types.isMap(value) || types.isSet(value)) return 'a Map or a Set'
+  const isOpaque = /(?:Error|Promise)]$/.test(tag) || Object.keys(value).length === 0
+  return isOpaque ? `of the type ${tag.slice('[object '.length, -1)}` : null
+}
+
+function parse(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) throw new UnrecoverableError('data is not JSON: it is not UTF-8')
-  let data: Data
   try {
-    data = JSON.parse(bytes.toString())
+    return JSON.parse(bytes.toString())
   } catch (error) {
     throw new UnrecoverableError(`data is not JSON: ${reasonOf(error)}`)
   }
+}
+
+/** Any client can store anything. @returns undefined: it is absent, or not JSON */
+export function storedValueOf(bytes: Buffer | undefined): unknown {
+  try {
+    return bytes?.length ? parse(bytes) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * @returns a promise only if the schema is asynchronous
+ * @throws UnrecoverableError if it is no valid job; whatever the schema throws
+ */
+export function decode(bytes: Buffer, schema: Schema<unknown> | null): unknown {
+  const data = parse(bytes)
   if (schema === null) return data
-  const verdict = await schema['~standard'].validate(data)
-  if (verdict.issues) throw new UnrecoverableError(complaintOf(verdict.issues))
-  return verdict.value
+  const judge = (verdict: Verdict<unknown>): unknown => {
+    if (verdict.issues) throw new UnrecoverableError(complaintOf(verdict.issues))
+    return verdict.value
+  }
+  const verdict = schema['~standard'].validate(data)
+  return 'then' in verdict ? Promise.resolve(verdict).then(judge) : judge(verdict)
 }
 
 /** The text of anything that can be thrown. */

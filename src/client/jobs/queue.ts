@@ -1,43 +1,75 @@
-// A queue of jobs: a stream with the group `workers`, in the format of docs/jobs.md.
+// A queue of jobs: a stream with the group `workers` (docs/jobs.md).
 
-import { checkWhole } from '../arguments.ts'
+import { randomUUID } from 'node:crypto'
+import type * as wire from '../../gen/slotcast/v1/job.ts'
+import {
+  type JobServiceListRequest,
+  JobServiceService as service,
+} from '../../gen/slotcast/v1/job_service.ts'
+import { checkText, checkWhole } from '../arguments.ts'
 import { ReplyError, UsageError } from '../errors.ts'
-import type { CallOptions, Executor } from '../executor.ts'
+import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
-import { addContextWords, type Propagator } from '../propagator.ts'
-import type { Word } from '../session/call.ts'
-import { type AppendOptions, addDeliveryWords } from '../typed/append-options.ts'
-import { companionKeyOf, hasCompanions } from '../typed/companion-key.ts'
+import type { Propagator } from '../propagator.ts'
+import { hasCompanions } from '../typed/companion-key.ts'
 import type { DeadLetter } from '../typed/dead-letter.ts'
+import type { Groups } from '../typed/groups.ts'
+import type { Streams } from '../typed/streams.ts'
+import type { Adder } from './adder.ts'
 import { GROUP, type JobHandler } from './job.ts'
-import { encode, type Schema } from './payload.ts'
+import type { JobCalls } from './job-calls.ts'
+import {
+  type AddedJob,
+  type AddOptions,
+  type Destination,
+  JOB_HINTS,
+  LATER,
+  type NewJob,
+  prepare,
+} from './new-job.ts'
+import { type Schema, storedValueOf } from './payload.ts'
+import {
+  type QueueSettings,
+  SETTING_HINTS,
+  SETTING_NAMES,
+  settingsMessageOf,
+} from './queue-settings.ts'
+import {
+  descriptionOf,
+  type JobName,
+  type JobState,
+  type JobStatus,
+  type QueueDescription,
+  type Schedule,
+  scheduleOf,
+  selectorOf,
+  stateNumberOf,
+  statusOf,
+} from './status.ts'
+import { resultOf, type WaitOptions } from './waiting.ts'
 import type { WorkOptions } from './work-options.ts'
-import { Worker, type WorkerHost } from './worker.ts'
+import type { Worker } from './worker.ts'
 
 const DAY_MS = 86_400_000
-/** Jobs wait in another stream, whose IDs may equal those of the queue. */
-const LATER = 'later:'
-/** A stream's own idempotent IDs are too few for jobs, and are kept apart for delayed entries. */
-const ADD_ONCE = `local first = redis.call('GET', KEYS[2])
-if first then return first end
-local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
-redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
-return added`
+const RUN_WAIT_MS = 30_000
+/** How much longer than its wait an `id` that `run` has made up is remembered. */
+const RUN_SPARE_MS = 60_000
+const PAGE_JOBS = 500
 
 export type QueueOptions<Data, Input = Data> = {
   /** `add` refuses data that it rejects, and workers get its output. */
   readonly schema?: Schema<Data, Input>
-  /** How long an `id` is remembered after its first `add`. Default: one day. */
+  /** How long an `id` is remembered after its first `add`, and a state after its last change. Default: one day. */
   readonly rememberIdsMs?: number
 }
 
-export type AddOptions = CallOptions &
-  Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
-    /** A job with an `id` that the queue remembers is not added again. Not with `every`. */
-    readonly id?: string
-    /** Jobs with the same value run one at a time, in the order of their arrival. */
-    readonly order?: string
-  }
+export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResult'> & {
+  /** How long to wait once the job is added. Default: 30,000. */
+  readonly waitMs?: number
+}
+
+/** `data` is undefined if it is not JSON. No schema has checked it. */
+export type DeadJob = DeadLetter & { readonly data: unknown }
 
 type DeadLetterOptions = CallOptions & { readonly count?: number; readonly after?: string }
 type RedriveOptions = CallOptions & { readonly count?: number }
@@ -47,43 +79,48 @@ const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
   schema: true,
   rememberIdsMs: true,
 })
-const ADD_NAMES = new OptionNames<AddOptions>('add', {
-  ...{ id: true, order: true, delayMs: true, at: true, every: true },
-  ...CALL,
-})
-const EVERY_NAMES = new OptionNames<Required<AddOptions>['every']>('every', {
-  name: true,
-  rule: true,
-})
-const CANCEL_NAMES = new OptionNames<CallOptions>('cancel', CALL)
+const ONCE = { id: true, order: true, delayMs: true, at: true, timeoutMs: true } as const
+const JOB = { ...ONCE, every: true, skipIfWaiting: true, keepResult: true } as const
+const ADD_NAMES = new OptionNames<AddOptions>('add', { ...JOB, ...CALL }, JOB_HINTS)
+const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
+const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
+const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, signal: true })
+const CONFIGURE_NAMES = new OptionNames<QueueSettings>(
+  'configure',
+  { ...SETTING_NAMES, paused: true },
+  SETTING_HINTS,
+)
+const CALL_NAMES = new OptionNames<CallOptions>('this call', CALL)
 const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...CALL })
 const DEAD_LETTER_NAMES = new OptionNames<DeadLetterOptions>('deadLetters', {
   ...{ count: true, after: true },
   ...CALL,
 })
 
-/** Told of a queue's workers, so that the client can close them. */
-export interface WorkerWatch {
-  started(worker: { close(): Promise<void> }): void
-  ended(worker: { close(): Promise<void> }): void
+/** What the queues of a client share. */
+export type QueueHost = {
+  readonly client: {
+    readonly groups: Groups
+    readonly streams: Streams
+    work<Data>(
+      queues: Queue<Data, never>[],
+      handler: JobHandler<Data>,
+      options: WorkOptions<Data>,
+    ): Worker
+  }
+  readonly propagator: Propagator | null
+  readonly adder: Adder
+  readonly calls: JobCalls
 }
 
 export class Queue<Data = unknown, Input = Data> {
   readonly name: string
-  readonly #host: WorkerHost & Executor
-  readonly #propagator: Propagator | null
-  readonly #watch: WorkerWatch
-  readonly #schema: Schema<Data, unknown> | null
-  readonly #rememberIdsMs: number
+  readonly schema: Schema<Data, unknown> | null
+  readonly #host: QueueHost
+  readonly #destination: Destination
 
   /** Made by `client.queue`. */
-  constructor(
-    host: WorkerHost & Executor,
-    propagator: Propagator | null,
-    watch: WorkerWatch,
-    name: string,
-    options: QueueOptions<Data, Input>,
-  ) {
+  constructor(host: QueueHost, name: string, options: QueueOptions<Data, Input>) {
     checkText('the name of a queue', name ?? '')
     if (!hasCompanions(name))
       throw new UsageError('the name of a queue may have a } only with a hash tag')
@@ -94,10 +131,8 @@ export class Queue<Data = unknown, Input = Data> {
     checkWhole('rememberIdsMs', rememberIdsMs, 1)
     this.name = name
     this.#host = host
-    this.#propagator = propagator
-    this.#watch = watch
-    this.#schema = schema
-    this.#rememberIdsMs = rememberIdsMs
+    this.schema = schema
+    this.#destination = { name, schema, rememberIdsMs, propagator: host.propagator }
   }
 
   /**
@@ -106,78 +141,160 @@ export class Queue<Data = unknown, Input = Data> {
    * @returns the ID of its entry, or that of the first job with its `id`. For a job that waits, it begins with
    *   `later:`, and is only for `cancel`.
    */
-  async add(data: Input, options: AddOptions = {}): Promise<string> {
-    checkAddOptions(options)
-    const { id, order, delayMs, at, every, ...call } = options
-    const { name } = this
-    const prefix = (delayMs ?? at ?? every) === undefined ? '' : LATER
-    const args: Word[] =
-      id === undefined
-        ? ['XADD', name]
-        : ['EVAL', ADD_ONCE, 2, name, companionKeyOf(name, `id:${id}`), this.#rememberIdsMs, prefix]
-    addDeliveryWords(args, { delayMs, at, every })
-    const json = encode(data, this.#schema)
-    args.push('*', 'data', typeof json === 'string' ? json : await json)
-    if (id !== undefined) args.push('id', id)
-    if (order !== undefined) args.push('order', order)
-    // Another context would be other fields, which replace the schedule.
-    if (every === undefined) addContextWords(args, this.#propagator)
-    const added = (await this.#host.execute(args, call)) as string
-    return id === undefined ? prefix + added : added
+  async add(data: Input, options: AddOptions = {}, ...more: never[]): Promise<string> {
+    if (more.length > 0) throw new UsageError('add takes data and options; a job has no name')
+    ADD_NAMES.check(options)
+    const job = prepare(this.#destination, data, options)
+    return (await this.#host.adder.add('then' in job ? await job : job, options)).entryId
   }
 
   /**
-   * Removes a delayed job, or ends a recurring one.
+   * Adds any number of jobs in their order, each exactly once. It takes them only as fast as the cluster does.
+   *
+   * @param options `deadlineMs` applies to each job
+   * @throws AddManyError, which tells the jobs that were added
+   */
+  async addMany(
+    jobs: Iterable<NewJob<Input>> | AsyncIterable<NewJob<Input>>,
+    options: CallOptions = {},
+  ): Promise<AddedJob[]> {
+    CALL_NAMES.check(options)
+    if (!(Symbol.iterator in Object(jobs) || Symbol.asyncIterator in Object(jobs)))
+      throw new UsageError('addMany takes an iterable of { data, ...options }')
+    return await this.#host.adder.addMany(jobs, options, job => {
+      JOB_NAMES.check(job)
+      return prepare(this.#destination, job.data, job)
+    })
+  }
+
+  /** Adds a job, and returns its handler's result. @throws JobError; the errors of `add` */
+  async run<Result = unknown>(data: Input, options: RunOptions = {}): Promise<Result> {
+    RUN_NAMES.check(options)
+    const { id = randomUUID(), waitMs = RUN_WAIT_MS } = options
+    checkWhole('waitMs', waitMs)
+    const own = options.id === undefined && { rememberIdsMs: waitMs + RUN_SPARE_MS }
+    const job = prepare({ ...this.#destination, ...own }, data, {
+      ...options,
+      id,
+      keepResult: true,
+    })
+    await this.#host.adder.add('then' in job ? await job : job, options)
+    return (await resultOf(this.#host.calls, this.name, id, { ...options, waitMs })) as Result
+  }
+
+  /** Waits until a job is done. @returns its result, if that was kept @throws JobError */
+  async wait<Result = unknown>(id: string, options: WaitOptions = {}): Promise<Result> {
+    WAIT_NAMES.check(options)
+    checkText('id', id ?? '')
+    if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
+    return (await resultOf(this.#host.calls, this.name, id, options)) as Result
+  }
+
+  /** @returns undefined: the queue does not know what became of it */
+  async get(job: JobName, options: CallOptions = {}): Promise<JobStatus | undefined> {
+    CALL_NAMES.check(options)
+    const request = { queue: this.name, job: selectorOf(job) }
+    const found = await this.#host.calls.repeating(service.get, request, options)
+    return found.job && statusOf(found.job)
+  }
+
+  /** The jobs in a state, fetched page by page. Of those that are done, only jobs with an `id` are known. */
+  async *list(state: JobState, options: CallOptions = {}): AsyncGenerator<JobStatus, void, void> {
+    const which = { $case: 'state', value: stateNumberOf(state) } as const
+    for await (const job of this.#list(which, options)) yield statusOf(job)
+  }
+
+  async schedules(options: CallOptions = {}): Promise<Schedule[]> {
+    const all: Schedule[] = []
+    for await (const job of this.#list({ $case: 'schedules', value: true }, options))
+      all.push(scheduleOf(job))
+    return all
+  }
+
+  async *#list(
+    which: JobServiceListRequest['which'],
+    options: CallOptions,
+  ): AsyncGenerator<wire.Job> {
+    CALL_NAMES.check(options)
+    const request = { queue: this.name, which, pageSize: PAGE_JOBS, pageToken: '' }
+    do {
+      const page = await this.#host.calls.repeating(service.list, request, options)
+      yield* page.jobs
+      request.pageToken = page.nextPageToken
+    } while (request.pageToken !== '')
+  }
+
+  /** Lets a dead or delayed job run now. @returns false: it is neither */
+  async retry(job: JobName, options: CallOptions = {}): Promise<boolean> {
+    CALL_NAMES.check(options)
+    const request = { queue: this.name, job: selectorOf(job) }
+    return (await this.#host.calls.once(service.retry, request, options)).retried
+  }
+
+  /** Deletes a job, and frees its `id`. A running handler gets its signal. @returns false: it is unknown */
+  async remove(job: JobName, options: CallOptions = {}): Promise<boolean> {
+    return await this.#remove(selectorOf(job), options)
+  }
+
+  /** Ends a recurring job. @returns false: none has this name */
+  async removeSchedule(name: string, options: CallOptions = {}): Promise<boolean> {
+    checkText('the name of a schedule', name ?? '')
+    return await this.#remove({ by: { $case: 'schedule', value: name } }, options)
+  }
+
+  async #remove(job: wire.JobSelector, options: CallOptions): Promise<boolean> {
+    CALL_NAMES.check(options)
+    return (await this.#host.calls.once(service.remove, { queue: this.name, job }, options)).removed
+  }
+
+  /** Stores settings, which a worker then changes only by explicit options. Absent ones stay as they are. */
+  async configure(settings: QueueSettings, options: CallOptions = {}): Promise<void> {
+    CONFIGURE_NAMES.check(settings)
+    CALL_NAMES.check(options)
+    const request = { queue: this.name, settings: settingsMessageOf(settings) }
+    await this.#host.calls.repeating(service.configure, request, options)
+  }
+
+  async describe(options: CallOptions = {}): Promise<QueueDescription> {
+    CALL_NAMES.check(options)
+    const request = { queue: this.name }
+    return descriptionOf(await this.#host.calls.repeating(service.describe, request, options))
+  }
+
+  /**
+   * Removes a delayed job, or ends a recurring one. Unlike `remove`, it leaves the `id` taken.
    *
    * @param added what `add` returned
    * @returns false: it does not wait
    */
   async cancel(added: string, options: CallOptions = {}): Promise<boolean> {
-    CANCEL_NAMES.check(options)
+    CALL_NAMES.check(options)
     if (!/^(?:later:)?\d+-\d+$/.test(added))
-      throw new UsageError('cancel takes the ID that add has returned')
+      throw new UsageError(
+        'cancel takes the ID that add has returned; remove takes an id, and removeSchedule a name',
+      )
     if (!added.startsWith(LATER)) return false
-    return await this.#host.streams.cancel(this.name, added.slice(LATER.length), options)
+    return await this.#host.client.streams.cancel(this.name, added.slice(LATER.length), options)
   }
 
   /** Starts a worker, which calls `handler` for each job until it is closed. */
   work(handler: JobHandler<Data>, options: WorkOptions<Data> = {}): Worker {
-    const source = { host: this.#host, name: this.name, schema: this.#schema }
-    const ended = (): void => this.#watch.ended(worker)
-    const worker = new Worker(source, handler as JobHandler<unknown>, options as WorkOptions, ended)
-    this.#watch.started(worker)
-    return worker
+    return this.#host.client.work([this], handler, options)
   }
 
-  /** The jobs that have failed for good, as `groups.deadLetters` returns them. */
-  async deadLetters(options: DeadLetterOptions = {}): Promise<DeadLetter[]> {
+  /** The jobs that have failed for good, as `groups.deadLetters` returns them, with their data. */
+  async deadLetters(options: DeadLetterOptions = {}): Promise<DeadJob[]> {
     DEAD_LETTER_NAMES.check(options)
-    return await this.#host.groups.deadLetters(this.name, GROUP, options).catch(ifUnused([]))
+    const { groups } = this.#host.client
+    const letters = await groups.deadLetters(this.name, GROUP, options).catch(ifUnused([]))
+    return letters.map(letter => ({ ...letter, data: storedValueOf(letter.entry.bytes('data')) }))
   }
 
   /** Returns dead letters to the queue, as `groups.redrive` does. @returns how many */
   async redrive(options: RedriveOptions = {}): Promise<number> {
     REDRIVE_NAMES.check(options)
-    return await this.#host.groups.redrive(this.name, GROUP, options).catch(ifUnused(0))
+    return await this.#host.client.groups.redrive(this.name, GROUP, options).catch(ifUnused(0))
   }
-}
-
-function checkAddOptions(options: AddOptions): void {
-  ADD_NAMES.check(options)
-  const { id, order, every } = options
-  checkText('id', id)
-  checkText('order', order)
-  if (every === undefined) return
-  EVERY_NAMES.check(every)
-  checkText('every.name', every.name ?? '')
-  if (typeof every.rule !== 'number') checkText('every.rule', every.rule ?? '')
-  if (id !== undefined)
-    throw new UsageError('a recurring job cannot have an id; every.name identifies it')
-}
-
-function checkText(name: string, value: string | undefined): void {
-  if (value !== undefined && (typeof value !== 'string' || value === ''))
-    throw new UsageError(`${name} must be a string that is not empty`)
 }
 
 /** A queue has no group until its first worker starts. */

@@ -1,27 +1,33 @@
-// Runs a handler for the jobs of a queue. Its consumer renews the leases and follows the leaders.
+// Runs a handler for the jobs that a node sends. The node keeps to the concurrency, and renews the leases.
 
-import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { checkWhole } from '../arguments.ts'
-import type { ConsumeOptions, Consumer } from '../consume/consumer.ts'
-import { Delivery } from '../consume/delivery.ts'
-import { AbortedError, SlotcastError, UnrecoverableError, UsageError } from '../errors.ts'
+import { durationOf } from '../consume/duration.ts'
+import { Entry } from '../entry.ts'
+import { UnrecoverableError, UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
-import { fullJitter } from '../routes/backoff.ts'
-import type { Groups } from '../typed/groups.ts'
-import type { Streams } from '../typed/streams.ts'
-import { GROUP, Job, type JobHandler } from './job.ts'
-import { decode, reasonOf, type Schema } from './payload.ts'
-import { type WorkOptions, type WorkPlan, workPlanOf } from './work-options.ts'
+import type { ClientSettings } from '../options.ts'
+import { contextOf } from '../propagator.ts'
+import type { ClusterMap } from '../routes/cluster-map.ts'
+import { Fifo } from '../session/fifo.ts'
+import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
+import { Job, type JobHandler, RetryLater } from './job.ts'
+import { decode, jsonBytesOf, reasonOf, type Schema } from './payload.ts'
+import { WorkLink, warn } from './work-link.ts'
+import { openOf, type WorkOptions } from './work-options.ts'
 
-const AGAIN_BASE_MS = 100
-const AGAIN_CAP_MS = 2_000
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
-/** The queue was deleted or is being made again, the node is full, or a load is under way. */
-const PASSING =
-  /^(?:NOGROUP|UNBLOCKED|OOM|LOADING|READONLY|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$)/
+/** Handlers start one after another for this long. Then outcomes and heartbeats get their turn. */
+const BURST_MS = 10
+/** Of the event loop: to read a ping, to make the answer, and for HTTP/2 to write it. */
+const SENDING_TURNS = 4
+const RESULT_BYTES_MAX = 1024 * 1024
+/** The broker keeps no more. */
+const REASON_LENGTH_MAX = 256
+/** The errors of bugs, whose texts say little alone. */
+const BUG = /^(?:Type|Range|Reference|Syntax|URI)Error$/
+const DONE: Outcome = { $case: 'done', value: Buffer.alloc(0) }
 
 export type CloseOptions = {
   /** Jobs that still run after this time get their `signal`, and go to another worker. Default: no limit. */
@@ -30,52 +36,56 @@ export type CloseOptions = {
 
 const CLOSE_NAMES = new OptionNames<CloseOptions>('close', { timeoutMs: true })
 
-/** What a worker needs of its client. */
-export interface WorkerHost {
-  readonly groups: Groups
-  readonly streams: Streams
-  consume(options: ConsumeOptions): Consumer
-}
-
 export type WorkSource = {
-  readonly host: WorkerHost
-  readonly name: string
-  readonly schema: Schema<unknown> | null
+  readonly clusterMap: ClusterMap
+  readonly settings: ClientSettings
+  readonly queues: readonly { readonly name: string; readonly schema: Schema<unknown> | null }[]
 }
 
 export class Worker {
   /** Resolves when the worker has closed. Rejects with an error that another attempt would meet too. */
   readonly done: Promise<void>
-  readonly #source: WorkSource
+  readonly #settings: ClientSettings
+  readonly #schemas: ReadonlyMap<string, Schema<unknown> | null>
   readonly #handler: JobHandler<unknown>
   readonly #onFailure: WorkOptions['onFailure']
-  readonly #plan: WorkPlan
-  readonly #closing = new AbortController()
-  readonly #running = new Set<Delivery>()
+  readonly #link: WorkLink
+  readonly #unstarted = new Fifo<Attempt>()
+  readonly #running = new Set<Attempt>()
   /** Resolves when `done` settles. */
   readonly #ended: Promise<void>
-  #consumer: Consumer | null = null
-  /** Resolves when all earlier consumers have had their acks answered. */
-  #stopped: Promise<unknown> = Promise.resolve()
-  #fault: unknown = null
+  #isStarting = false
+  #isClosing = false
+  #isUnlinked = false
+  #fault: Error | null = null
   #wake: () => void = () => {}
 
-  /** Made by `queue.work`. */
+  /** Made by `queue.work` and `client.work`. */
   constructor(
-    source: WorkSource,
+    { clusterMap, settings, queues }: WorkSource,
     handler: JobHandler<unknown>,
     options: WorkOptions,
     ended: () => void,
   ) {
     if (typeof handler !== 'function') throw new UsageError('the handler must be a function')
-    this.#plan = workPlanOf(options)
-    this.#source = source
+    this.#schemas = new Map(queues.map(({ name, schema }) => [name, schema]))
+    if (this.#schemas.size < queues.length) throw new UsageError('a queue is given twice')
+    this.#link = new WorkLink(clusterMap, settings, openOf([...this.#schemas.keys()], options), {
+      arrived: attempts => void this.#start(attempts),
+      ended: fault => this.#unlinked(fault),
+    })
+    this.#settings = settings
     this.#handler = handler
     this.#onFailure = options.onFailure
-    this.#ended = this.#run().then(ended)
+    this.#ended = this.#awaitEnd().then(ended)
     this.done = this.#ended.then(() => {
       if (this.#fault !== null) throw this.#fault
     })
+  }
+
+  /** Ends `worker` with an error. Only for its client. */
+  static fail(worker: Worker, fault: Error): void {
+    worker.#link.end(fault)
   }
 
   /**
@@ -88,115 +98,94 @@ export class Worker {
     CLOSE_NAMES.check(given)
     const { timeoutMs = Infinity } = given as CloseOptions
     if (timeoutMs !== Infinity) checkWhole('timeoutMs', timeoutMs)
-    this.#stopTaking()
+    this.#isClosing = true
+    this.#link.drain()
+    this.#wake()
     const timer = setTimeout(() => this.#abandon(), Math.min(timeoutMs, TIMEOUT_MS_MAX))
     await this.#ended
     clearTimeout(timer)
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#closing
-    for (let failures = 0; !signal.aborted; failures += 1) {
-      try {
-        await this.#prepare()
-        if (!signal.aborted) await this.#take()
-      } catch (error) {
-        if (!(error instanceof AbortedError)) this.#failUnlessPassing(error)
-        const waitMs = fullJitter(failures, AGAIN_BASE_MS, AGAIN_CAP_MS, Math.random)
-        await sleep(waitMs, undefined, { signal }).catch(() => {})
-      }
-    }
-    await this.#until(() => this.#running.size === 0)
-    await this.#stopped
+  async #awaitEnd(): Promise<void> {
+    await this.#until(() => this.#isClosing && this.#running.size === 0)
+    const limitMs = Math.min(this.#settings.deadlineMs, TIMEOUT_MS_MAX)
+    const timer = setTimeout(() => this.#link.end(null), limitMs)
+    await this.#until(() => this.#isUnlinked)
+    clearTimeout(timer)
   }
 
-  async #prepare(): Promise<void> {
-    const { host, name } = this.#source
-    const { signal } = this.#closing
-    await host.groups.configure(name, GROUP, this.#plan.group, { signal })
-    await host.streams.configure(name, this.#plan.retention, { signal })
-  }
-
-  /** Starts jobs until the worker closes, or its consumer fails. */
-  async #take(): Promise<void> {
-    const { concurrency } = this.#plan
-    const consumer = this.#source.host.consume({
-      group: GROUP,
-      consumer: `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,
-      streams: [this.#source.name],
-      credit: concurrency,
-      createFrom: null,
-      maxHoldMs: Infinity,
-      stopMs: Infinity,
-    })
-    this.#consumer = consumer
-    try {
-      for (;;) {
-        // The credit alone is no limit: a job whose lease is lost returns its credit while its handler still runs.
-        if (this.#running.size >= concurrency)
-          await this.#until(() => this.#running.size < concurrency)
-        const { done, value } = await consumer.next()
-        if (done) break
-        void this.#process(value)
-      }
-    } finally {
-      this.#stopped = Promise.all([this.#stopped, consumer.stop()]).then(() => {})
-    }
-    // Only closing the client stops a consumer from outside.
-    this.#closing.abort()
-  }
-
-  async #process(delivery: Delivery): Promise<void> {
-    this.#running.add(delivery)
-    let job: Job<unknown> | null = null
-    let settled: Promise<boolean> | null = null
-    try {
-      job = new Job(delivery, await decode(delivery.entry, this.#source.schema))
-      await this.#handler(job)
-      // A handler may return early because of its signal, with the work undone.
-      if (!Delivery.isLost(delivery)) settled = delivery.ack()
-    } catch (error) {
-      const mode = error instanceof UnrecoverableError ? 'fatal' : 'fail'
-      if (!Delivery.isLost(delivery)) settled = delivery.nack({ mode, reason: reasonOf(error) })
-      if (job !== null) void this.#report(error, job)
-    }
-    settled?.catch(error => this.#failUnlessPassing(error))
-    this.#running.delete(delivery)
+  #unlinked(fault: Error | null): void {
+    this.#fault = fault
+    this.#isClosing = true
+    this.#isUnlinked = true
+    for (const attempt of this.#running) attempt.cancel('lost')
     this.#wake()
   }
 
-  /** A broken log must not end the other jobs. */
-  async #report(error: unknown, job: Job<unknown>): Promise<void> {
+  async #start(attempts: readonly Attempt[]): Promise<void> {
+    for (const attempt of attempts) this.#unstarted.push(attempt)
+    if (this.#isStarting) return
+    this.#isStarting = true
+    let since = performance.now()
+    for (let next = this.#unstarted.shift(); next; next = this.#unstarted.shift()) {
+      if (this.#isClosing || next.isCancelled) next.end(RELEASED)
+      else void this.#process(next)
+      // The handler may compute only after its first `await`.
+      await Promise.resolve()
+      if (performance.now() - since < BURST_MS) continue
+      for (let turn = 0; turn < SENDING_TURNS; turn += 1) await nextTurn()
+      since = performance.now()
+    }
+    this.#isStarting = false
+  }
+
+  async #process(attempt: Attempt): Promise<void> {
+    const { queue, data, keepResult } = attempt.leased
+    this.#running.add(attempt)
+    let job: Job<unknown> | null = null
     try {
-      await this.#onFailure?.(error, job)
+      const value = decode(data, this.#schemas.get(queue) ?? null)
+      job = new Job(
+        attempt,
+        value instanceof Promise ? await value : value,
+        this.#contextOf(attempt),
+      )
+      const result = await this.#handler(job)
+      attempt.end(keepResult && result !== undefined ? doneWith(attempt, result) : DONE)
+    } catch (error) {
+      attempt.end(outcomeOf(error))
+      if (!(error instanceof RetryLater)) void this.#report(error, attempt, job)
+    }
+    this.#running.delete(attempt)
+    if (this.#isClosing) this.#wake()
+  }
+
+  #contextOf({ leased: { entry, fields } }: Attempt): unknown {
+    const { propagator } = this.#settings
+    if (propagator === null) return undefined
+    const words = fields.flatMap(({ name, value }) => [name, value])
+    return contextOf(propagator, new Entry(entry, words))
+  }
+
+  /** A broken log must not end the other jobs. */
+  async #report(error: unknown, attempt: Attempt, job: Job<unknown> | null): Promise<void> {
+    try {
+      if (job !== null && this.#onFailure !== undefined) await this.#onFailure(error, job)
+      else if (!attempt.isCancelled)
+        console.error('slotcast: %s has failed:', attempt.title, job ? error : reasonOf(error))
     } catch (second) {
-      process.emitWarning(`onFailure has thrown: ${reasonOf(second)}`)
+      warn(`onFailure has thrown: ${reasonOf(second)}`)
     }
   }
 
   /** Gives the running jobs to other workers, without waiting for their handlers. */
   #abandon(): void {
-    for (const delivery of this.#running) {
-      if (Delivery.isLost(delivery)) continue
-      void delivery.nack({ delayMs: 0, reason: 'stopped' })
-      Delivery.abort(delivery, new AbortedError(new Error('the worker has closed')))
+    for (const attempt of this.#running) {
+      attempt.end(RELEASED)
+      attempt.cancel('the worker has closed')
     }
     this.#running.clear()
     this.#wake()
-  }
-
-  #failUnlessPassing(error: unknown): void {
-    const isPassing =
-      error instanceof SlotcastError &&
-      (error.retryable || error.code === 'INDOUBT' || PASSING.test(error.message))
-    if (isPassing) return
-    this.#fault ??= error
-    this.#stopTaking()
-  }
-
-  #stopTaking(): void {
-    this.#closing.abort()
-    void this.#consumer?.stop()
   }
 
   async #until(holds: () => boolean): Promise<void> {
@@ -205,4 +194,24 @@ export class Worker {
         this.#wake = resolve
       })
   }
+}
+
+/** The work is done, so a result that cannot be sent must not make it run again. */
+function doneWith(attempt: Attempt, result: unknown): Outcome {
+  try {
+    return { $case: 'done', value: jsonBytesOf('it', result, RESULT_BYTES_MAX) }
+  } catch (error) {
+    const value = reasonOf(error).slice(0, REASON_LENGTH_MAX)
+    warn(`${attempt.title} is done, but its result is dropped: ${value}`)
+    return { $case: 'doneWithoutResult', value }
+  }
+}
+
+function outcomeOf(error: unknown): Outcome {
+  if (error instanceof RetryLater) return { $case: 'released', value: durationOf(error.delayMs) }
+  const { name } = (error ?? {}) as Partial<Error>
+  const text = reasonOf(error)
+  const needsType = typeof name === 'string' && BUG.test(name) && text !== name
+  const value = (needsType ? `${name}: ${text}` : text).slice(0, REASON_LENGTH_MAX)
+  return { $case: error instanceof UnrecoverableError ? 'rejected' : 'failed', value }
 }

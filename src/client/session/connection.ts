@@ -74,6 +74,26 @@ export class Connection {
     return call
   }
 
+  /** False: no call can have reached the node. */
+  get wasMade(): boolean {
+    return this.#waiting === null
+  }
+
+  /** Makes a unary call. `ended` is called later, also after a cancellation. */
+  ask<Q, A>(
+    { path, requestSerialize, responseDeserialize }: Method<Q, A>,
+    request: Q,
+    ended: (error: Error | null, answer?: A) => void,
+  ): { cancel(): void } {
+    return this.#client.makeUnaryRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      request,
+      ended,
+    )
+  }
+
   /** Closes the connection, whose calls must have been cancelled. */
   close(): void {
     this.#client.close()

@@ -4,14 +4,14 @@ import { Client, InterceptingCall, type Interceptor, Metadata, status } from '@g
 import type { Credentials } from '../credentials.ts'
 import { mayUseProxy } from './proxy.ts'
 
-const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 /** Flow-control windows of a stream and of the connection. The default of 64 KiB is full after a few milliseconds. */
 const WINDOW_BYTES = 1024 * 1024
 const KEEPALIVE_MS = 10_000
 const KEEPALIVE_TIMEOUT_MS = 3_000
 
 const CHANNEL_OPTIONS = {
-  'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
+  // A node bounds its replies, with a clear error. A limit here would break the session, and all of its calls.
+  'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
   'grpc-node.flow_control_window': WINDOW_BYTES,
   // A shared connection would have a backoff of its own, in addition to the client's.

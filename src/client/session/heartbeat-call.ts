@@ -21,7 +21,7 @@ export class HeartbeatCall<Q, A> {
   readonly #host: HeartbeatCallHost<A>
   readonly #stream: ClientDuplexStream<Q, A>
   readonly #connection: Connection
-  readonly #watch: NodeJS.Timeout
+  #watch: NodeJS.Timeout | undefined
   #readingSince = performance.now()
   #isPaused = false
   #isOver = false
@@ -41,8 +41,14 @@ export class HeartbeatCall<Q, A> {
       },
       broke: reason => this.#break(reason),
     })
-    const limitMs = heartbeatMs * BEATS_OF_SILENCE
-    this.#watch = setInterval(() => this.#listen(limitMs), heartbeatMs / LISTENS_A_BEAT)
+    this.expectWithin(heartbeatMs * BEATS_OF_SILENCE)
+  }
+
+  /** From now on, a longer silence breaks the call. */
+  expectWithin(limitMs: number): void {
+    clearInterval(this.#watch)
+    const everyMs = limitMs / BEATS_OF_SILENCE / LISTENS_A_BEAT
+    this.#watch = setInterval(() => this.#listen(limitMs), everyMs)
   }
 
   get isOver(): boolean {

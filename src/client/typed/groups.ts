@@ -3,7 +3,7 @@
 import { checkWhole } from '../arguments.ts'
 import { type Entry, entriesOf, itemsOf, namedOf, streamsOf } from '../entry.ts'
 import { ReplyError } from '../errors.ts'
-import type { CallOptions, Executor } from '../executor.ts'
+import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
 import type { Word } from '../session/call.ts'
 import { type DeadLetter, deadLetterOf } from './dead-letter.ts'
 import {
@@ -17,6 +17,7 @@ import {
 const REDRIVE_COUNT = 100
 /** Dead letters that one command searches, if they have 16 KiB each. It searches 10,000 small ones. */
 const REDRIVE_SEARCHED = 1_000
+const TOO_LARGE = 'ERR the reply is too large'
 
 export type Pending = {
   readonly id: string
@@ -86,8 +87,27 @@ export class Groups {
     const settings = await this.#executor.execute(['XINFO', 'SETTINGS', key, group], asBytes)
     const letters = namedOf(settings).get('deadletter') as Buffer | null
     if (letters === null) return []
-    const args = ['XRANGE', letters, after === undefined ? '-' : `(${after}`, '+', 'COUNT', count]
-    return entriesOf(await this.#executor.execute(args, asBytes)).map(deadLetterOf)
+    return (await this.#range(letters, after, count, asBytes)).map(deadLetterOf)
+  }
+
+  /** Reads in halves what is too large for one reply. */
+  async #range(
+    key: Word,
+    after: string | undefined,
+    count: number,
+    options: ExecuteOptions,
+  ): Promise<Entry[]> {
+    const args = ['XRANGE', key, after === undefined ? '-' : `(${after}`, '+', 'COUNT', count]
+    try {
+      return entriesOf(await this.#executor.execute(args, options))
+    } catch (error) {
+      if (!(count > 1 && error instanceof ReplyError && error.message.startsWith(TOO_LARGE)))
+        throw error
+    }
+    const half = Math.floor(count / 2)
+    const first = await this.#range(key, after, half, options)
+    if (first.length < half) return first
+    return first.concat(await this.#range(key, first.at(-1)?.id, count - half, options))
   }
 
   /**

@@ -1,0 +1,170 @@
+// Adds jobs by commands of the producer session, which are done once and in the order of their calls.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { NOT_UPGRADED } from '../../base/error-texts.ts'
+import { AbortedError, ReplyError, SlotcastError } from '../errors.ts'
+import type { CallOptions, Executor } from '../executor.ts'
+import { Fifo } from '../session/fifo.ts'
+import { SHARD_WINDOW } from '../session/window.ts'
+import { companionKeyOf } from '../typed/companion-key.ts'
+import type { AddedJob, PreparedJob } from './new-job.ts'
+import { reasonOf } from './payload.ts'
+
+/** Of the data that one `addMany` has on its way. One job may exceed it. */
+const OPEN_LENGTH_MAX = 4 * 1024 * 1024
+const CROWDED_MS = 10
+/**
+ * XADD JOB or, below cluster version 11, what release 0.3 does. A second command after a refusal would let later jobs
+ * overtake. The reply has a third item if JOB was refused.
+ */
+const ADD_AT_ANY_LEVEL = `local reply = redis.pcall('XADD', KEYS[1], 'JOB', ARGV[1], unpack(ARGV, 3))
+local text = reply.err or ''
+if not (text:find('Invalid stream ID', 1, true) or text:find('are upgraded', 1, true)) then return reply end
+local first = redis.call('GET', KEYS[2])
+if first then return {first, 1, 1} end
+local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
+redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
+return {added, 0, 1}`
+
+type Added = [entryId: string, isDuplicate: number, isOld?: number]
+
+/** `addMany` has stopped at the error `cause`. */
+export class AddManyError extends SlotcastError {
+  override readonly name = 'AddManyError'
+  /** One for each job that was sent, in their order. The jobs after those were not added. */
+  readonly outcomes: readonly (AddedJob | Error)[]
+
+  constructor(outcomes: readonly (AddedJob | Error)[], cause: unknown) {
+    const added = outcomes.filter(each => !(each instanceof Error)).length
+    super('ADDMANY', `addMany has stopped after ${added} jobs: ${reasonOf(cause)}`, false, cause)
+    this.outcomes = outcomes
+  }
+}
+
+export class Adder {
+  readonly #executor: Executor
+  readonly #hasRoom: () => boolean
+  /** How the last job with an `id` was added. */
+  #way: 'unknown' | 'script' | 'command' = 'unknown'
+
+  /** @param hasRoom whether the client can take another call of `addMany` */
+  constructor(executor: Executor, hasRoom: () => boolean) {
+    this.#executor = executor
+    this.#hasRoom = hasRoom
+  }
+
+  async add(job: PreparedJob, { deadlineMs, signal }: CallOptions): Promise<AddedJob> {
+    const { to, id, prefix, words, novelty } = job
+    const call = { deadlineMs, signal } as CallOptions
+    try {
+      if (id === undefined) {
+        const entryId = prefix + (await this.#executor.execute(['XADD', to.name, ...words], call))
+        return { id: entryId, entryId, duplicate: false }
+      }
+      const [entryId, isDuplicate, isOld] = await this.#addOnce(job, call)
+      this.#way = isOld ? 'script' : 'command'
+      return { id, entryId, duplicate: isDuplicate === 1 }
+    } catch (error) {
+      if (novelty === null || !isTooOld(error)) throw error
+      throw new ReplyError(`${NOT_UPGRADED.text()}: ${novelty} needs cluster version 11`)
+    }
+  }
+
+  #addOnce(job: PreparedJob, call: CallOptions): Promise<Added> {
+    if (job.novelty !== null) return this.#byCommand(job, call)
+    if (this.#way === 'command')
+      return this.#byCommand(job, call).catch(error =>
+        isTooOld(error) ? this.#byScript(job, call) : Promise.reject(error),
+      )
+    return this.#byScript(job, call).catch(refusal => {
+      if (refusal?.code !== 'NOPERM') throw refusal
+      return this.#byCommand(job, call).catch(error => {
+        throw isTooOld(error) ? refusal : error
+      })
+    })
+  }
+
+  #byCommand({ to, words }: PreparedJob, call: CallOptions): Promise<Added> {
+    const args = ['XADD', to.name, 'JOB', to.rememberIdsMs, ...words]
+    return this.#executor.execute(args, call) as Promise<Added>
+  }
+
+  #byScript({ to, id, prefix, words }: PreparedJob, call: CallOptions): Promise<Added> {
+    const keys = [to.name, companionKeyOf(to.name, `id:${id}`)]
+    const args = ['EVAL', ADD_AT_ANY_LEVEL, 2, ...keys, to.rememberIdsMs, prefix, ...words]
+    return this.#executor.execute(args, call) as Promise<Added>
+  }
+
+  /** The signal only stops further jobs, so that it leaves none in doubt. */
+  async addMany<T>(
+    jobs: Iterable<T> | AsyncIterable<T>,
+    { signal, ...call }: CallOptions,
+    prepare: (job: T) => PreparedJob | Promise<PreparedJob>,
+  ): Promise<AddedJob[]> {
+    const batch = new Batch(signal)
+    try {
+      for await (const each of jobs) {
+        const job = await prepare(each)
+        while (batch.goesOn() && (batch.isFull || !this.#hasRoom())) await batch.collect()
+        if (!batch.goesOn()) break
+        batch.push(job.dataLength, this.add(job, call))
+        // It is sent again if the user may run no scripts, and later jobs must not overtake it.
+        if (job.id !== undefined && this.#way === 'unknown') await batch.collectAll()
+      }
+    } catch (error) {
+      batch.errors.push(error)
+    }
+    await batch.collectAll()
+    if (batch.errors.length > 0) throw new AddManyError(batch.outcomes, batch.errors[0])
+    return batch.outcomes as AddedJob[]
+  }
+}
+
+/** The jobs that one `addMany` has sent. */
+class Batch {
+  readonly outcomes: (AddedJob | Error)[] = []
+  readonly errors: unknown[] = []
+  readonly #signal: AbortSignal | undefined
+  readonly #open = new Fifo<{ length: number; outcome: Promise<AddedJob | Error> }>()
+  #openLength = 0
+
+  constructor(signal: AbortSignal | undefined) {
+    this.#signal = signal
+  }
+
+  get isFull(): boolean {
+    return this.#open.length >= SHARD_WINDOW || this.#openLength >= OPEN_LENGTH_MAX
+  }
+
+  goesOn(): boolean {
+    if (this.#signal?.aborted) this.errors.push(new AbortedError(this.#signal.reason))
+    return this.errors.length === 0
+  }
+
+  push(length: number, added: Promise<AddedJob>): void {
+    const outcome = added.catch((error: Error) => {
+      this.errors.push(error)
+      return error
+    })
+    this.#open.push({ length, outcome })
+    this.#openLength += length
+  }
+
+  /** Waits for the oldest job, or a moment if there is none. */
+  async collect(): Promise<void> {
+    const oldest = this.#open.shift()
+    if (oldest === undefined) return await sleep(CROWDED_MS)
+    this.outcomes.push(await oldest.outcome)
+    this.#openLength -= oldest.length
+  }
+
+  async collectAll(): Promise<void> {
+    while (this.#open.length > 0) await this.collect()
+  }
+}
+
+/** A node of release 0.3 takes an option that it does not know for the entry's ID. */
+function isTooOld(error: unknown): boolean {
+  if (!(error instanceof ReplyError)) return false
+  return NOT_UPGRADED.matches(error.message) || error.message.includes('Invalid stream ID')
+}

@@ -1,0 +1,162 @@
+// The unary calls of JobService. Each tries node after node until its deadline.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { clientErrorOf } from '../../base/errors.ts'
+import {
+  AbortedError,
+  ClosedError,
+  DeadlineError,
+  InDoubtError,
+  QueueFullError,
+} from '../errors.ts'
+import type { CallOptions } from '../executor.ts'
+import type { ClientSettings } from '../options.ts'
+import type { ClusterMap } from '../routes/cluster-map.ts'
+import { Connection, type Method } from '../session/connection.ts'
+import { NodeSearch } from './node-search.ts'
+
+/** How often open calls are checked for their deadlines, signals and silent nodes. */
+const CHECK_MS = 50
+
+type OfQueue = { readonly queue: string }
+type Line = { readonly connection: Connection; calls: number }
+type Outcome<A> = { readonly answer: A } | { readonly error: Error; readonly wasSent: boolean }
+
+type Plan<Q, A> = {
+  readonly method: Method<Q, A>
+  readonly request: Q
+  readonly isRepeatable: boolean
+  /** `blocksMs`: how long the node may wait before it answers. */
+  readonly options: CallOptions & { readonly blocksMs?: number }
+}
+type Call<Q, A> = Plan<Q, A> & { readonly endsAt: number; lastError?: Error }
+
+export class JobCalls {
+  readonly #clusterMap: ClusterMap
+  readonly #settings: ClientSettings
+  /** Idle ones do not keep the process alive. */
+  readonly #lines = new Map<string, Line>()
+  #open = 0
+  #isClosed = false
+
+  constructor(clusterMap: ClusterMap, settings: ClientSettings) {
+    this.#clusterMap = clusterMap
+    this.#settings = settings
+  }
+
+  /** For a call that is safe to repeat. */
+  repeating<Q extends OfQueue, A>(
+    method: Method<Q, A>,
+    request: Q,
+    options: Plan<Q, A>['options'],
+  ): Promise<A> {
+    return this.#call({ method, request, options, isRepeatable: true })
+  }
+
+  /** @throws InDoubtError rather than repeat what may have been done */
+  once<Q extends OfQueue, A>(method: Method<Q, A>, request: Q, options: CallOptions): Promise<A> {
+    return this.#call({ method, request, options, isRepeatable: false })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const address of this.#lines.keys()) this.#retire(address)
+  }
+
+  async #call<Q extends OfQueue, A>(plan: Plan<Q, A>): Promise<A> {
+    const { maxQueued, deadlineMs } = this.#settings
+    if (this.#open >= maxQueued) throw new QueueFullError(maxQueued)
+    const endsAt = performance.now() + (plan.options.deadlineMs ?? deadlineMs)
+    // Without a listener, an idle client may stop following the slot map.
+    const unwatch = this.#clusterMap.onTopology(() => {})
+    this.#open += 1
+    try {
+      return await this.#persist({ ...plan, endsAt })
+    } finally {
+      this.#open -= 1
+      unwatch()
+    }
+  }
+
+  async #persist<Q extends OfQueue, A>(call: Call<Q, A>): Promise<A> {
+    const search = new NodeSearch(this.#clusterMap, call.request.queue)
+    while (this.#endOf(call) === null) {
+      const address = search.next()
+      const outcome = await this.#attempt(call, address, this.#settings.silenceMs * search.patience)
+      if ('answer' in outcome) {
+        search.succeeded(address)
+        return outcome.answer
+      }
+      const isOver = this.#endOf(call) !== null
+      const reply = isOver ? null : search.failed(address, outcome.error)
+      const error = reply ?? outcome.error
+      const mayBeDone = reply ? clientErrorOf(reply.message).retry === 'unknown' : outcome.wasSent
+      if (mayBeDone && !call.isRepeatable)
+        throw new InDoubtError(`the outcome at ${address} is unknown: ${error.message}`, error)
+      if (reply?.retryable === false) throw reply
+      if (isOver) break
+      if (reply === null) this.#retire(address)
+      call.lastError = error
+      await sleep(Math.max(0, Math.min(search.pauseMs, call.endsAt - performance.now())))
+    }
+    throw this.#endOf(call)
+  }
+
+  /** Why the call is given up; null: it goes on. */
+  #endOf<Q, A>({ options: { signal }, endsAt, lastError }: Call<Q, A>): Error | null {
+    if (this.#isClosed) return new ClosedError()
+    if (signal?.aborted) return new AbortedError(signal.reason)
+    if (performance.now() < endsAt) return null
+    const why = lastError?.message ?? 'no answer came'
+    return new DeadlineError(`the deadline passed: ${why}`, lastError)
+  }
+
+  async #attempt<Q, A>(call: Call<Q, A>, address: string, silenceMs: number): Promise<Outcome<A>> {
+    const line = this.#lineTo(address)
+    const { connection } = line
+    const since = performance.now()
+    const isSilent = (): boolean => {
+      if (!connection.wasMade) return performance.now() - since > silenceMs
+      const owedSince = Math.max(since + (call.options.blocksMs ?? 0), connection.heardAt)
+      return call.isRepeatable && performance.now() - owedSince > silenceMs
+    }
+    let timer: NodeJS.Timeout | undefined
+    line.calls += 1
+    const outcome = await new Promise<Outcome<A>>(resolve => {
+      const end = (error: Error | null, answer?: A): void =>
+        resolve(error ? { error, wasSent: connection.wasMade } : { answer: answer as A })
+      const asked = connection.ask(call.method, call.request, end)
+      let strikes = 0
+      timer = setInterval(() => {
+        const error = this.#endOf(call) ?? (isSilent() ? new Error(`${address} is silent`) : null)
+        strikes = error === null ? 0 : strikes + 1
+        // The answer may have come while this process was busy: it is read first.
+        if (strikes < 2) return
+        end(error)
+        asked.cancel()
+      }, CHECK_MS)
+    })
+    clearInterval(timer)
+    line.calls -= 1
+    if (line.calls > 0) return outcome
+    if (this.#lines.get(address) !== line) connection.close()
+    else if (!connection.wasMade) this.#retire(address)
+    return outcome
+  }
+
+  #lineTo(address: string): Line {
+    const known = this.#lines.get(address)
+    if (known && !known.connection.isLeaving && !known.connection.isBroken) return known
+    this.#retire(address)
+    const line = { connection: new Connection(address, this.#settings.credentials), calls: 0 }
+    this.#lines.set(address, line)
+    return line
+  }
+
+  /** The connection takes no more calls, and is closed after its last one. */
+  #retire(address: string): void {
+    const line = this.#lines.get(address)
+    this.#lines.delete(address)
+    if (line?.calls === 0) line.connection.close()
+  }
+}

@@ -1,0 +1,120 @@
+// A job to add: its options, and its arguments of XADD.
+
+import { checkFlag, checkText, checkWhole } from '../arguments.ts'
+import { UsageError } from '../errors.ts'
+import type { CallOptions } from '../executor.ts'
+import { OptionNames } from '../option-names.ts'
+import { addContextWords, type Propagator } from '../propagator.ts'
+import type { Word } from '../session/call.ts'
+import { type AppendOptions, addDeliveryWords } from '../typed/append-options.ts'
+import { encode, type Schema } from './payload.ts'
+import { SETTING_HINTS } from './queue-settings.ts'
+
+/** Jobs wait in another stream, whose IDs may equal those of the queue. */
+export const LATER = 'later:'
+
+type JobOptions = Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
+  /** A job with an `id` that the queue remembers is not added again. Not with `every`. */
+  readonly id?: string
+  /** Jobs with the same value run one at a time, in the order of their arrival. */
+  readonly order?: string
+  /** An attempt fails after this time. Default: that of the queue. */
+  readonly timeoutMs?: number
+  /** Stores the handler's result for `get` and `wait`. Only with `id`. */
+  readonly keepResult?: boolean
+  /** Leaves out an arrival while the last one waits. Only with `every`. */
+  readonly skipIfWaiting?: boolean
+}
+
+export type AddOptions = CallOptions & JobOptions
+export type NewJob<Input = unknown> = JobOptions & { readonly data: Input }
+
+export type AddedJob = {
+  /** The `id` that it was given, or else `entryId`. */
+  readonly id: string
+  /** What `add` returns. */
+  readonly entryId: string
+  /** It was not added, because the queue remembers its `id`. */
+  readonly duplicate: boolean
+}
+
+export type Destination = {
+  readonly name: string
+  readonly schema: Schema<unknown> | null
+  readonly rememberIdsMs: number
+  readonly propagator: Propagator | null
+}
+
+export type PreparedJob = {
+  readonly to: Destination
+  readonly id: string | undefined
+  /** What its ID begins with. */
+  readonly prefix: string
+  /** Those after the key and JOB. */
+  readonly words: readonly Word[]
+  readonly dataLength: number
+  /** The option that needs cluster version 11, if any. */
+  readonly novelty: string | null
+}
+
+const ofQueue = (setting: string): string => `give ${setting} to configure or work`
+
+export const JOB_HINTS = {
+  priority: SETTING_HINTS.priority,
+  attempts: ofQueue('maxDeliveries'),
+  maxDeliveries: ofQueue('it'),
+  backoff: ofQueue('backoffMs'),
+  backoffMs: ofQueue('it'),
+  removeOnComplete: ofQueue('keepFinished'),
+  jobId: 'use id',
+  repeat: 'use every',
+} as const
+const EVERY_NAMES = new OptionNames<Required<JobOptions>['every']>('every', {
+  name: true,
+  rule: true,
+})
+
+/** @returns a promise only if the schema is asynchronous @throws UsageError */
+export function prepare(
+  to: Destination,
+  data: unknown,
+  options: JobOptions,
+): PreparedJob | Promise<PreparedJob> {
+  check(options)
+  const json = encode(data, to.schema)
+  if (typeof json === 'string') return withJson(to, json, options)
+  return json.then(text => withJson(to, text, options))
+}
+
+function withJson(to: Destination, json: string, options: JobOptions): PreparedJob {
+  const { id, order, delayMs, at, every, timeoutMs, keepResult, skipIfWaiting } = options
+  const words: Word[] = []
+  addDeliveryWords(words, { delayMs, at, every })
+  const prefix = words.length === 0 ? '' : LATER
+  if (skipIfWaiting) words.push('SKIP')
+  words.push('*', 'data', json)
+  if (id !== undefined) words.push('id', id)
+  if (order !== undefined) words.push('order', order)
+  if (timeoutMs !== undefined) words.push('timeout-ms', timeoutMs)
+  if (keepResult) words.push('keep-result', 1)
+  // Another context would be other fields, which replace the schedule.
+  if (every === undefined) addContextWords(words, to.propagator)
+  const novelty = keepResult ? 'a result' : skipIfWaiting ? 'skipIfWaiting' : null
+  return { to, id, prefix, words, dataLength: json.length, novelty }
+}
+
+function check({ id, order, every, timeoutMs, keepResult, skipIfWaiting }: JobOptions): void {
+  checkText('id', id)
+  checkText('order', order)
+  checkWhole('timeoutMs', timeoutMs, 1)
+  checkFlag('keepResult', keepResult)
+  checkFlag('skipIfWaiting', skipIfWaiting)
+  if (keepResult && id === undefined) throw new UsageError('keepResult needs an id')
+  if (skipIfWaiting && every === undefined) throw new UsageError('skipIfWaiting needs every')
+  if (every === undefined) return
+  EVERY_NAMES.check(every)
+  checkText('every.name', every.name ?? '')
+  if (typeof every.rule !== 'number') checkText('every.rule', every.rule ?? '')
+  if (id !== undefined)
+    throw new UsageError('a recurring job cannot have an id; every.name identifies it')
+}

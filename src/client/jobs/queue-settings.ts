@@ -1,0 +1,107 @@
+// The settings of a queue, and their message. Times are in milliseconds.
+
+import type * as wire from '../../gen/slotcast/v1/job.ts'
+import { checkFlag, checkWhole } from '../arguments.ts'
+import { durationOf, msOf } from '../consume/duration.ts'
+import { UsageError } from '../errors.ts'
+import { OptionNames } from '../option-names.ts'
+
+const LEASE_MS_MIN = 100
+const UINT32_MAX = 0xffff_ffff
+const KEEP_ALL = -1n
+
+export type QueueSettings = {
+  /** How long the jobs of a dead worker wait for another. Default: 30,000. */
+  readonly leaseMs?: number
+  /** A job that fails this often becomes a dead letter. 0: never. Default: 5. */
+  readonly maxDeliveries?: number
+  /** The wait after the first failure, which then doubles, and the longest wait. Default: 1,000 and 60,000. */
+  readonly backoffMs?: readonly [min: number, max: number]
+  /** All workers together begin on average `count` jobs in `perMs`. Default: null, no limit. */
+  readonly rate?: Rate | null
+  /** Finished jobs are deleted while the stream is longer than this. `Infinity` keeps all. Default: 0. */
+  readonly keepFinished?: number
+  /** An attempt fails after this time, unless the job has its own limit. Default: 0, no limit. */
+  readonly timeoutMs?: number
+  /** Workers get no jobs. */
+  readonly paused?: boolean
+}
+
+type Rate = { readonly count: number; readonly perMs: number }
+
+/** Those that a worker may have too. */
+export const SETTING_NAMES = {
+  leaseMs: true,
+  maxDeliveries: true,
+  backoffMs: true,
+  rate: true,
+  keepFinished: true,
+  timeoutMs: true,
+} as const
+export const SETTING_HINTS = {
+  attempts: 'use maxDeliveries',
+  limiter: 'use rate',
+  lockDuration: 'use leaseMs',
+  removeOnComplete: 'use keepFinished',
+  priority: 'use a queue for each priority, and give them all to client.work',
+} as const
+const RATE_NAMES = new OptionNames<Rate>('rate', { count: true, perMs: true })
+
+/** Has only the given settings. @throws UsageError */
+export function settingsMessageOf(settings: QueueSettings): wire.QueueSettings {
+  const { leaseMs, maxDeliveries, backoffMs, rate, keepFinished, timeoutMs, paused } = settings
+  checkWhole('leaseMs', leaseMs, LEASE_MS_MIN)
+  checkCount('maxDeliveries', maxDeliveries, 0)
+  checkWhole('timeoutMs', timeoutMs)
+  checkFlag('paused', paused)
+  if (keepFinished !== Infinity) checkWhole('keepFinished', keepFinished)
+  return {
+    lease: ifGiven(leaseMs, durationOf),
+    maxDeliveries,
+    backoff: ifGiven(backoffMs, backoffOf),
+    rate: ifGiven(rate, rateOf),
+    keepFinished: keepFinished === Infinity ? KEEP_ALL : ifGiven(keepFinished, BigInt),
+    timeout: ifGiven(timeoutMs, durationOf),
+    paused,
+  }
+}
+
+export function settingsIn(message: wire.QueueSettings): Required<QueueSettings> {
+  const { lease, maxDeliveries = 0, backoff, rate, keepFinished, timeout, paused = false } = message
+  const ms = (duration: typeof lease): number => ifGiven(duration, msOf) ?? 0
+  return {
+    leaseMs: ms(lease),
+    maxDeliveries,
+    backoffMs: [ms(backoff?.min), ms(backoff?.max)],
+    rate: rate?.count ? { count: rate.count, perMs: ms(rate.period) } : null,
+    keepFinished: keepFinished === KEEP_ALL ? Infinity : Number(keepFinished ?? 0),
+    timeoutMs: ms(timeout),
+    paused,
+  }
+}
+
+function ifGiven<T, U>(value: T | undefined, convert: (value: T) => U): U | undefined {
+  return value === undefined ? undefined : convert(value)
+}
+
+function checkCount(name: string, value: number | undefined, least: number): void {
+  checkWhole(name, value, least)
+  if ((value ?? 0) > UINT32_MAX) throw new UsageError(`${name} is too large`)
+}
+
+function backoffOf(backoffMs: readonly [number, number]): wire.QueueSettings['backoff'] {
+  if (!Array.isArray(backoffMs) || backoffMs.length !== 2)
+    throw new UsageError('backoffMs must be [min, max]')
+  const [min = Number.NaN, max = Number.NaN] = backoffMs
+  checkWhole('backoffMs[0]', min)
+  checkWhole('backoffMs[1]', max, min)
+  return { min: durationOf(min), max: durationOf(max) }
+}
+
+function rateOf(rate: Rate | null): wire.QueueSettings['rate'] {
+  if (rate === null) return { count: 0, period: undefined }
+  RATE_NAMES.check(rate)
+  checkCount('rate.count', rate.count ?? Number.NaN, 1)
+  checkWhole('rate.perMs', rate.perMs ?? Number.NaN, 1)
+  return { count: rate.count, period: durationOf(rate.perMs) }
+}

@@ -1,0 +1,104 @@
+// What a queue tells of its jobs, and how callers name one. Times are Unix ms.
+
+import type * as wire from '../../gen/slotcast/v1/job.ts'
+import type { JobServiceDescribeResponse } from '../../gen/slotcast/v1/job_service.ts'
+import { checkText } from '../arguments.ts'
+import { msOf } from '../consume/duration.ts'
+import { UsageError } from '../errors.ts'
+import { storedValueOf } from './payload.ts'
+import { type QueueSettings, settingsIn } from './queue-settings.ts'
+
+/** In the order of job.proto, from 1. */
+const STATES = ['delayed', 'waiting', 'running', 'done', 'dead'] as const
+
+export type JobState = (typeof STATES)[number]
+
+/** What the job lacks is undefined. So are stored values that are not JSON. */
+export type JobStatus = {
+  readonly id: string | undefined
+  /** After `later:` or `dead:` if it is in such a stream. It changes when the job moves. */
+  readonly entryId: string
+  readonly state: JobState
+  /** No schema has checked it. It goes with the entry of a finished job. */
+  readonly data: unknown
+  readonly order: string | undefined
+  /** How many attempts have begun. */
+  readonly deliveries: number
+  readonly progress: unknown
+  readonly result: unknown
+  /** The reason of its last failure. If it is done: why its result was dropped. */
+  readonly error: string | undefined
+  /** The worker that has it, or had it last. */
+  readonly worker: string | undefined
+  readonly times: Readonly<
+    Record<'addedAt' | 'dueAt' | 'startedAt' | 'endedAt', number | undefined>
+  >
+}
+
+/** An `id`, or a job from `list` or `addMany`. */
+export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<JobStatus>)
+
+export type Schedule = {
+  readonly name: string
+  readonly rule: string | number
+  readonly data: unknown
+  readonly dueAt: number | undefined
+}
+
+export type QueueDescription = {
+  /** `done` includes the jobs that are forgotten. */
+  readonly counts: Readonly<Record<JobState | 'schedules', number>>
+  /** Null until a worker or `configure` has set up the queue. */
+  readonly settings: Required<QueueSettings> | null
+}
+
+export function stateNumberOf(state: JobState): wire.JobState {
+  if (!STATES.includes(state)) throw new UsageError(`state must be one of ${STATES.join(', ')}`)
+  return (STATES.indexOf(state) + 1) as wire.JobState
+}
+
+export function selectorOf(job: JobName): wire.JobSelector {
+  if (typeof job !== 'object' || job === null) {
+    checkText('id', job ?? '')
+    return { by: { $case: 'id', value: job } }
+  }
+  // Its entry is probably deleted.
+  if (job.state === 'done' && job.id !== undefined) return selectorOf(job.id)
+  checkText('the entryId of a listed job', job.entryId ?? '')
+  return { by: { $case: 'entry', value: job.entryId } }
+}
+
+export function statusOf(job: wire.Job): JobStatus {
+  return {
+    id: job.id || undefined,
+    entryId: job.entry,
+    state: STATES[job.state - 1] as JobState,
+    data: storedValueOf(job.data),
+    order: job.order || undefined,
+    deliveries: job.deliveries,
+    progress: storedValueOf(job.progress),
+    result: storedValueOf(job.result),
+    error: job.error || undefined,
+    worker: job.worker || undefined,
+    times: {
+      addedAt: job.addTime && msOf(job.addTime),
+      dueAt: job.dueTime && msOf(job.dueTime),
+      startedAt: job.startTime && msOf(job.startTime),
+      endedAt: job.endTime && msOf(job.endTime),
+    },
+  }
+}
+
+export function scheduleOf({ schedule, rule, data, dueTime }: wire.Job): Schedule {
+  return {
+    name: schedule,
+    rule: /^\d+$/.test(rule) ? Number(rule) : rule,
+    data: storedValueOf(data),
+    dueAt: dueTime && msOf(dueTime),
+  }
+}
+
+export function descriptionOf({ counts, settings }: JobServiceDescribeResponse): QueueDescription {
+  const numbers = [...STATES, 'schedules' as const].map(name => [name, Number(counts?.[name] ?? 0)])
+  return { counts: Object.fromEntries(numbers), settings: settings ? settingsIn(settings) : null }
+}

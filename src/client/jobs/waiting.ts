@@ -1,0 +1,59 @@
+// Waits for the result of a job, in slices, so that a node that hangs is noticed.
+
+import { type Job, JobState } from '../../gen/slotcast/v1/job.ts'
+import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
+import { durationOf } from '../consume/duration.ts'
+import { DeadlineError, JobError } from '../errors.ts'
+import type { JobCalls } from './job-calls.ts'
+import { storedValueOf } from './payload.ts'
+
+const SLICE_MS = 5_000
+/** For the answer to the last slice. */
+const GRACE_MS = 2_000
+
+export type WaitOptions = {
+  /** Default: no limit. */
+  readonly waitMs?: number
+  readonly signal?: AbortSignal
+}
+
+/** @throws JobError */
+export async function resultOf(
+  calls: JobCalls,
+  queue: string,
+  id: string,
+  options: WaitOptions,
+): Promise<unknown> {
+  const { waitMs = Infinity } = options
+  const endsAt = performance.now() + waitMs
+  const leftMs = (): number => Math.max(0, Math.ceil(endsAt - performance.now()))
+  const late = `has not ended within ${waitMs} ms`
+  const request = {
+    queue,
+    id,
+    // Each attempt has less time left.
+    get timeout() {
+      return durationOf(Math.min(leftMs(), SLICE_MS))
+    },
+  }
+  do {
+    const call = { ...options, deadlineMs: leftMs() + GRACE_MS, blocksMs: SLICE_MS }
+    const { job } = await calls.repeating(JobServiceService.wait, request, call).catch(error => {
+      if (!(error instanceof DeadlineError)) throw error
+      throw new JobError(id, 'timeout', `${late}, as far as is known: ${error.message}`, error)
+    })
+    if (job === undefined)
+      throw new JobError(id, 'unknown', 'is unknown: it was removed, forgotten or never added')
+    if (job.state === JobState.JOB_STATE_DEAD)
+      throw new JobError(id, 'dead', `is dead: ${job.error}`)
+    if (job.state === JobState.JOB_STATE_DONE) return resultIn(job)
+  } while (leftMs() > 0)
+  throw new JobError(id, 'timeout', late)
+}
+
+function resultIn({ id, result, error }: Job): unknown {
+  const value = storedValueOf(result)
+  if (error === '' && (value !== undefined || result.length === 0)) return value
+  const why = error || 'it is not JSON'
+  throw new JobError(id, 'dropped', `is done, but its result was dropped: ${why}`)
+}

@@ -1,0 +1,201 @@
+// A worker's call of JobService.Work. After a break it opens another, which takes over the jobs and their outcomes.
+
+import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
+import type {
+  JobServiceWorkRequest,
+  JobServiceWorkResponse,
+  WorkOpen,
+} from '../../gen/slotcast/v1/work.ts'
+import { msOf } from '../consume/duration.ts'
+import type { ClientSettings } from '../options.ts'
+import type { ClusterMap } from '../routes/cluster-map.ts'
+import { Refusals } from '../routes/refusals.ts'
+import { HeartbeatCall } from '../session/heartbeat-call.ts'
+import { refusalOf } from '../session/refused.ts'
+import { Attempt } from './attempt.ts'
+import { NodeSearch } from './node-search.ts'
+
+/** One result may exceed it. */
+const FRAME_BYTES_SOFT_MAX = 1024 * 1024
+/** How long progress waits for newer progress. */
+const PROGRESS_MS = 100
+const WARN_AFTER_MS = 10_000
+const WARN_EVERY_MS = 60_000
+
+export interface LinkHost {
+  arrived(attempts: readonly Attempt[]): void
+  /** Called once. @param fault null: it has drained */
+  ended(fault: Error | null): void
+}
+
+export function warn(text: string): void {
+  process.emitWarning(text, { code: 'SLOTCAST_WORKER' })
+}
+
+function emptyFrame(): JobServiceWorkRequest {
+  return { open: undefined, running: [], progress: [], outcomes: [], drain: false }
+}
+
+export class WorkLink {
+  readonly #settings: ClientSettings
+  readonly #open: WorkOpen
+  readonly #host: LinkHost
+  readonly #search: NodeSearch
+  readonly #refusals: Refusals
+  readonly #unwatch: () => void
+  /** The attempts that are not confirmed, by token. */
+  readonly #held = new Map<string, Attempt>()
+  /** Those with news for the present call. */
+  readonly #unsent = new Set<Attempt>()
+  #call: HeartbeatCall<JobServiceWorkRequest, JobServiceWorkResponse> | null = null
+  /** The present call has sent a frame. */
+  #isHeard = false
+  #wasReady = false
+  #isPinged = false
+  #isScheduled = false
+  #isDraining = false
+  #isOver = false
+  /** Null: the last call has become ready. */
+  #warnAt: number | null = null
+  #connectTimer: NodeJS.Timeout | undefined
+  #progressTimer: NodeJS.Timeout | undefined
+
+  constructor(clusterMap: ClusterMap, settings: ClientSettings, open: WorkOpen, host: LinkHost) {
+    this.#settings = settings
+    this.#open = open
+    this.#host = host
+    this.#search = new NodeSearch(clusterMap, open.queues[0] as string)
+    this.#refusals = new Refusals(settings.deadlineMs)
+    // Without a listener, an idle client may stop following the slot map.
+    this.#unwatch = clusterMap.onTopology(() => {})
+    queueMicrotask(() => this.#connect())
+  }
+
+  /** Asks for no more jobs, and ends once all outcomes are confirmed. */
+  drain(): void {
+    this.#isDraining = true
+    if (this.#call === null && this.#held.size === 0) this.end(null)
+    else this.#schedule()
+  }
+
+  end(fault: Error | null): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    clearTimeout(this.#connectTimer)
+    this.#call?.close()
+    this.#call = null
+    this.#unwatch()
+    this.#host.ended(fault)
+  }
+
+  #connect(): void {
+    if (this.#isOver) return
+    const { credentials, silenceMs } = this.#settings
+    const address = this.#search.next()
+    const heartbeatMs = (silenceMs * this.#search.patience) / 2
+    this.#isHeard = false
+    this.#call = new HeartbeatCall(address, credentials, JobServiceService.work, heartbeatMs, {
+      received: frame => this.#received(address, frame),
+      broke: reason => this.#broke(address, reason),
+    })
+    for (const attempt of this.#held.values()) this.#unsent.add(attempt)
+    this.#flush({ ...this.#open, held: [...this.#held.keys()], resumes: this.#wasReady })
+  }
+
+  #received(address: string, frame: JobServiceWorkResponse): void {
+    if (!this.#isHeard) this.#refusals.record(address, null)
+    this.#isHeard = true
+    if (frame.ready) {
+      this.#wasReady = true
+      this.#warnAt = null
+      this.#search.succeeded(address)
+    }
+    if (frame.ping !== undefined) {
+      this.#call?.expectWithin(msOf(frame.ping))
+      this.#isPinged = true
+      this.#schedule()
+    }
+    for (const text of frame.warnings) warn(text)
+    for (const token of frame.confirmed) this.#held.delete(token)
+    const attempts = frame.jobs.map(job => new Attempt(job, this.#changed))
+    for (const attempt of attempts) this.#held.set(attempt.leased.token, attempt)
+    for (const { token, reason } of frame.cancelled) this.#cancel(token, reason)
+    if (attempts.length > 0) this.#host.arrived(attempts)
+  }
+
+  #cancel(token: string, reason: string): void {
+    const attempt = this.#held.get(token)
+    if (attempt?.outcome !== null || attempt.isCancelled) return
+    if (reason !== 'removed') warn(`${attempt.title} is cancelled: ${reason}`)
+    attempt.cancel(reason)
+  }
+
+  #broke(address: string, reason: Error): void {
+    this.#call = null
+    const isDrained = this.#isDraining && this.#held.size === 0
+    // Only a call that has failed has a status.
+    const fault = isDrained && !('code' in reason) ? null : this.#faultOf(address, reason)
+    if (fault !== null || isDrained) {
+      this.end(fault)
+      return
+    }
+    const now = performance.now()
+    this.#warnAt ??= now + WARN_AFTER_MS
+    if (now >= this.#warnAt) {
+      this.#warnAt = now + WARN_EVERY_MS
+      const queues = this.#open.queues.join(', ')
+      warn(`no node serves the worker of ${queues}. ${address}: ${reason.message} (still trying)`)
+    }
+    this.#connectTimer = setTimeout(() => this.#connect(), this.#search.pauseMs)
+  }
+
+  /** @returns null: another call may succeed */
+  #faultOf(address: string, reason: Error): Error | null {
+    const reply = this.#search.failed(address, reason)
+    const refusal = refusalOf(reason)
+    // Another node, or a new password, may cure a refused login.
+    if (refusal !== null && !(this.#isHeard && refusal.code === 'NOPERM'))
+      return this.#refusals.record(address, refusal)
+    return reply?.retryable === false ? reply : null
+  }
+
+  readonly #changed = (attempt: Attempt): void => {
+    this.#unsent.add(attempt)
+    if (attempt.outcome !== null) this.#schedule()
+    else this.#progressTimer ??= setTimeout(() => this.#flush(), PROGRESS_MS)
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    setImmediate(() => {
+      this.#isScheduled = false
+      this.#flush()
+    })
+  }
+
+  #flush(open?: WorkOpen): void {
+    clearTimeout(this.#progressTimer)
+    this.#progressTimer = undefined
+    if (this.#call === null) return
+    // The node ignores the tokens whose outcomes it has. Others may still be behind large results.
+    const running = this.#isPinged ? [...this.#held.keys()] : []
+    let frame = { ...emptyFrame(), open, running, drain: this.#isDraining }
+    let bytes = 0
+    for (const { leased, progress, outcome } of this.#unsent) {
+      if (bytes >= FRAME_BYTES_SOFT_MAX) {
+        this.#call.write(frame)
+        frame = emptyFrame()
+        bytes = 0
+      }
+      const { token } = leased
+      if (progress !== null) frame.progress.push({ token, value: progress })
+      if (outcome !== null) frame.outcomes.push({ token, outcome })
+      bytes += token.length + (progress?.length ?? 0)
+      if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
+    }
+    this.#call.write(frame)
+    this.#unsent.clear()
+    this.#isPinged = false
+  }
+}
