@@ -5,8 +5,9 @@ import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
-import { connect } from '../../src/client/index.ts'
+import { connect, UnrecoverableError } from '../../src/client/index.ts'
 import { startCluster } from '../../src/testing/cluster.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import '../support/node-exits.ts'
 
@@ -75,6 +76,68 @@ describe('the data of jobs', TOGETHER, () => {
   })
 })
 
+describe('many jobs, and their results', TOGETHER, () => {
+  const numbered = length =>
+    Array.from({ length }, (_, data) => ({ data, ...(data % 2 && { id: `${data}` }) }))
+
+  test('addMany waits for room, and keeps the order for a user without scripts', async t => {
+    await client.command('ACL', 'SETUSER', 'adder', 'on', '>pw', '~bulk*', '+xadd')
+    const own = await connect(url.replace('//', '//adder:pw@'), {
+      connectMs: 30_000,
+      maxQueued: 20,
+    })
+    t.after(() => own.close())
+    const fill = async name => {
+      const added = await own.queue(name).addMany(numbered(100).values())
+      assert.equal(added.length, 100)
+      assert.deepEqual(
+        added.map(job => job.entryId),
+        (await client.streams.range(name)).map(entry => entry.id),
+      )
+    }
+    await Promise.all(['bulk1', 'bulk2', 'bulk3'].map(fill))
+    await assert.rejects(own.queue('bulk1').get('1'), { code: 'NOPERM' })
+  })
+
+  test('the error of addMany tells which jobs were added', async () => {
+    for (const [name, bad] of Object.entries({
+      unsent: { data: Number.NaN },
+      refused: { data: 0, every: { name: 'n', rule: 'never' } },
+    })) {
+      const jobs = numbered(6).with(3, bad)
+      const { code, outcomes, cause } = await client
+        .queue(name)
+        .addMany(jobs)
+        .catch(error => error)
+      assert.deepEqual([code, outcomes[3]], ['ADDMANY', name === 'unsent' ? undefined : cause])
+      assert.deepEqual(
+        outcomes.flatMap(each => each.entryId ?? []),
+        (await client.streams.range(name)).map(entry => entry.id),
+      )
+    }
+  })
+
+  test('a wait ends with its signal, and with its client', async () => {
+    const own = await connect(url, { connectMs: 30_000 })
+    const queue = own.queue('unworked')
+    await queue.add(1, { id: 'a' })
+    const closed = assert.rejects(queue.wait('a'), { code: 'CLOSED' })
+    await assert.rejects(queue.wait('a', { signal: AbortSignal.timeout(100) }), { code: 'ABORTED' })
+    await own.close()
+    await closed
+    await assert.rejects(queue.work(assert.fail).done, { code: 'CLOSED' })
+  })
+
+  test('a failure is logged, and a bug is stored with its type', async t => {
+    const log = t.mock.method(console, 'error', () => {})
+    const queue = client.queue('buggy')
+    queue.work(job => job.progress(job.data.text), { maxDeliveries: 1 })
+    await assert.rejects(queue.run(null, { id: 'a' }), /is dead: TypeError: Cannot read/)
+    await assert.rejects(queue.run({ text: 'é'.repeat(512) }), /progress has 1026 bytes/)
+    assert.ok(log.mock.calls.some(call => /job "a" of queue buggy,TypeError/.test(call.arguments)))
+  })
+})
+
 describe('the end of a worker', TOGETHER, () => {
   test('close with a timeout hands a job over, although its handler then returns', async () => {
     const queue = client.queue('slow')
@@ -90,7 +153,7 @@ describe('the end of a worker', TOGETHER, () => {
     await worker.done
     const next = Promise.withResolvers()
     queue.work(next.resolve)
-    assert.equal((await next.promise).delivery, 2)
+    assert.equal((await next.promise).delivery, 1)
   })
 
   test('closing the client finishes running jobs, and a worker closes before it has begun', async () => {
@@ -138,8 +201,23 @@ describe('wrong options', TOGETHER, () => {
       [1n, {}, /BigInt/],
       [{ price: Number.NaN }, {}, /price is NaN/],
       [{ tags: new Set([1]) }, {}, /tags is a Map or a Set/],
+      [{ v: Promise.resolve(1) }, {}, /v is of the type Promise/],
+      [[Object.assign(new Error('lost'), { code: 1 })], {}, /0 is of the type Error/],
+      [new ArrayBuffer(1), {}, /it is of the type ArrayBuffer/],
+      [{ v: new URLSearchParams('a=1') }, {}, /URLSearchParams/],
+      [{ v: { toJSON: () => ({ at: new Date('never') }) } }, {}, /at is an invalid Date/],
+      [1, { priority: 1 }, /priority; use a queue for each/],
+      [1, { attempts: 3 }, /attempts; give maxDeliveries to configure or work/],
+      [1, { ttlMs: 3 }, /no option ttlMs\. It has/],
+      [1, { keepResult: true }, /needs an id/],
+      [1, { skipIfWaiting: true }, /needs every/],
     ])
       await assert.rejects(queue.add(data, options), usage(message))
+    await assert.rejects(queue.add('welcome', {}, { delay: 5_000 }), usage(/a job has no name/))
+    await assert.rejects(queue.list('failed').next(), usage(/one of delayed, /))
+    await assert.rejects(queue.remove(7), usage(/id must be a string/))
+    await assert.rejects(queue.configure({ paused: 'no' }), usage(/true or false/))
+    assert.throws(() => client.work('wrong', assert.fail), usage(/must be an array/))
     for (const [options, message] of [
       [{ concurency: 2 }, /did you mean concurrency\?/],
       [{ concurrency: 0 }, /concurrency must be/],
@@ -220,4 +298,41 @@ test('a worker outlasts a job that fails while its deleted queue is made again',
   assert.equal((await failed.promise).message, 'late')
   await worker.close()
   await assert.doesNotReject(worker.done)
+})
+
+test('acks and renewals leave between handlers that block the event loop', async () => {
+  const queue = client.queue('blocking')
+  const jobs = Array.from({ length: 12 }, (_, data) => ({ data, id: `${data}` }))
+  await queue.addMany(jobs)
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)
+  queue.work(block, { concurrency: 12, leaseMs: 3_000, maxDeliveries: 2 })
+  await eventually(async () => (await client.streams.length('blocking')) === 0)
+  const done = await Promise.all(jobs.map(({ id }) => queue.get(id)))
+  for (const job of done)
+    assert.deepEqual([job.state, job.deliveries, !!job.worker], ['done', 1, true])
+  assert.ok(done[11].times.endedAt - done[0].times.endedAt > 2_000)
+})
+
+test('the first worker of a queue drains a full node', async t => {
+  const queue = client.queue('full')
+  await queue.addMany(Array.from({ length: 50 }, (_, data) => ({ data })))
+  const memory = await client.command('INFO', 'memory')
+  const limit = bytes => client.command('CONFIG', 'SET', 'maxmemory', bytes)
+  t.after(() => limit(/^maxmemory:(\d+)/m.exec(memory)[1]))
+  await limit(Number(/^used_memory:(\d+)/m.exec(memory)[1]) + 2 ** 20)
+  const filler = { data: 'x'.repeat(50_000), delayMs: 3_600_000 }
+  await assert.rejects(queue.addMany(Array(200).fill(filler), { deadlineMs: 2_000 }), /OOM/)
+  queue.work(() => {}, { concurrency: 10 })
+  await eventually(async () => (await queue.describe()).counts.done === 50)
+})
+
+test('100 dead letters of 1 MB are listed', { skip: ONLY_FULL }, async () => {
+  const queue = client.queue('large')
+  const data = 'x'.repeat(1_000_000)
+  queue.work(() => Promise.reject(new UnrecoverableError('no')), { concurrency: 4, onFailure() {} })
+  await queue.addMany(Array(100).fill({ data }))
+  await eventually(async () => (await queue.describe()).counts.dead === 100)
+  const letters = await queue.deadLetters({ deadlineMs: 60_000 })
+  assert.equal(new Set(letters.map(letter => letter.id)).size, 100)
+  assert.ok(letters.every(letter => letter.data === data))
 })

@@ -22,8 +22,8 @@ export type Load = {
 }
 
 /** Uses only what the clients of release 0.3 have. */
-export async function plainJobs(cluster, admin, programs): Promise<Load> {
-  const queues = await namesOfShards(cluster, 'shared', 1)
+export async function plainJobs(cluster, admin, programs, prefix = 'shared'): Promise<Load> {
+  const queues = await namesOfShards(cluster, prefix, 1)
   for (const queue of queues) {
     // A group that reads nothing keeps every entry in the stream.
     await admin.groups.create(queue, 'audit')

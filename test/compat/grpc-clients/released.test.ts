@@ -1,6 +1,7 @@
 // The clients of the releases, with the programs that were written for them, work with nodes of this build.
 //
-// SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move.
+// SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move. It also upgrades a cluster under
+// released and present clients. SLOTCAST_CONTRACT_ONLY names one language.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -11,20 +12,23 @@ import { LocalCluster } from '../../chaos/cluster.ts'
 import {
   earlierBuild,
   NO_EARLIER_BUILD,
+  programIn,
   RELEASE_0_3,
   releasesFrom,
 } from '../../support/earlier-build.ts'
-import { IS_FULL } from '../../support/full.ts'
+import { IS_FULL, ONLY_FULL } from '../../support/full.ts'
 import { checkChannels, checkStreams } from './check.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults } from './job-faults.ts'
 import { JobProgram } from './job-program.ts'
-import { go, runIn } from './languages/go.ts'
+import { shareDuringUpgrade, shareQueues } from './job-sharing.ts'
+import { runIn } from './languages/go.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
-import { typescript } from './languages/typescript.ts'
+import { chosenLanguages } from './languages.ts'
 import { Program } from './program.ts'
 
 const HERE = 'test/compat/grpc-clients'
+const ROOT = join(import.meta.dirname, '../../..')
 const WITHIN_MS = 60_000
 const GROUP = 'contract'
 
@@ -34,7 +38,7 @@ type Programs = { readonly name: string; readonly contract: string[]; readonly j
 const BUILDERS = {
   typescript(root: string): Omit<Programs, 'name'> {
     const build = (file: string): string[] => {
-      const outfile = join(root, 'programs', file)
+      const outfile = join(root, '.tmp/programs', file)
       buildSync({
         entryPoints: [join(root, HERE, 'typescript', file)],
         alias: { 'slotcast-client': join(root, 'src/client/index.ts') },
@@ -59,7 +63,7 @@ const BUILDERS = {
   },
   go(root: string): Omit<Programs, 'name'> {
     const build = (name: string, folder: string): string[] => {
-      const executable = join(root, 'programs', name)
+      const executable = join(root, '.tmp/programs', name)
       runIn(join(root, 'examples/go'), [
         'go',
         'build',
@@ -104,12 +108,11 @@ for (const release of releasesFrom(RELEASE_0_3)) {
   const options = { skip: root === null && NO_EARLIER_BUILD, timeout: 600_000, concurrency: true }
 
   test(`the clients of ${release.name}`, options, async t => {
-    const clients = [typescript, python, go].flatMap(({ name, missing }): Programs[] => {
-      const skip = missing()
-      if (skip === false) return [{ name, ...BUILDERS[name as keyof typeof BUILDERS](root ?? '') }]
-      void t.test(`the client in ${name}`, { skip })
-      return []
-    })
+    const names = chosenLanguages(t).flatMap(({ name }) => (name in BUILDERS ? [name] : []))
+    const clients = names.map((name): Programs => ({ name, ...BUILDERS[name](root) }))
+    const present = (IS_FULL ? names : names.slice(0, 1)).map(
+      (name): Programs => ({ name: `present ${name}`, ...BUILDERS[name](ROOT) }),
+    )
     await LocalCluster.run({ nodes: IS_FULL ? 3 : 1 }, async cluster => {
       await cluster.awaitHome()
       await Promise.all(
@@ -133,11 +136,23 @@ for (const release of releasesFrom(RELEASE_0_3)) {
           ),
         )
         await Promise.all(runs)
+        await t.test('they share queues with present clients', () =>
+          shareQueues(cluster, admin, [...clients, ...present]),
+        )
         if (IS_FULL) await outlastFaults(cluster, admin, all)
       } finally {
         for (const program of all) program.signal('SIGKILL')
         await admin.close()
       }
     })
+    if (release !== RELEASE_0_3) return
+    await t.test('they do so during a rolling upgrade', { skip: ONLY_FULL }, () =>
+      LocalCluster.run({ main: programIn(root) }, async cluster => {
+        const admin = await connect(cluster.grpcAddress(1), { connectMs: 10_000 })
+        await shareDuringUpgrade(cluster, admin, [...clients, ...present]).finally(() =>
+          admin.close(),
+        )
+      }),
+    )
   })
 }

@@ -79,6 +79,39 @@ export const QUEUES: Cases = {
       })
   },
 
+  'a restore brings back records, results and configured settings': (_, rig) =>
+    withClient(rig, async client => {
+      const queue = client.queue<string>('q')
+      const ids = ['done', 'dead', 'waiting', 'delayed']
+      const handle = ({ data }) => (data === 'dead' ? assert.fail('no') : { made: data })
+      await queue.configure({ maxDeliveries: 1, timeoutMs: 300_000, keepFinished: 9 })
+      const first = queue.work(handle, { onFailure() {} })
+      await queue.run('done', { id: 'done' })
+      // So one part comes from a snapshot, and the other from the log.
+      await rig.lines('SAVE')
+      await assert.rejects(queue.run('dead', { id: 'dead' }), { why: 'dead' })
+      await first.close()
+      await queue.add('waiting', { id: 'waiting', keepResult: true })
+      await queue.add('delayed', { id: 'delayed', delayMs: 86_400_000 })
+      const jobs = () => Promise.all(ids.map(id => queue.get(id)))
+      const [before, description] = [await jobs(), await queue.describe()]
+      assert.deepEqual(
+        before.map(job => job?.state),
+        ids,
+      )
+      await rig.backUp()
+      for (const flags of [[], ['--keys', 'q']]) {
+        await rig.empty()
+        await rig.restore(...flags)
+        assert.deepEqual([await jobs(), await queue.describe()], [before, description])
+        const worker = queue.work(handle)
+        for (const id of ['done', 'waiting'])
+          assert.deepEqual(await queue.wait(id, { waitMs: WITHIN_MS }), { made: id })
+        await worker.close()
+        assert.deepEqual((await queue.describe()).settings, description.settings)
+      }
+    }),
+
   'a worker waits for the end of a read-only restore': rig =>
     withClient(rig, async client => {
       await client.queue('q').add(1)

@@ -101,6 +101,11 @@ export class PlayedNode {
     this.#server.addService({ consume }, { consume: (call: ConsumeStream) => this.#consume(call) })
   }
 
+  /** Adds methods, also while it listens. */
+  serve(...service: Parameters<Server['addService']>): void {
+    this.#server.addService(...service)
+  }
+
   listen(secrets = ServerCredentials.createInsecure()): Promise<void> {
     return new Promise((resolve, reject) =>
       this.#server.bindAsync('127.0.0.1:0', secrets, (error, port) => {

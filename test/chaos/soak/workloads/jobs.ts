@@ -1,15 +1,21 @@
 // Queues of the TypeScript client, with delays, IDs, ordered jobs and handlers that fail. Each job must be stored once,
-// and done at least once.
+// and done at least once. Each wait must end with what the handler did.
 
 import assert from 'node:assert/strict'
-import type { Client } from '../../../../src/client/index.ts'
+import { type Client, UnrecoverableError } from '../../../../src/client/index.ts'
 import type { Prng } from '../../../sim/prng.ts'
 import { fieldOf } from '../../connection.ts'
 import { askFor } from '../../long-stream.ts'
 import { PATIENCE_MS, type Stage, WRITE_MS } from '../stage.ts'
 import type { Workload } from '../workload.ts'
 
-const WORK = { concurrency: 4, leaseMs: 3_000, maxDeliveries: 0, backoffMs: [100, 500] } as const
+const WORK = {
+  concurrency: 4,
+  leaseMs: 3_000,
+  maxDeliveries: 0,
+  backoffMs: [100, 500],
+  onFailure() {},
+} as const
 
 function startQueue(stage: Stage, producer: Client, consumer: Client, name: string, random: Prng) {
   const queue = producer.queue<number>(name, { rememberIdsMs: 1_000 })
@@ -39,9 +45,43 @@ function startQueue(stage: Stage, producer: Client, consumer: Client, name: stri
       'entries-added',
     )
     assert.equal(stored, added, `${name} stored ${stored} of ${added} jobs`)
-    const ids = Array.from({ length: 10 }, (_, i) => `${name}:id:${added - i}`)
+    const ids = Array.from({ length: 10 }, (_, i) => added - i).flatMap(id => [
+      `${name}:id:${id}`,
+      `${name}:job:${id}`,
+    ])
     await stage.until(async () => (await producer.command('EXISTS', ...ids)) === 0, 'IDs expire')
     return `${added} in ${name}, of which ${repeats} ran again`
+  }
+}
+
+/** Removes each job after its end, so that no record expires after the last check. */
+function startWaits(stage: Stage, producer: Client, consumer: Client, name: string) {
+  const queue = producer.queue<number>(name)
+  let [added, handled] = [0, 0]
+  const worker = consumer.queue<number>(name).work(async job => {
+    await job.progress(job.data)
+    handled = Math.max(handled, job.data)
+    if (job.data % 5 === 0) throw new UnrecoverableError(`not ${job.data}`)
+    return -job.data
+  }, WORK)
+  void stage.watch(`the worker of ${name}`, worker.done)
+  stage.repeat(`waiting in ${name}`, { restMs: 400, limitMs: PATIENCE_MS }, async () => {
+    added += 1
+    const [id, dies] = [`${added}`, added % 5 === 0]
+    await queue.add(added, { id, keepResult: true })
+    if (dies) await assert.rejects(queue.wait(id), { message: `job ${id} is dead: not ${id}` })
+    else assert.equal(await queue.wait(id), -added)
+    assert.equal(handled, added)
+    assert.equal((await queue.get(id))?.state, dies ? 'dead' : 'done')
+    do await queue.remove(id).catch(error => assert.equal(error.code, 'INDOUBT', error))
+    while ((await queue.get(id)) !== undefined)
+  })
+  return async (): Promise<string> => {
+    await worker.close()
+    const done = added - Math.floor(added / 5)
+    const { counts } = await queue.describe()
+    assert.deepEqual(counts, { delayed: 0, waiting: 0, running: 0, done, dead: 0, schedules: 0 })
+    return `${added} waits in ${name}`
   }
 }
 
@@ -50,5 +90,6 @@ export const jobs: Workload = async (stage, { fixed, moving }, random) => {
   const checks = [random.pick(fixed), moving].map(tag =>
     startQueue(stage, producer, consumer, `${tag}jobs`, random.fork(tag)),
   )
+  checks.push(startWaits(stage, producer, consumer, `${moving}results`))
   return async () => (await Promise.all(checks.map(check => check()))).join('; ')
 }

@@ -1,21 +1,25 @@
 // The load of the benchmark `bullmq`: one queue with BullMQ's default options, but that done jobs are removed.
+// With a `result`, jobs have ids and stay.
 
+import { randomUUID } from 'node:crypto'
 import { Queue, Worker } from 'bullmq'
 
 const QUEUE = 'bench'
 
 const optionsOf = port => ({ connection: { host: '127.0.0.1', port } })
 
-/** Adds jobs one by one, `inFlight` at a time, for `seconds`. */
-export async function add({ port, inFlight, payload }, seconds) {
+/** Adds jobs in calls of `batch`, `inFlight` at a time, for `seconds`. */
+export async function add({ port, inFlight, payload, batch, result }, seconds) {
   const queue = new Queue(QUEUE, optionsOf(port))
   await queue.waitUntilReady()
+  const job = { name: 'job', data: { payload }, opts: { removeOnComplete: true } }
   const since = performance.now()
   let commands = 0
   const adder = async () => {
     while (performance.now() - since < seconds * 1000) {
-      await queue.add('job', { payload }, { removeOnComplete: true })
-      commands += 1
+      if (batch > 1) await queue.addBulk(Array(batch).fill(job))
+      else await queue.add(job.name, job.data, result ? { jobId: randomUUID() } : job.opts)
+      commands += batch
     }
   }
   try {
@@ -27,12 +31,12 @@ export async function add({ port, inFlight, payload }, seconds) {
 }
 
 /** Runs all waiting jobs, which do nothing, `inFlight` at a time. */
-export async function work({ port, inFlight }) {
+export async function work({ port, inFlight, result }) {
   const queue = new Queue(QUEUE, optionsOf(port))
   const count = await queue.getWaitingCount().finally(() => queue.close())
   if (count === 0) return { commands: 0, seconds: 0 }
   const options = { ...optionsOf(port), concurrency: inFlight, autorun: false }
-  const worker = new Worker(QUEUE, async () => {}, options)
+  const worker = new Worker(QUEUE, async () => result, options)
   await worker.waitUntilReady()
   const since = performance.now()
   let done = 0
