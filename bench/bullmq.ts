@@ -9,8 +9,20 @@ import type { Driven } from './contender.ts'
 
 /** Calls of `add` in flight, and the concurrency of the worker. */
 export const IN_FLIGHT = 50
+/** Jobs of one bulk call. */
+export const BATCH_JOBS = 1_000
+export const RESULT = { sent: true }
 
-type Load = { readonly port: number; readonly inFlight: number; readonly payload: string }
+/** `tracked`: with a UUID as its id, and a result that is kept. `bulk`: added in one bulk call at a time. */
+export type JobKind = 'plain' | 'tracked' | 'bulk'
+
+type Load = Readonly<{
+  port: number
+  inFlight: number
+  payload: string
+  batch: number
+  result: unknown
+}>
 type Program = {
   add(load: Load, seconds: number): Promise<Driven>
   work(load: Load): Promise<Driven>
@@ -20,11 +32,19 @@ type Program = {
  * `work` runs all jobs that `add` has added, however long that takes.
  * @throws when BullMQ cannot be installed
  */
-export async function bullmqDrives(): Promise<{ readonly add: Drive; readonly work: Drive }> {
+export async function bullmqDrives(
+  kind: JobKind = 'plain',
+): Promise<{ readonly add: Drive; readonly work: Drive }> {
   const missing = await installNodePackages()
   if (missing) throw new Error(missing)
   const program: Program = await import(pathToFileURL(programPath('node/bullmq-load.mjs')).href)
-  const loadOf = (port: number) => ({ port, inFlight: IN_FLIGHT, payload: 'x'.repeat(VALUE_BYTES) })
+  const loadOf = (port: number): Load => ({
+    port,
+    inFlight: kind === 'bulk' ? 1 : IN_FLIGHT,
+    payload: 'x'.repeat(VALUE_BYTES),
+    batch: kind === 'bulk' ? BATCH_JOBS : 1,
+    result: kind === 'tracked' ? RESULT : undefined,
+  })
   return {
     add: (seconds, port) => program.add(loadOf(port), seconds),
     work: (_, port) => program.work(loadOf(port)),

@@ -26,7 +26,7 @@ import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
 import { historyPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
-import { jobsPhase } from './phase-jobs.ts'
+import { jobsPhase, workerPhase } from './phase-jobs.ts'
 import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
@@ -81,6 +81,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   groups: groupsPhase,
   consume: consumePhase,
   jobs: jobsPhase,
+  worker: workerPhase,
   bullmq: bullmqPhase,
   pending: pendingPhase,
   due: duePhase,

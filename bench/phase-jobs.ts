@@ -1,31 +1,49 @@
 // Jobs added and done a second: the TypeScript client's queue on three replicas, beside BullMQ on a redis-server with
-// `appendfsync always`. Then the memory of a worker over a million jobs.
+// `appendfsync always`. Also the time of `run`, and the memory of records. The phase `worker` weighs a worker over a
+// million jobs.
 
 import { execFile } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { connect } from '../src/client/index.ts'
-import { type Context, ourContender, startCluster, VALUE_BYTES } from './bench-context.ts'
+import type { Queue } from '../src/client/index.ts'
+import { type Context, ourContender, startCluster } from './bench-context.ts'
 import { redisContender } from './beside-redis.ts'
-import { bullmqDrives, IN_FLIGHT } from './bullmq.ts'
-import type { Leader } from './cluster.ts'
-import { compete, cpuOf, type Driven, perSecond } from './contender.ts'
-import { hasRedis, RedisServer } from './redis.ts'
-import { least, makeRow, most } from './report.ts'
-import { ratios } from './statistics.ts'
+import { BATCH_JOBS, bullmqDrives, IN_FLIGHT, type JobKind, RESULT } from './bullmq.ts'
+import type { Cluster, Leader } from './cluster.ts'
+import { type Contender, compete, cpuOf, type Driven, perSecond } from './contender.ts'
+import { add, DATA, QUEUE, run, withQueue, work } from './job-loads.ts'
+import { pause } from './processes.ts'
+import { ask, hasRedis, RedisServer } from './redis.ts'
+import { type Bound, least, makeRow, most } from './report.ts'
+import { medianOf, ratios } from './statistics.ts'
 
-const QUEUE = 'jobs'
-const DATA = { payload: 'x'.repeat(VALUE_BYTES) }
 const MILLION = 1_000_000
 const MIB = 2 ** 20
+const RECORDS = 10_000
+const REMEMBER_MS = 10_000
+const EXPIRY_POLLS = 60
+const POLL_MS = 500
+
+/** The rows for adding and for working, each with the least ratio to BullMQ. */
+const RACES: Readonly<Record<JobKind, readonly (readonly [what: string, bound: number])[]>> = {
+  plain: [
+    [`jobs added, ${IN_FLIGHT} at a time`, 1],
+    [`jobs done, ${IN_FLIGHT} at a time`, 1.5],
+  ],
+  tracked: [
+    ['jobs with an id added', 1],
+    ['jobs with an id and a result done', 1],
+  ],
+  bulk: [[`jobs added by addMany or addBulk, ${BATCH_JOBS} a call`, 1]],
+}
 
 export async function jobsPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
     context.say('skipped: redis-server is not installed')
     return
   }
-  const bullmq = await bullmqDrives()
   const directory = join(context.directory, 'jobs-redis')
   mkdirSync(directory)
   const durability = ['--appendonly', 'yes', '--appendfsync', 'always', '--dir', directory]
@@ -33,60 +51,126 @@ export async function jobsPhase(context: Context): Promise<void> {
   let server: RedisServer | null = null
   try {
     server = await RedisServer.start(durability)
-    const contenders = [
-      await ourContender(cluster, QUEUE, add),
-      await ourContender(cluster, QUEUE, (_, leader) => work(leader)),
-      redisContender(server, bullmq.add),
-      redisContender(server, bullmq.work),
-    ]
-    const rounds = await compete(contenders, context.plan)
-    for (const [load, what] of ['added', 'done'].entries()) {
-      const [own = [], other = []] = [rounds[load], rounds[load + 2]]
-      context.row(
-        makeRow({
-          phase: 'jobs',
-          what: `jobs ${what}, ${IN_FLIGHT} at a time : BullMQ, appendfsync always`,
-          unit: '/s',
-          ours: perSecond(own),
-          peer: perSecond(other),
-          judged: ratios(perSecond(own), perSecond(other)),
-          bound: least(1),
-          cpu: { ...cpuOf(own), ...cpuOf(other, 'peer ') },
-        }),
-      )
-    }
-    await weighWorker(context, await cluster.leaderOf(QUEUE))
+    const leader = await cluster.leaderOf(QUEUE)
+    await withQueue(leader, queue => weighRecords(context, queue, leader), {
+      rememberIdsMs: REMEMBER_MS,
+    })
+    for (const kind of Object.keys(RACES) as JobKind[]) await race(context, cluster, server, kind)
+    const times = await withQueue(await emptied(cluster), queue => run(queue, context.plan.seconds))
+    tell(context, 'median of run, one at a time', 'ms', medianOf(times))
   } finally {
     await Promise.all([cluster.stop(), server?.stop()])
   }
 }
 
-async function add(seconds: number, { grpc }: Leader): Promise<Driven> {
-  const client = await connect(`127.0.0.1:${grpc}`)
-  const queue = client.queue(QUEUE)
-  const since = performance.now()
-  let commands = 0
-  const adder = async (): Promise<void> => {
-    for (; performance.now() - since < seconds * 1_000; commands += 1) await queue.add(DATA)
+export async function workerPhase(context: Context): Promise<void> {
+  const cluster = await startCluster(context, 'worker')
+  try {
+    await weighWorker(context, await cluster.leaderOf(QUEUE))
+  } finally {
+    await cluster.stop()
   }
-  await Promise.all(Array.from({ length: IN_FLIGHT }, adder)).finally(() => client.close())
-  return { commands, seconds: (performance.now() - since) / 1_000 }
 }
 
-/** Runs all waiting jobs, which do nothing. The time includes the worker's start, and its last acks. */
-async function work({ grpc }: Leader): Promise<Driven> {
-  const client = await connect(`127.0.0.1:${grpc}`)
-  const commands = await client.streams.length(QUEUE)
-  const since = performance.now()
-  let left = commands
-  const handle = async (): Promise<void> => {
-    left -= 1
-    if (left === 0) void worker.close()
+async function emptied(cluster: Cluster): Promise<Leader> {
+  const leader = await cluster.leaderOf(QUEUE)
+  await ask(leader.resp, ['FLUSHALL'])
+  return leader
+}
+
+async function race(
+  context: Context,
+  cluster: Cluster,
+  server: RedisServer,
+  kind: JobKind,
+): Promise<void> {
+  const rows = RACES[kind]
+  const bullmq = await bullmqDrives(kind)
+  const ours = async (
+    drive: (queue: Queue, seconds: number) => Promise<Driven>,
+  ): Promise<Contender> => ({
+    ...(await ourContender(cluster, QUEUE, (seconds, leader) =>
+      withQueue(leader, queue => drive(queue, seconds)),
+    )),
+    // After a pause the nodes would reconnect and elect within the round.
+    hold: () => {},
+  })
+  const adding = await ours((queue, seconds) => add(queue, kind, seconds))
+  // Each round begins empty, so that the faster side does not pay for keeping more.
+  const sides: Contender[][] = [
+    [
+      { ...adding, prepare: () => emptied(cluster).then(() => adding.prepare?.()) },
+      await ours(work),
+    ],
+    [
+      {
+        ...redisContender(server, bullmq.add),
+        prepare: async () => void (await ask(server.port, ['FLUSHALL'])),
+      },
+      redisContender(server, bullmq.work),
+    ],
+  ]
+  const { plan } = context
+  const shorter = { ...plan, seconds: plan.seconds / 2, warmUpSeconds: plan.warmUpSeconds / 2 }
+  const rounds = await compete(
+    sides.flatMap(side => side.slice(0, rows.length)),
+    shorter,
+  )
+  for (const [load, [what, bound]] of rows.entries()) {
+    const [own = [], other = []] = [rounds[load], rounds[load + rows.length]]
+    context.row(
+      makeRow({
+        phase: 'jobs',
+        what: `${what} : BullMQ, appendfsync always`,
+        unit: '/s',
+        ours: perSecond(own),
+        peer: perSecond(other),
+        judged: ratios(perSecond(own), perSecond(other)),
+        bound: least(bound),
+        cpu: { ...cpuOf(own), ...cpuOf(other, 'peer ') },
+      }),
+    )
   }
-  const worker = client.queue(QUEUE).work(handle, { concurrency: IN_FLIGHT })
-  if (commands === 0) void worker.close()
-  await worker.done.finally(() => client.close())
-  return { commands, seconds: (performance.now() - since) / 1_000 }
+}
+
+function tell(context: Context, what: string, unit: string, value: number, bound?: Bound): void {
+  context.row(
+    makeRow({ phase: 'jobs', what, unit, ours: [value], judged: [value], ...(bound && { bound }) }),
+  )
+}
+
+/** By the leader's own accounts, which its limit on memory applies to. */
+async function weighRecords(context: Context, queue: Queue, { resp }: Leader): Promise<void> {
+  const number = async (...args: string[]): Promise<number> =>
+    Number(/^(?:used_memory)?:(\d+)/m.exec(await ask(resp, args))?.[1])
+  const count = context.isQuick ? RECORDS / 5 : RECORDS
+  const jobs = Array.from({ length: count }, () => ({
+    data: DATA,
+    id: randomUUID(),
+    keepResult: true,
+  }))
+  // The replies that a shard keeps for this producer are no part of the records.
+  await queue.addMany(jobs.map(({ data }) => ({ data })))
+  await work(queue)
+  const before = await number('INFO', 'memory')
+  const grown = async (): Promise<number> => (await number('INFO', 'memory')) - before
+  await queue.addMany(jobs)
+  await work(queue)
+  const peak = await grown()
+  const record = await number('MEMORY', 'USAGE', `{${QUEUE}}:job:${jobs[0]?.id}`)
+  if ((await number('DBSIZE')) <= 2 * count)
+    throw new Error('ids have expired before they were weighed')
+  const result = JSON.stringify(RESULT).length
+  tell(context, 'a record with a UUID, beside its result', 'B', record - result, most(300))
+  tell(context, 'used_memory for it and the key of its id', 'B', peak / count - result)
+  for (let i = 0; i < EXPIRY_POLLS && (await number('DBSIZE')) > 1; i += 1) await pause(POLL_MS)
+  tell(
+    context,
+    'of that, still used after they expire',
+    '%',
+    (100 * (await grown())) / peak,
+    most(10),
+  )
 }
 
 async function weighWorker(context: Context, { grpc }: Leader): Promise<void> {
@@ -99,7 +183,7 @@ async function weighWorker(context: Context, { grpc }: Leader): Promise<void> {
     const [first, last] = [sizes.slice(0, 1), sizes.slice(-1)]
     context.row(
       makeRow({
-        phase: 'jobs',
+        phase: 'worker',
         what: `${kind} of a worker after ${count} jobs : after a fifth of them`,
         unit: 'MiB',
         ours: last,
