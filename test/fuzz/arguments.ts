@@ -57,6 +57,7 @@ const id = fc.oneof(
   },
 )
 const ids = some(id)
+const job = fc.oneof(words('ENTRY', id), words('ID', digit))
 const counted1 = counted(ids)
 const policy = fc.constantFrom<ArgvBuilder>([], [], ['KEEPREF'], ['DELREF'], ['ACKED'])
 const trim = fc.oneof(
@@ -218,6 +219,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       { weight: 1, arbitrary: words('NOMKSTREAM', '*', fields) },
       { weight: 2, arbitrary: words('TTL', span, '*', fields) },
       { weight: 2, arbitrary: words(maybe('TTL', span), arrival, '*', fields) },
+      { weight: 2, arbitrary: words('JOB', '500', maybe('DELAY', '200'), '*', 'id', digit) },
       { weight: 1, arbitrary: words('ACK', stream, group, id, '*', fields) },
       {
         weight: 1,
@@ -282,6 +284,8 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     maybe('ENTRIESREAD', digit),
   ),
   xidmprecord: words(stream, consumer, digit, id),
+  'xjob|remove': words(stream, job),
+  'xjob|retry': words(stream, job),
   xnack: words(
     stream,
     group,
@@ -365,6 +369,10 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xinfo|settings': words(stream, maybe(group)),
   'xinfo|storage': words(stream),
   'xinfo|stream': words(stream, fc.constantFrom<ArgvBuilder>([], ['FULL'])),
+  'xjob|describe': words(stream),
+  'xjob|get': words(stream, job),
+  'xjob|list': words(stream, fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
+  'xjob|wait': words(stream, digit, '9'),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),
   xrange: words(stream, '-', '+', maybe('COUNT', '3')),
@@ -433,7 +441,7 @@ function dumpOf(machine: Machine, key: string, now: number): Word {
 
 /** Replaces the placeholders in `words` by data of `machine`. */
 export function filled(machine: Machine, all: ArgvBuilder, now: number): Word[] {
-  const key = all[0] === 'xgroup' || all[0] === 'xinfo' ? all[2] : all[1]
+  const key = ['xgroup', 'xinfo', 'xjob'].includes(all[0]) ? all[2] : all[1]
   let known: string[] | null = null
   return all.map(word => {
     if (word.startsWith('%')) return dumpOf(machine, word.slice(1), now)

@@ -60,6 +60,7 @@ export type Part =
   | 'scripts'
   | 'long-scripts'
   | 'restores'
+  | 'job-service'
   | 'watcher'
   | 'anyone'
   | 'flushes'
@@ -305,6 +306,7 @@ function drawCast(prng: Prng): ReadonlySet<Part> {
   // An endless script would take much real time under the limit that long ones need.
   if (prng.chance(0.12) && !cast.has('scripts')) cast.add('long-scripts')
   if (prng.fork('restores').chance(0.2) && !cast.has('flushes')) cast.add('restores')
+  if (prng.fork('job-service').chance(0.2) && !cast.has('flushes')) cast.add('job-service')
   return cast
 }
 

@@ -26,6 +26,7 @@ import { askAll, readAll } from './final-reads.ts'
 import { Counts } from './findings.ts'
 import { groupTask } from './group-actors.ts'
 import { JobEnding } from './job-ending.ts'
+import { JobServiceLoad } from './job-service-load.ts'
 import { drawKnobs, formatKnobs, type Knobs, withExtents, withoutSlots } from './knobs.ts'
 import { CALM } from './links.ts'
 import { Nemesis } from './nemesis.ts'
@@ -119,6 +120,7 @@ class Run {
   #calmUntil = Infinity
   readonly #nemesis: Nemesis
   readonly #watcher: Watcher
+  #jobService: JobServiceLoad | null = null
   readonly #operator: Operator | null
 
   constructor(seed: number, options: RunOptions) {
@@ -217,6 +219,13 @@ class Run {
     if (this.#isCalm()) this.#workloads.stage.calmFrom = 0
     for (const actor of this.#actors) actor.start()
     if (this.#knobs.workloads.has('watcher')) this.#watcher.start()
+    if (this.#knobs.workloads.has('job-service'))
+      this.#jobService = new JobServiceLoad(
+        this.#cluster,
+        this.#prng.fork('job service'),
+        this.#violations,
+      )
+    this.#jobService?.start()
     this.#nemesis.start()
     this.#operator?.start()
     this.#options.script?.(this.#cluster, this.#history)
@@ -339,6 +348,7 @@ class Run {
     for (let i = 0; i < LONGER_MAX && isShort(); i += 1) scheduler.runUntil(scheduler.now + QUIET)
     for (const actor of this.#actors) actor.stop()
     this.#watcher.stop()
+    this.#jobService?.end()
     scheduler.tell(0, 'quiet')
     const within = 10 * electionTicks * tickMs * 1_000 + 5 * SECOND
     const uneven = (): string | null => unevenReplicas(this.#cluster, this.#whole())

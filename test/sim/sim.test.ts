@@ -35,6 +35,7 @@ const MUST_HAPPEN = [
   'moves aborted',
   'imports with keys',
   'jobs finished',
+  'job waits ended',
   'jobs delivered again',
   'extents closed',
   'extent pieces fetched',

@@ -94,13 +94,15 @@ export class Feed {
     const { commands } = this.#link.host
     const { isUpgraded } = commands
     // Taken now: the reply may name entries that are settled before it comes.
-    const known = new Set(this.#link.attempts.keys())
+    const known = new Map(this.#link.attempts)
+    const isLost = ({ entry, delivery }: ReadEntry): boolean =>
+      isUpgraded ? known.get(entry)?.delivery !== delivery : !known.has(entry)
     const options = [...boundsOf(READ_JOBS_MAX), 'RESUME', ...(isUpgraded ? ['WITHLEASE'] : [])]
     const take = this.#begin(reply => {
       const entries = this.#entriesIn(reply, isUpgraded)
       this.#replayedTo = entries.at(-1)?.entry ?? '0'
       if (entries.length === 0) this.phase = 'ready'
-      this.#deliver(entries.filter(({ entry }) => !known.has(entry)))
+      this.#deliver(entries.filter(isLost))
     })
     commands.run(this.#words(options, false, this.#replayedTo), take)
   }

@@ -161,7 +161,9 @@ export class WorkSession implements LinkHost {
     for (const { renewals, outbox, feed } of queues) {
       renewals.flush()
       outbox.flush()
-      if (!this.#client.isFull) feed.prepare()
+      // A replay could not tell a job that is being released from its next delivery.
+      const mustWait = feed.phase === 'replay' && outbox.count > 0
+      if (!this.#client.isFull && !mustWait) feed.prepare()
     }
     if (!this.#isDraining) this.#read()
     if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()

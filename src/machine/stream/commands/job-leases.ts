@@ -80,7 +80,7 @@ export function renew(step: DeliveryStep, group: Group, argv: Argv): Reply {
     consumer.seenTime = now
     consumer.activeTime = now
     if (argv.length(i + 2) > 0) noteProgress(step, group, id, argv.latin1(i + 2))
-    outcomes.push(integer(step.stream.queue?.isRemoved(id) ? -1 : 1))
+    outcomes.push(integer(step.stream.queue?.isRemoved(id) && !step.stream.has(id) ? -1 : 1))
   }
   trimAndReschedule(step, group)
   return array([integer(group.management?.settings.lease ?? 0), array(outcomes)])

@@ -33,6 +33,7 @@ import {
 } from '../delivery/failing.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
+import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { lacksMemory } from '../delivery/target.ts'
 import { forecastIds } from '../extents/forecasts.ts'
@@ -40,6 +41,7 @@ import type { Consumer, Group } from '../groups/group.ts'
 import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
 import { parseIds } from '../id-text.ts'
+import { hasJobs } from '../jobs/tracking.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
 import { findGroup, forcedBytes, shown } from './group-lookup.ts'
@@ -222,7 +224,8 @@ function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
       step.state.shared.growth.take(PENDING_BYTES)
       group.releaseNew(id, deliveries)
     }
-    if (args.mode === 'SILENT') giveBack(step, group, id, deliveries, now, delay ?? 0)
+    if (hasJobs(step, group) && !step.stream.has(id)) settle(step, group, id)
+    else if (args.mode === 'SILENT') giveBack(step, group, id, deliveries, now, delay ?? 0)
     else if (failEntry(step, managed, id, { cause, at: now, deliveries, reason, delay }) !== null)
       continue
     count += 1

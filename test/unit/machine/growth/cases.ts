@@ -79,6 +79,12 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   xautoclaim: [(i, size) => ['XAUTOCLAIM', 's', 'all', 'd', 0, id(i, size), 'COUNT', 3]],
   'xinfo|stream': [() => ['XINFO', 'STREAM', 's'], () => ['XINFO', 'STREAM', 'i']],
   'xinfo|consumers': [(i, size) => ['XINFO', 'CONSUMERS', 's', `g${some(i, size)}`]],
+  'xjob|describe': [() => ['XJOB', 'DESCRIBE', 'q']],
+  'xjob|get': [() => ['XJOB', 'GET', 'q', 'ENTRY', '5-0']],
+  'xjob|list': [() => ['XJOB', 'LIST', 'q', 'waiting', '0', '5']],
+  'xjob|remove': [() => ['XJOB', 'REMOVE', 'q', 'ID', 'a']],
+  'xjob|retry': [() => ['XJOB', 'RETRY', 'q', 'ENTRY', '5-0']],
+  'xjob|wait': [() => ['XJOB', 'WAIT', 'q', 'a', '1']],
   'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],
   // Keys

@@ -1,0 +1,147 @@
+// Callers of a node's JobService: a unary call, and a worker that follows work.proto.
+
+import type {
+  NodeFrame,
+  Outcome,
+  WorkerFrame,
+  WorkOpen,
+} from '../../src/broker/jobs/work/frames.ts'
+import { isError } from '../../src/machine/command.ts'
+import type { Cluster } from './cluster.ts'
+
+const WIRE_US = 300
+const REOPEN_US = 100_000
+const FIRST_SILENCE_MS = 2_000
+
+/** The default user, as a new connection would get it. */
+function callerAt(broker, database = 0) {
+  const address = '127.0.0.1:1'
+  const session = broker.connect(
+    { answer() {}, resume() {}, close() {} },
+    { server: 'grpc', ordered: false, address, localAddress: '' },
+  )
+  broker.disconnect(session)
+  return { account: session.account, address, database }
+}
+
+/** `done` is not called if the node is down or dies. */
+export function callJobs(cluster: Cluster, node: number, method: string, request, done): void {
+  const { process, broker } = cluster.front(node) ?? {}
+  // A released build has no such service.
+  process?.deliver(WIRE_US, method, () =>
+    broker.jobs?.[method](callerAt(broker, request.database), request, outcome =>
+      cluster.scheduler.after(WIRE_US, 0, method, () => done(outcome)),
+    ),
+  )
+}
+
+export const done = (result = ''): Outcome => ({ kind: 'done', result: Buffer.from(result) })
+export const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
+
+export class SimWorker {
+  /** All that it has got, each with `cancelled` once it is. */
+  readonly jobs = []
+  readonly running = new Map()
+  readonly unconfirmed = new Map<string, Outcome>()
+  readonly warnings: string[] = []
+  /** How its calls have ended. */
+  readonly endings: string[] = []
+  onJob = _job => {}
+  answersPings = true
+  isReady = false
+  readonly #cluster: Cluster
+  readonly #open: WorkOpen & { database?: number }
+  readonly #nextNode: () => number
+  #call = null
+
+  constructor(cluster: Cluster, open: Partial<WorkOpen>, nextNode: () => number) {
+    this.#cluster = cluster
+    this.#open = {
+      queues: [],
+      group: '',
+      worker: 'w',
+      concurrency: 1,
+      settings: {},
+      held: [],
+      resumes: false,
+      ...open,
+    }
+    this.#nextNode = nextNode
+    this.reopen()
+  }
+
+  /** Frames of the old call that are on their way get lost. */
+  reopen(): void {
+    this.die()
+    const { scheduler } = this.#cluster
+    const { process, broker } = this.#cluster.front(this.#nextNode()) ?? {}
+    const call = { process, session: null, timer: null }
+    const arrive = (work: () => void) =>
+      scheduler.after(WIRE_US, 0, 'frame', () => this.#call === call && work())
+    const client = {
+      isFull: false,
+      send: frame => arrive(() => this.#receive(frame)),
+      end: error => arrive(() => this.#ended(error?.text ?? 'OK')),
+    }
+    const held = [...this.running.keys(), ...this.unconfirmed.keys()]
+    this.#call = call
+    this.#expect(process ? FIRST_SILENCE_MS * 1000 : REOPEN_US)
+    process?.deliver(WIRE_US, 'work', () => {
+      const open = { ...this.#open, held, resumes: this.isReady }
+      const session = broker.jobs?.work(callerAt(broker, open.database), open, client)
+      if (isError(session)) client.end(session)
+      else call.session = session
+    })
+    this.send({
+      outcomes: Array.from(this.unconfirmed, ([token, outcome]) => ({ token, outcome })),
+    })
+  }
+
+  die(): void {
+    const call = this.#call
+    if (call === null) return
+    this.#call = null
+    this.#cluster.scheduler.cancel(call.timer)
+    call.process?.deliver(WIRE_US, 'hang up', () => call.session?.close())
+  }
+
+  send(frame: WorkerFrame): void {
+    const call = this.#call
+    call?.process?.deliver(WIRE_US, 'frame', () => call.session?.receive(frame))
+  }
+
+  finish({ token }, outcome: Outcome): void {
+    this.running.delete(token)
+    this.unconfirmed.set(token, outcome)
+    this.send({ outcomes: [{ token, outcome }] })
+  }
+
+  #expect(us: number): void {
+    const { scheduler } = this.#cluster
+    if (this.#call.timer !== null) scheduler.cancel(this.#call.timer)
+    this.#call.timer = scheduler.after(us, 0, 'silence', () => this.reopen())
+  }
+
+  #ended(how: string): void {
+    this.endings.push(how)
+    if (/^(CLUSTERDOWN|NOAUTH|LOADING)/.test(how)) this.#expect(REOPEN_US)
+    else this.die()
+  }
+
+  #receive({ confirmed, cancelled, jobs, pingMs, ready, warnings }: NodeFrame): void {
+    for (const token of confirmed) this.unconfirmed.delete(token)
+    for (const { token, reason } of cancelled)
+      Object.assign(this.running.get(token) ?? {}, { cancelled: reason })
+    for (const job of jobs) {
+      this.jobs.push(job)
+      this.running.set(job.token, job)
+      if (this.running.size > this.#open.concurrency) throw new Error('a worker has too many jobs')
+      this.onJob(job)
+    }
+    this.isReady ||= ready
+    this.warnings.push(...warnings)
+    if (pingMs === 0) return
+    this.#expect(pingMs * 1000)
+    if (this.answersPings) this.send({ running: [...this.running.keys()] })
+  }
+}

@@ -1,0 +1,169 @@
+// Producers, waiters and workers of JobService at random nodes. No job may be lost or added twice, every wait must end,
+// and no state may contradict what the handlers did.
+
+import { isError } from '../../src/machine/command.ts'
+import type { Cluster } from './cluster.ts'
+import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
+import type { Prng } from './prng.ts'
+
+const QUEUES = ['urgent', 'mail']
+const SECOND = 1_000_000
+const JOBS_MAX = 150
+/** A node gives up before. */
+const ANSWER_US = 20 * SECOND
+const ENDS_WITHIN = 180 * SECOND
+/** Longer than any jump of the clocks. */
+const REMEMBER_MS = 1_000 * 86_400_000
+const SETTINGS = { leaseMs: 600, maxDeliveries: 3, backoffMs: [10, 100] } as const
+
+export class JobServiceLoad {
+  readonly #cluster: Cluster
+  readonly #prng: Prng
+  readonly #violations: string[]
+  readonly #workers: SimWorker[] = []
+  /** By their data. */
+  readonly #jobs = new Map()
+  #names = 0
+  #isStopped = false
+  #isOver = false
+
+  constructor(cluster: Cluster, prng: Prng, violations: string[]) {
+    this.#cluster = cluster
+    this.#prng = prng
+    this.#violations = violations
+  }
+
+  readonly #anyNode = () => this.#prng.pick(this.#cluster.nodes)
+
+  #after(us: number, work: () => void) {
+    return this.#cluster.scheduler.after(us, 0, 'job service', () => this.#isOver || work())
+  }
+
+  start(): void {
+    for (const place of [0, 1]) this.#startWorker(place)
+    this.#produce()
+  }
+
+  #startWorker(place: number): void {
+    const open = {
+      queues: QUEUES.slice(place),
+      worker: `w${++this.#names}`,
+      concurrency: 3,
+      settings: SETTINGS,
+    }
+    const worker = new SimWorker(this.#cluster, open, this.#anyNode)
+    this.#workers[place]?.die()
+    this.#workers[place] = worker
+    worker.onJob = leased => {
+      const job = this.#jobs.get(String(leased.data))
+      job.entries.add(leased.entry)
+      worker.send({ progress: [{ token: leased.token, value: Buffer.from('1') }] })
+      const us = this.#prng.pick([0, 0, 1_000, 30_000, this.#isStopped ? 0 : 900_000])
+      this.#after(us, () => worker.finish(leased, this.#outcomeOf(job, leased)))
+    }
+  }
+
+  #outcomeOf(job, { cancelled, token }) {
+    if (cancelled || this.#prng.chance(0.05)) return RELEASED
+    // Only a record could tell that a job without an id has died.
+    if (job.id && this.#prng.chance(0.2)) {
+      job.reasons.add(token)
+      return { kind: this.#prng.pick(['failed', 'failed', 'rejected']), reason: token }
+    }
+    job.results.add(token)
+    return done(token)
+  }
+
+  /** Repeats the call at other nodes until `take` accepts its outcome. */
+  #ask(method: string, request, take): void {
+    const { scheduler } = this.#cluster
+    const node = this.#anyNode()
+    const again = () => this.#ask(method, request, take)
+    const timer = this.#after(this.#cluster.front(node) ? ANSWER_US : SECOND / 10, again)
+    callJobs(this.#cluster, node, method, request, outcome => {
+      if (timer.run === null) return
+      scheduler.cancel(timer)
+      if (isError(outcome) || !take(outcome)) this.#after(SECOND / 2, again)
+    })
+  }
+
+  #produce(): void {
+    const prng = this.#prng
+    if (this.#isStopped || this.#jobs.size >= JOBS_MAX) return
+    if (prng.chance(0.1)) prng.pick(this.#workers).reopen()
+    if (prng.chance(0.03)) this.#startWorker(prng.below(2))
+    const queue = prng.pick(QUEUES)
+    const sequence = this.#jobs.size + 1
+    const jobs = Array.from({ length: prng.between(1, 4) }, (_, i) => {
+      const id = prng.chance(0.7) ? `job${sequence + i}` : ''
+      const options = {
+        id,
+        keepResult: id !== '',
+        order: prng.pick(['', 'a', 'b']),
+        delayMs: prng.pick([undefined, undefined, 200]),
+        timeoutMs: prng.pick([undefined, 500]),
+      }
+      const facts = {
+        entries: new Set(),
+        results: new Set(),
+        reasons: new Set(['lease', 'timeout']),
+      }
+      const job = { ...options, ...facts, queue, data: Buffer.from(`${sequence + i}`) }
+      this.#jobs.set(String(job.data), job)
+      return job
+    })
+    const producer = { id: 'job-service', epoch: 1, sequence }
+    this.#ask('add', { queue, jobs, producer, rememberMs: REMEMBER_MS }, added => {
+      for (const [i, each] of added.entries())
+        if (!isError(each) && !jobs[i].isAdded) this.#added(jobs[i])
+      return this.#isStopped || jobs.every(job => job.isAdded)
+    })
+    this.#after(prng.between(1_000, 600_000), () => this.#produce())
+  }
+
+  #added(job): void {
+    const { queue, id } = job
+    job.isAdded = true
+    if (id === '') return
+    this.#ask('wait', { queue, id, timeoutMs: 5_000 }, found => {
+      const { state = 'unknown', result, error } = found ?? {}
+      job.hasEnded = ['done', 'dead', 'unknown'].includes(state)
+      const isTrue = state === 'done' ? job.results.has(String(result)) : job.reasons.has(error)
+      if (job.hasEnded && !isTrue) this.#violations.push(`${id} is ${state}: ${result} ${error}`)
+      if (job.hasEnded) this.#cluster.invariants.counts.add('job waits ended')
+      return job.hasEnded
+    })
+  }
+
+  #findDead(queue: string): void {
+    this.#ask('list', { queue, listed: 'dead', pageSize: 1000 }, ({ jobs }) => {
+      for (const { data, id } of jobs) if (id === '') this.#jobs.get(String(data)).hasEnded = true
+      return false
+    })
+  }
+
+  /** Lets the workers finish, and judges. */
+  end(): void {
+    this.#isStopped = true
+    const { scheduler, knobs } = this.#cluster
+    // What was stamped before the clocks went back may be an hour late, and a jump makes shards forget producers.
+    const clocksJump = knobs.faults.has('clock-jump')
+    const jobs = [...this.#jobs.values()]
+    const isOpen = job => job.isAdded && !job.hasEnded && (job.id !== '' || job.results.size === 0)
+    const deadline = scheduler.now + (clocksJump ? 5 * SECOND : ENDS_WITHIN)
+    for (const queue of QUEUES) this.#findDead(queue)
+    while (jobs.some(isOpen) && scheduler.now < deadline)
+      scheduler.runUntil(scheduler.now + SECOND / 5)
+    for (const job of jobs) {
+      if (isOpen(job) && !clocksJump)
+        this.#violations.push(`job ${job.data} of ${job.queue} has not ended`)
+      if (job.entries.size > 1 && (job.id || !clocksJump))
+        this.#violations.push(`job ${job.data} was added twice`)
+    }
+    this.#isOver = true
+    for (const worker of this.#workers) {
+      this.#violations.push(...worker.endings.filter(how => how.startsWith('ERR')))
+      worker.die()
+    }
+  }
+}
