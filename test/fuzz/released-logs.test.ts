@@ -146,6 +146,26 @@ for (const release of releasesFrom(RELEASE_0_2)) {
   )
 }
 
+function storeErrors(log: ReleasedLog): void {
+  const script = "redis.call('RPUSH', 'errors', redis.pcall(unpack(ARGV)).err) return 1"
+  log.append([log.must('xgroup', 'create', 'q', 'workers', '0', 'MKSTREAM')])
+  for (const line of [
+    'XADD q JOB 9 * id a',
+    'XADD q JOB x * id a',
+    'XADD q SKIP * id a',
+    'XACK q workers RESULTS 1-0 VALUE 1',
+    'XNACK q workers FAIL IDS 1 1-0 DELIVERY 1',
+    'XCLAIM q workers w RENEW 1-0 1 2',
+    'XREADGROUP GROUP workers w PEEK COUNT x STREAMS q >',
+    'XGROUP CFGSET q workers PIN LEASE 5',
+    'XCFGSET q JOBTIMEOUT 5',
+    'XJOB HELP',
+  ]) {
+    assert.deepEqual(log.append([log.must(...run(script, line.split(' ')))]), [1])
+    log.compare()
+  }
+}
+
 function testLogs(release: Build, build: ReleasedBuild): void {
   const newLog = (level = release.level) => new ReleasedLog(build, level, 64 * MIB)
 
@@ -172,26 +192,7 @@ function testLogs(release: Build, build: ReleasedBuild): void {
         playRandom(level, newLog(level), level >= 5)
   })
 
-  test('with scripts that store the errors for the options of jobs', () => {
-    const log = newLog()
-    const script = "redis.call('RPUSH', 'errors', redis.pcall(unpack(ARGV)).err) return 1"
-    log.append([log.must('xgroup', 'create', 'q', 'workers', '0', 'MKSTREAM')])
-    for (const line of [
-      'XADD q JOB 9 * id a',
-      'XADD q JOB x * id a',
-      'XADD q SKIP * id a',
-      'XACK q workers RESULTS 1-0 VALUE 1',
-      'XNACK q workers FAIL IDS 1 1-0 DELIVERY 1',
-      'XCLAIM q workers w RENEW 1-0 1 2',
-      'XREADGROUP GROUP workers w PEEK COUNT x STREAMS q >',
-      'XGROUP CFGSET q workers PIN LEASE 5',
-      'XCFGSET q JOBTIMEOUT 5',
-      'XJOB HELP',
-    ]) {
-      assert.deepEqual(log.append([log.must(...run(script, line.split(' ')))]), [1])
-      log.compare()
-    }
-  })
+  test('with scripts that store the errors for the options of jobs', () => storeErrors(newLog()))
 
   test('with fractional and huge numbers that scripts pass to commands', () => {
     const log = newLog()

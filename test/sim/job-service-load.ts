@@ -100,8 +100,8 @@ export class JobServiceLoad {
         id,
         keepResult: id !== '',
         order: prng.pick(['', 'a', 'b']),
-        delayMs: prng.pick([undefined, undefined, 200]),
-        timeoutMs: prng.pick([undefined, 500]),
+        delayMs: prng.chance(0.3) ? 200 : undefined,
+        timeoutMs: prng.chance(0.5) ? 500 : undefined,
       }
       const facts = {
         entries: new Set(),

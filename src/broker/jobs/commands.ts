@@ -19,6 +19,7 @@ import type { BrokerPorts } from '../ports.ts'
 const FORWARDED_WAITS_MAX = COMMANDS_MAX / 4
 /** A wait that finds no room asks again after this time. */
 const POLL_MS: Ms = 1_000
+const OLDER_BUILD = /^ERR n\d+ runs an older build/
 export const RETRY_MS: Ms = 100
 /** How long a unary call tries to get through. It outlasts an election after a hung leader. */
 export const PERSIST_MS: Ms = 8_000
@@ -37,7 +38,7 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
 
 /** Whether the same command may succeed later. */
 export function isTransient({ text }: ErrorReply): boolean {
-  return clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text)
+  return clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text) || OLDER_BUILD.test(text)
 }
 
 /** Whether the error comes from a change of the leader, or from the way to it. */

@@ -8,6 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
+import { RETRY_MS } from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
 import { setUp } from '../settings.ts'
 import { isUnset, type QueueLink } from './link.ts'
@@ -19,6 +20,8 @@ const READ_BYTES_MAX = String(1024 * 1024)
 const CLAIM_NOTHING = String(Number.MAX_SAFE_INTEGER)
 /** How often a worker on several queues reads an empty one below JOBS_LEVEL. */
 const POLL_MS: Ms = 250
+/** Then other workers are faster, or the group holds all its new entries back. */
+const EMPTY_READS_MAX = 3
 
 export type ReadEntry = {
   readonly entry: string
@@ -37,6 +40,7 @@ export class Feed {
   readonly #deliver: (entries: readonly ReadEntry[]) => void
   #cancelWait: Cancel | null = null
   #replayedTo = '0'
+  #emptyReads = 0
   #isDraining = false
 
   constructor(link: QueueLink, deliver: (entries: readonly ReadEntry[]) => void) {
@@ -64,6 +68,8 @@ export class Feed {
       const entries = this.#entriesIn(reply, isUpgraded)
       // A short read may have ended at its bound on bytes, so only an empty one gives way to later queues.
       if (!waits && entries.length === 0) this.phase = 'dry'
+      this.#emptyReads = this.phase === 'dry' ? this.#emptyReads + 1 : 0
+      if (this.#emptyReads > EMPTY_READS_MAX) this.#rest(RETRY_MS)
       this.#deliver(entries)
     })
     if (waits) this.#cancelWait = commands.wait(blocks => this.#words(options, blocks), take)
@@ -149,7 +155,6 @@ export class Feed {
   }
 
   #fail(error: ErrorReply): void {
-    const { host } = this.#link
     const delay = this.#link.failed(error)
     // What a last replay would have found returns when its lease ends.
     if (delay === null || this.#isDraining) {
@@ -158,16 +163,18 @@ export class Feed {
     }
     this.phase = isUnset(error) || this.phase === 'set-up' ? 'set-up' : 'replay'
     this.#replayedTo = '0'
-    this.isBusy = true
     // Without memory a replay succeeds and the next read fails again, so the pause would never grow.
-    this.#cancelWait = host.commands.after(
-      error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay,
-      () => {
-        this.isBusy = false
-        this.#cancelWait = null
-        host.proceed()
-      },
-    )
+    this.#rest(error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay)
+  }
+
+  #rest(ms: Ms): void {
+    const { host } = this.#link
+    this.isBusy = true
+    this.#cancelWait = host.commands.after(ms, () => {
+      this.isBusy = false
+      this.#cancelWait = null
+      host.proceed()
+    })
   }
 
   #entriesIn(reply: Reply, withLease: boolean): ReadEntry[] {
