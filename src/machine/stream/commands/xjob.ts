@@ -27,9 +27,16 @@ import { foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
 import { JOB_STATES, WORKERS } from '../jobs/format.ts'
-import { type FoundJob, JobQueue, type JobSelector, keyAt, placeText } from '../jobs/job-queue.ts'
+import {
+  endedJobOf,
+  type FoundJob,
+  JobQueue,
+  type JobSelector,
+  keyAt,
+  placeText,
+} from '../jobs/job-queue.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
-import { decodeRecord, type JobPlace, recordKeyOf } from '../jobs/record.ts'
+import { decodeRecord, type JobPlace, readRecord, recordKeyOf } from '../jobs/record.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
 import { nameReply } from './group-lookup.ts'
@@ -164,7 +171,25 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
   })
 }
 
-function parseWait(argv: Argv): { key: string; id: string; timeout: Ms } | ErrorReply {
+type WaitArgs = {
+  readonly key: string
+  readonly id: string
+  readonly timeout: Ms
+  hasWaited?: true
+}
+
+function wait(queue: JobQueue, args: WaitArgs, at: ApplyContext): Reply | Wait {
+  const { key, id, timeout, hasWaited } = args
+  const record = readRecord(queue.state, key, id)
+  const ended = record && endedJobOf(id, record)
+  if (record === null || ended !== null) return jobReply(ended, at)
+  // A read that was woken cannot wait for the disk, so only the first one looks for the entry.
+  if (!hasWaited && queue.find(id) === null) return NULL
+  args.hasWaited = true
+  return new Wait([recordKeyOf(key, id) as string], timeout)
+}
+
+function parseWait(argv: Argv): WaitArgs | ErrorReply {
   const [id, timeout] = [parseName(argv, 3), parseTimeoutMs(argv, 4)]
   if (isError(id)) return id
   return isError(timeout) ? timeout : { key: argv.latin1(2), id, timeout }
@@ -187,12 +212,7 @@ export const xjob = container(
     reading('xjob|get', parseNamed, (queue, args, at) =>
       jobReply(queue.find(selectorOf(queue.state, args)), at),
     ),
-    reading('xjob|wait', parseWait, (queue, { key, id, timeout }, at) => {
-      const job = queue.find(id)
-      if (job === null || job.state === 'done' || job.state === 'dead')
-        return jobReply(job && { ...job, fields: null }, at)
-      return new Wait([recordKeyOf(key, id) as string], timeout)
-    }),
+    reading('xjob|wait', parseWait, wait),
     reading('xjob|list', parseList, (queue, { listed, after, count }, at) => {
       const { jobs, next } = new JobPage(queue, listed, after, count)
       return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])

@@ -37,6 +37,13 @@ export function placeText({ place, entryId }: JobPlace): string {
   return `${place === 'later' || place === 'dead' ? `${place}:` : ''}${formatId(entryId)}`
 }
 
+/** @returns null: the record has no outcome */
+export function endedJobOf(id: string, record: JobRecord): FoundJob | null {
+  const { place } = record
+  if (place !== 'done' && place !== 'dead') return null
+  return { ...record, id, state: place, hasRecord: true, fields: null, dueAt: 0 }
+}
+
 export class JobQueue {
   readonly state: Keyspace
   readonly key: string
@@ -66,11 +73,8 @@ export class JobQueue {
     if (typeof selector !== 'string') return this.#at(selector)
     const record = readRecord(this.state, this.key, selector)
     if (record === null) return null
-    const { place } = record
-    const found = place === 'done' ? null : this.#at(record)
-    if (found?.id === selector) return found
-    if (place !== 'done' && place !== 'dead') return null
-    return { ...record, id: selector, state: place, hasRecord: true, fields: null, dueAt: 0 }
+    const found = record.place === 'done' ? null : this.#at(record)
+    return found?.id === selector ? found : endedJobOf(selector, record)
   }
 
   #at({ place, entryId }: JobPlace): FoundJob | null {
