@@ -73,7 +73,7 @@ function parentsIn(keyspace: Keyspace, matches: (key: string) => boolean): Map<s
   return parents
 }
 
-/** The matching queue of which `key` has a job's `id` or record, or the delayed jobs. Those may be all that a queue has. */
+/** The matching queue of which `key` has a job's `id` or record, or the delayed jobs. Those may be all it has. */
 function queueOf(
   keyspace: Keyspace,
   key: string,

@@ -13,11 +13,10 @@ import {
 } from '../../machine/stream/delivery/group-settings.ts'
 import { NO_LIMIT, RETAINED_MAX } from '../../machine/stream/delivery/stream-delivery.ts'
 import { JOB_FIELDS, WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { JobCommands } from './commands.ts'
+import type { JobCommands, Word } from './commands.ts'
 import { numberIn } from './replies.ts'
 
 export const LEASE_MS_DEFAULT: Ms = 30_000
-const LEASE_MS_MIN: Ms = 100
 
 /** See `QueueSettings` in job.proto. */
 export type QueueSettings = {
@@ -73,7 +72,7 @@ export function settingsFault(settings: QueueSettings): ErrorReply | null {
     settings
   const conflict = conflictOf({ ...DEFAULT_SETTINGS, backoffMin, backoffMax, rateCount, rateMs })
   return (
-    rangeFault('the lease in ms', settings.leaseMs, LEASE_MS_MIN) ??
+    rangeFault('the lease in ms', settings.leaseMs, 1) ??
     rangeFault('the limit of deliveries', settings.maxDeliveries, 0, NUMBER_MAX.maxDeliveries) ??
     rangeFault('the backoff in ms', backoffMin, 0) ??
     rangeFault('the backoff in ms', backoffMax, 0) ??
@@ -86,7 +85,7 @@ export function settingsFault(settings: QueueSettings): ErrorReply | null {
 }
 
 export type SetUp = {
-  readonly queue: string
+  readonly queue: string | Buffer
   readonly group: string
   readonly settings: QueueSettings
   /** Whether the given settings stay when a worker starts without them. */
@@ -128,7 +127,7 @@ export function setUp(
 ): void {
   const { queue, group } = plan
   const { isUpgraded } = commands
-  const step = ([words = [], ...rest]: readonly string[][]): void =>
+  const step = ([words = [], ...rest]: readonly Word[][]): void =>
     commands.persist(words, reply => {
       if (reply.kind === 'error' && !reply.text.startsWith('BUSYGROUP')) done(reply)
       else if (rest.length > 0) step(rest)
@@ -143,6 +142,9 @@ export function setUp(
 
 function noteDeletion({ ports, caller }: JobCommands, { queue, settings }: SetUp): string {
   const kept = settings.keepFinished ?? 0
-  ports.logger.warn({ queue, kept, client: caller.address }, 'new settings delete finished jobs')
+  ports.logger.warn(
+    { queue: String(queue), kept, client: caller.address },
+    'new settings delete finished jobs',
+  )
   return `finished jobs are being deleted, because this worker keeps ${kept}. Configure the queue to keep more`
 }

@@ -8,7 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
-import { RETRY_MS } from '../commands.ts'
+import { RETRY_MS, type Word } from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
 import { setUp } from '../settings.ts'
 import { isUnset, type QueueLink } from './link.ts'
@@ -88,7 +88,7 @@ export class Feed {
   #setUp(): void {
     const link = this.#link
     const { commands, open } = link.host
-    const plan = { ...open, queue: link.name, pins: false, hasDefaults: true }
+    const plan = { ...open, queue: link.key, pins: false, hasDefaults: true }
     const take = this.#begin<string>(warning => {
       if (warning !== '') link.warn(warning)
       this.phase = 'replay'
@@ -123,8 +123,8 @@ export class Feed {
       : commands.after(POLL_MS, () => take(null))
   }
 
-  #words(options: readonly string[], blocks: boolean, after = '>'): string[] {
-    const { name, host } = this.#link
+  #words(options: readonly string[], blocks: boolean, after = '>'): Word[] {
+    const { key, host } = this.#link
     const { group, worker } = host.open
     return [
       'XREADGROUP',
@@ -134,7 +134,7 @@ export class Feed {
       ...options,
       ...(blocks ? ['BLOCK', '0'] : []),
       'STREAMS',
-      name,
+      key,
       after,
     ]
   }

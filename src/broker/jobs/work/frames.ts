@@ -25,6 +25,7 @@ export type WorkOpen = {
   readonly settings: QueueSettings
   readonly held: readonly string[]
   readonly resumes: boolean
+  readonly latin1Names?: boolean
 }
 
 export type Outcome =

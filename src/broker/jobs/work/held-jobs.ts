@@ -121,7 +121,7 @@ export class HeldJobs {
     )
   }
 
-  /** The failure is stored first. Otherwise the worker could release the job by a later call, and it would not count. */
+  /** The failure is stored first, or the worker could release the job by a later call, and it would not count. */
   #timeOut(attempt: Attempt): void {
     if (!attempt.isLeased) return
     const { outbox, link } = this.#queueOf(attempt)

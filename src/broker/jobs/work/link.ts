@@ -34,6 +34,7 @@ export function isUnset({ text }: ErrorReply): boolean {
 export class QueueLink {
   readonly host: LinkHost
   readonly name: string
+  readonly key: Buffer
   /** As last heard; 0: leases do not end. */
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
@@ -45,6 +46,7 @@ export class QueueLink {
   constructor(host: LinkHost, name: string) {
     this.host = host
     this.name = name
+    this.key = Buffer.from(name, host.open.latin1Names === true ? 'latin1' : 'utf8')
     this.leaseMs = host.open.settings.leaseMs ?? LEASE_MS_DEFAULT
   }
 
@@ -56,7 +58,7 @@ export class QueueLink {
   localGroup(): ManagedGroup | null {
     const { commands, open } = this.host
     const group = commands.ports.managedGroup(
-      latin1Of(this.name),
+      this.key.latin1Slice(),
       latin1Of(open.group),
       commands.caller.database,
     )

@@ -102,8 +102,8 @@ export class Outbox {
   }
 
   #ackWords(items: readonly Item[]): Word[] {
-    const { name, host } = this.#link
-    const words: Word[] = ['XACK', name, host.open.group]
+    const { key, host } = this.#link
+    const words: Word[] = ['XACK', key, host.open.group]
     const hasResults =
       host.commands.isUpgraded && items.some(({ attempt }) => attempt.mayKeepResult)
     if (hasResults) words.push('RESULTS')
@@ -117,11 +117,11 @@ export class Outbox {
   }
 
   #nackWords({ entry, delivery }: Attempt, outcome: Outcome): Word[] {
-    const { name, host } = this.#link
+    const { key, host } = this.#link
     const { group, worker } = host.open
     const mode =
       outcome.kind === 'released' ? 'SILENT' : outcome.kind === 'failed' ? 'FAIL' : 'FATAL'
-    const words = ['XNACK', name, group, mode, 'IDS', '1', entry, 'OWNER', worker]
+    const words = ['XNACK', key, group, mode, 'IDS', '1', entry, 'OWNER', worker]
     if (host.commands.isUpgraded) words.push('DELIVERY', delivery)
     if (outcome.kind === 'released') words.push('DELAY', String(outcome.delayMs))
     else if (reasonOf(outcome) !== '') words.push('REASON', reasonOf(outcome))

@@ -26,10 +26,10 @@ export class Renewals {
 
   flush(): void {
     if (this.#isBusy || this.#due.size === 0) return
-    const { name, host } = this.#link
+    const { key, host } = this.#link
     const { commands, open } = host
     const { isUpgraded } = commands
-    const words: Word[] = ['XCLAIM', name, open.group, open.worker, isUpgraded ? 'RENEW' : '0']
+    const words: Word[] = ['XCLAIM', key, open.group, open.worker, isUpgraded ? 'RENEW' : '0']
     const sent = new Map<Attempt, Uint8Array>()
     for (const [attempt, progress] of this.#due) {
       if (sent.size === JOBS_MAX) break

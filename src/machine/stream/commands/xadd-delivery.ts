@@ -1,4 +1,4 @@
-// The options of XADD that Redis does not have: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK and JOB (docs/delivery.md).
+// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK and JOB (docs/delivery.md).
 
 import { Argv } from '../../../base/argv.ts'
 import { DELIVERY_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'

@@ -49,7 +49,7 @@ export type NewJob = {
   readonly dueAt: Ms | null
 }
 
-/** XADD JOB. @param append adds the entry @returns the place of the first job with this `id`, and 1 if that is another */
+/** XADD JOB. @param append adds the entry @returns the place of the first job with this `id`, and 1 for a duplicate */
 export function addOnce(state: Keyspace, job: NewJob, now: Ms, append: () => Reply): Reply {
   const { key, id, rememberMs, dueAt } = job
   if (id === '') return needsId

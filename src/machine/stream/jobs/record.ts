@@ -1,4 +1,4 @@
-// The record of a job with an `id`: where its entry is, its progress and its outcome. It is the string `{queue}:job:ID`.
+// The record of a job with an `id`: its place, its progress and its outcome. It is the string `{queue}:job:ID`.
 //
 //   record := u8 'J', length of the queue's key, u8 place, ID, varint x 5 (NUMBERS), text x 4 (TEXTS)
 //

@@ -87,6 +87,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xjob|wait': [() => ['XJOB', 'WAIT', 'q', 'a', '1']],
   'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],
+  'xjob|help': [() => ['XJOB', 'HELP']],
   // Keys
   dbsize: [() => ['DBSIZE']],
   del: [(i, size) => ['DEL', `k${some(i, size)}`]],
