@@ -406,7 +406,7 @@ const OFTEN: Readonly<Record<string, number>> = {
 
 function named(all: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>>, often = OFTEN) {
   return Object.entries(all).map(([name, arbitrary]) => ({
-    weight: (often[name] ?? 2) * (name.startsWith('flush') ? 0.05 : 1) * 20,
+    weight: (often[name] ?? 2) * (name.startsWith('flush') ? 0.15 : 1) * 20,
     arbitrary: arbitrary.map(rest => [...name.split('|'), ...rest]),
   }))
 }
