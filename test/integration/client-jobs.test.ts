@@ -81,7 +81,7 @@ describe('many jobs, and their results', TOGETHER, () => {
     Array.from({ length }, (_, data) => ({ data, ...(data % 2 && { id: `${data}` }) }))
 
   test('addMany waits for room, and keeps the order for a user without scripts', async t => {
-    await client.command('ACL', 'SETUSER', 'adder', 'on', '>pw', '~bulk*', '+xadd')
+    await client.command('ACL', 'SETUSER', 'adder', 'on', '>pw', '~bulk*', '+xadd', '+cluster|shards')
     const own = await connect(url.replace('//', '//adder:pw@'), {
       connectMs: 30_000,
       maxQueued: 20,
@@ -313,7 +313,7 @@ test('acks and renewals leave between handlers that block the event loop', async
   assert.ok(done[11].times.endedAt - done[0].times.endedAt > 2_000)
 })
 
-test('the first worker of a queue drains a full node', async t => {
+test('the first worker of a queue drains a full node', { skip: ONLY_FULL }, async t => {
   const queue = client.queue('full')
   await queue.addMany(Array.from({ length: 50 }, (_, data) => ({ data })))
   const memory = await client.command('INFO', 'memory')
@@ -321,7 +321,7 @@ test('the first worker of a queue drains a full node', async t => {
   t.after(() => limit(/^maxmemory:(\d+)/m.exec(memory)[1]))
   await limit(Number(/^used_memory:(\d+)/m.exec(memory)[1]) + 2 ** 20)
   const filler = { data: 'x'.repeat(50_000), delayMs: 3_600_000 }
-  await assert.rejects(queue.addMany(Array(200).fill(filler), { deadlineMs: 2_000 }), /OOM/)
+  await assert.rejects(queue.addMany(Array(2_000).fill(filler), { deadlineMs: 2_000 }), /OOM/)
   queue.work(() => {}, { concurrency: 10 })
   await eventually(async () => (await queue.describe()).counts.done === 50)
 })

@@ -19,7 +19,7 @@ export async function shareQueues(
   clients: readonly { readonly name: string; readonly jobs: readonly string[] }[],
   meanwhile = async (_check: () => Promise<void>): Promise<void> => {},
 ): Promise<void> {
-  const rules = ['on', '>pw', '~mixed*', ...WORKING.split(' '), ADDING]
+  const rules = ['on', '>pw', '+cluster|shards', '~mixed*', ...WORKING.split(' '), ADDING]
   await admin.command('ACL', 'SETUSER', 'narrow', ...rules)
   const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join()
   const all: JobProgram[] = []
