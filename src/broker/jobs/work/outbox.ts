@@ -129,6 +129,9 @@ export class Outbox {
   }
 }
 
+/** The machine would cut it within a character. */
 function reasonOf(outcome: Outcome): string {
-  return 'reason' in outcome ? outcome.reason.slice(0, ATTEMPT_TEXT_MAX) : ''
+  if (!('reason' in outcome)) return ''
+  const bytes = Buffer.allocUnsafe(ATTEMPT_TEXT_MAX)
+  return bytes.toString('utf8', 0, bytes.write(outcome.reason))
 }
