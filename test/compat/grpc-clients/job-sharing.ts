@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import type { Client } from '../../../src/client/index.ts'
 import type { LocalCluster } from '../../chaos/cluster.ts'
+import { Connection } from '../../chaos/connection.ts'
 import { slotcast } from '../../chaos/operator.ts'
 import { soon } from './job-cases.ts'
 import { goOn, plainJobs } from './job-faults.ts'
@@ -78,6 +79,15 @@ export async function shareDuringUpgrade(
     await cluster.node(number).terminate()
     cluster.node(number).start()
     await cluster.awaitReady()
+  }
+  // A node of 0.3 can crash as it names the client of a slow command, which on a busy machine may be any.
+  for (const { number } of cluster.nodes) {
+    const connection = await Connection.open(cluster.respPort(number))
+    assert.equal(
+      await connection.ask(['CONFIG', 'SET', 'slowlog-log-slower-than', '-1'], 10_000),
+      'OK',
+    )
+    connection.close()
   }
   await addBelowLevel(admin, 'before')
   await assert.rejects(admin.queue('before').work(assert.fail).done, /upgraded before client/)
