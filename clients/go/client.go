@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/tls"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -30,6 +31,8 @@ type Client struct {
 	cluster    *cluster
 	producers  *producers
 	propagator Propagator
+	hasRecords atomic.Bool   // a node has taken the option JOB of XADD
+	waits      chan struct{} // has an element for each call of JobService.Wait
 
 	mu        sync.Mutex // orders the start of a consumer and Close
 	closing   context.Context
@@ -46,6 +49,7 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 		return nil, err
 	}
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
+	c.waits = make(chan struct{}, waitsMax)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()

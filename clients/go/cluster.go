@@ -105,6 +105,13 @@ func (c *cluster) avoid(address string, failed bool) {
 	}
 }
 
+// size counts the addresses that attempts go round.
+func (c *cluster) size() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.guides)
+}
+
 func (c *cluster) shardOf(slot int) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

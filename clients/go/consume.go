@@ -30,12 +30,11 @@ func (c *Client) Consume(ctx context.Context, handler func(context.Context, *Del
 	return (&consumer{client: c, ConsumeOptions: options, handler: handler}).run(ctx)
 }
 
-// consumer lives from the start of Consume or Work to its end. receive.go has its calls, and leases.go what it holds.
+// consumer lives from the start of Consume to its end. receive.go has its calls, and leases.go what it holds.
 type consumer struct {
 	ConsumeOptions
 	client  *Client
 	handler func(context.Context, *Delivery)
-	prepare func(context.Context) error // creates the group at the start and whenever it is missing; may be nil
 
 	reading     context.Context // ends when the shutdown begins
 	stopReading context.CancelFunc
@@ -79,7 +78,7 @@ func (c *consumer) run(ctx context.Context) error {
 	renewing, stopRenewing := context.WithCancel(context.Background())
 	background.Go(func() { c.renewLeases(renewing) })
 	background.Go(func() {
-		c.fail(c.read())
+		c.fail(c.client.cluster.follow(c.reading, slotOf(c.Stream), c.receive))
 		c.giveBack()
 	})
 	<-c.reading.Done()

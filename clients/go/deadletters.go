@@ -32,7 +32,8 @@ type DeadLettersOptions struct {
 	After string // the ID of the last one of the previous page
 }
 
-// DeadLetters lists dead letters, oldest first. The options may be nil.
+// DeadLetters lists dead letters, oldest first, with their histories. [Queue.List] has their data as a T.
+// The options may be nil.
 func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions) ([]DeadLetter, error) {
 	o, from := orZero(options), "-"
 	if o.Count < 0 {

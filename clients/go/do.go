@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
-
-	"slotcast/internal/pb"
 )
 
 // A shard may forget a producer after 10 minutes, and would then apply its write again.
@@ -37,55 +36,72 @@ func (c *Client) write(ctx context.Context, args ...any) (any, error) {
 }
 
 func (c *Client) run(ctx context.Context, cmd command) (any, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	if !cmd.marked {
-		return c.repeat(ctx, cmd, nil)
-	}
-	var p *producer
-	if cmd.blocks {
-		p = c.producers.borrow()
-		defer c.producers.giveBack(p)
-	} else {
-		p = c.producers.shared(lane{c.cluster.shardOf(cmd.slot), cmd.small})
-	}
-	mark, err := p.begin(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("slotcast: %w behind earlier writes", err)
-	}
-	defer p.end(mark)
-	return c.repeat(ctx, cmd, mark)
+	r := &request{command: cmd}
+	c.runAll(ctx, r)
+	return r.reply, r.err
 }
 
-func (c *Client) repeat(ctx context.Context, cmd command, mark *pb.Producer) (any, error) {
+// runAll runs commands of one kind on one key, in their order. They must fit into a frame and a producer's window.
+func (c *Client) runAll(ctx context.Context, requests ...*request) {
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	cmd, open, err := requests[0].command, slices.Clone(requests), ctx.Err()
+	if cmd.marked && err == nil {
+		var p *producer
+		// Batches that share a window could each wait for the room that the other has taken.
+		if cmd.blocks || len(requests) > 1 {
+			p = c.producers.borrow()
+			defer c.producers.giveBack(p)
+		} else {
+			p = c.producers.shared(lane{c.cluster.shardOf(cmd.slot), cmd.small})
+		}
+		for _, r := range requests {
+			if r.mark, err = p.begin(ctx); err != nil {
+				err = fmt.Errorf("slotcast: %w behind earlier writes", err)
+				break
+			}
+			defer p.end(r.mark)
+		}
+	}
+	if err == nil {
+		err = c.repeat(ctx, cmd, func(n *node) (bool, error) {
+			unanswered := n.execute(ctx, open...)
+			open = slices.DeleteFunc(open, func(r *request) bool { return r.err == nil || isOutcome(r.err) })
+			if len(open) == 0 {
+				return false, nil
+			}
+			return unanswered || slices.ContainsFunc(open, func(r *request) bool { return leavesDoubt(r.err) }), open[0].err
+		})
+	}
+	for _, r := range open {
+		r.err = err
+	}
+}
+
+// repeat makes attempts at the leader of a command's slot, for as long as that is safe and may help.
+func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDoubt bool, err error)) error {
 	r := route{cluster: c.cluster, slot: cmd.slot}
 	var doubtSince time.Time // of the first attempt that may have written
 	var last error
-	giveUp := func(err error) (any, error) {
+	giveUp := func(err error) error {
 		if last != nil && last != err {
 			err = fmt.Errorf("%w, after %w", err, last)
 		}
 		if !doubtSince.IsZero() {
 			err = fmt.Errorf("%w: %w", ErrInDoubt, err)
 		}
-		return nil, err
+		return err
 	}
 	for {
 		n, err := r.node()
 		if err != nil {
 			return giveUp(err)
 		}
-		reply, unanswered, err := n.execute(ctx, cmd, mark)
-		if err == nil {
-			return decode(reply), nil
+		inDoubt, err := try(n)
+		if err == nil || isOutcome(err) {
+			return err
 		}
-		if isOutcome(err) {
-			return nil, err
-		}
-		if !cmd.repeatable && doubtSince.IsZero() && (unanswered || leavesDoubt(err)) {
+		if !cmd.repeatable && doubtSince.IsZero() && inDoubt {
 			doubtSince = time.Now()
 		}
 		err = c.cluster.explain(err)
@@ -97,7 +113,7 @@ func (c *Client) repeat(ctx context.Context, cmd command, mark *pb.Producer) (an
 		if _, moved := err.(redirect); !moved || last == nil {
 			last = err
 		}
-		isUnsafe := !doubtSince.IsZero() && (mark == nil || time.Since(doubtSince) > doubtTimeMax)
+		isUnsafe := !doubtSince.IsZero() && (!cmd.marked || time.Since(doubtSince) > doubtTimeMax)
 		if !again || isUnsafe || strings.Contains(err.Error(), "no longer remembered") {
 			return giveUp(err)
 		}

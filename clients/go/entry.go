@@ -5,12 +5,22 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+
+	"slotcast/internal/pb"
 )
 
 // Entry is an entry of a stream.
 type Entry struct {
 	ID     string
 	Fields []string // names and values in turn
+}
+
+func entryOf(id string, fields []*pb.Field) Entry {
+	entry := Entry{ID: id}
+	for _, field := range fields {
+		entry.Fields = append(entry.Fields, string(field.Name), string(field.Value))
+	}
+	return entry
 }
 
 // Get returns the value of the first field with a name.

@@ -23,6 +23,18 @@ var (
 	ErrInvalid = errors.New("slotcast: invalid argument")
 	// ErrLeaseLost is the [context.Cause] of a handler's context when another consumer may have its entry.
 	ErrLeaseLost = errors.New("slotcast: the lease is lost")
+	// ErrJobTimeout is that cause when the job has reached its time limit. It wraps ErrLeaseLost.
+	ErrJobTimeout = fmt.Errorf("%w: timeout", ErrLeaseLost)
+	// ErrJobRemoved is that cause when the job was removed. It wraps ErrLeaseLost.
+	ErrJobRemoved = fmt.Errorf("%w: the job was removed", ErrLeaseLost)
+	// ErrJobUnknown means that the queue has no state for an ID.
+	ErrJobUnknown = errors.New("slotcast: the job is unknown: it was removed, forgotten or never added")
+	// ErrJobDead means that an awaited job has failed for good. The text has the reason.
+	ErrJobDead = errors.New("slotcast: the job is dead")
+	// ErrResultDropped means that an awaited job is done, but its result could not be stored. The text says why.
+	ErrResultDropped = errors.New("slotcast: the job is done, but its result was dropped")
+	// ErrNotSent means that [Queue.AddMany] has left a job out, because another one failed.
+	ErrNotSent = errors.New("slotcast: the job was not sent")
 )
 
 // ReplyError is an error that a node answered.
@@ -55,6 +67,13 @@ func (r redirect) Error() string {
 type linkError struct{ address, reason string }
 
 func (e linkError) Error() string { return e.address + ": " + e.reason }
+
+// oldNode means that a node has no JobService.
+type oldNode struct{ address string }
+
+func (e oldNode) Error() string {
+	return "slotcast: " + e.address + " has no JobService: nodes must be upgraded before libraries"
+}
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))

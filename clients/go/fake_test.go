@@ -21,6 +21,7 @@ type fake struct {
 	endpoint *pb.Endpoint
 	hangs    atomic.Bool
 	consume  func(grpc.ServerStream) error
+	jobs     func(grpc.ServerStream) error
 
 	mu      sync.Mutex
 	answers []*pb.CallResult // for the next calls. Later ones get 1.
@@ -62,6 +63,8 @@ func (f *fake) serve(_ any, call grpc.ServerStream) error {
 	switch method, _ := grpc.MethodFromServerStream(call); path.Base(method) {
 	case "Consume":
 		return f.consume(call)
+	case "Work", "Get", "Wait", "Remove":
+		return f.jobs(call)
 	case "GetTopology":
 		if f.hangs.Swap(false) {
 			<-call.Context().Done()

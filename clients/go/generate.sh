@@ -14,7 +14,7 @@ go install google.golang.org/protobuf/cmd/protoc-gen-go
 
 paths=
 options='"module=slotcast/internal/pb"'
-for name in cluster_service command_service consume producer pubsub reply stream topology; do
+for name in cluster_service command_service consume delivery job job_service producer pubsub reply stream topology work; do
   paths="$paths --path $root/proto/slotcast/v1/$name.proto"
   options="$options, \"Mslotcast/v1/$name.proto=slotcast/internal/pb;pb\""
 done

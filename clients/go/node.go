@@ -80,8 +80,9 @@ func (n *node) open(ctx context.Context, method string) (stream, error) {
 // send ignores errors, since they end the call and receive reports them.
 func (s stream) send(frame any) { _ = s.SendMsg(frame) }
 
-func (s stream) receive(frame any) error {
-	err := s.RecvMsg(frame)
+func (s stream) receive(frame any) error { return s.received(s.RecvMsg(frame)) }
+
+func (s stream) received(err error) error {
 	if err == nil {
 		s.node.heard.Store(true)
 		s.node.reached()

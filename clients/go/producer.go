@@ -11,7 +11,7 @@ import (
 const (
 	// A shard forgets the reply to a write if too many later ones overtake it.
 	window = 511
-	// Producers that are kept for blocking writes.
+	// Producers that are kept for blocking writes and batches.
 	sparesMax = 1024
 )
 
@@ -76,7 +76,7 @@ func (p *producers) shared(l lane) *producer {
 	return p.lanes[l]
 }
 
-// borrow is for a blocking write, which may stay unanswered for any time.
+// borrow is for a batch, or a blocking write, which may stay unanswered for any time.
 func (p *producers) borrow() *producer {
 	select {
 	case spare := <-p.spares:

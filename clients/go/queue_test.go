@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -52,7 +53,7 @@ func TestJobsForLaterCanBeCancelled(t *testing.T) {
 	equal(t, do(t, c, "GET", "{tag}"+name+":id:a"), any(later))
 	add(t, q, 3, &AddOptions{ID: "b", At: time.Now().Add(50 * time.Millisecond)})
 	job := next(t, collect(t, q, &WorkOptions{KeepFinished: Unlimited, MaxDeliveries: Unlimited}))
-	equal(t, job, Job[int]{Data: 3, ID: "b", EntryID: job.EntryID, Delivery: 1})
+	equal(t, job, Job[int]{Data: 3, ID: "b", EntryID: job.EntryID, Delivery: 1, Queue: q.name, attempt: job.attempt})
 	eventually(t, func() bool { return groupFact(t, c, q.name, "leased") == int64(0) })
 	equal(t, do(t, c, "XLEN", q.name), any(int64(1)))
 }
@@ -93,7 +94,8 @@ func TestFailuresBecomeDeadLettersAndComeBack(t *testing.T) {
 	want := map[string]death{
 		add(t, q, "panic", nil):  {"panic: boom", 2},
 		add(t, q, "long", nil):   {"\uFFFD" + strings.Repeat("é", 126), 2},
-		add(t, q, "nil", nil):    {"<nil>", 2},
+		add(t, q, "nil", nil):    {"*fs.PathError: <nil>", 2},
+		add(t, q, "exit", nil):   {errExited.Error(), 2},
 		add(t, q, "reject", nil): {"no\nuse", 1},
 		raw("other", 1):          {"the entry has no field data", 1},
 		raw("data", ""):          {"the data is not JSON: unexpected end of JSON input", 1},
@@ -108,6 +110,8 @@ func TestFailuresBecomeDeadLettersAndComeBack(t *testing.T) {
 		switch job.Data {
 		case "long":
 			return errors.New("\xff" + strings.Repeat("é", 1<<20))
+		case "exit":
+			runtime.Goexit()
 		case "nil":
 			return (*fs.PathError)(nil)
 		case "reject":
@@ -122,7 +126,7 @@ func TestFailuresBecomeDeadLettersAndComeBack(t *testing.T) {
 	})
 	stop()
 	check(t, next(t, ended))
-	equal(t, len(failures), 7)
+	equal(t, len(failures), 9)
 	for _, letter := range letters {
 		equal(t, death{letter.Reason, letter.Deliveries}, want[letter.EntryID])
 	}
@@ -188,7 +192,7 @@ func TestAShutdownWithATimeoutPassesJobsOn(t *testing.T) {
 	stop()
 	check(t, next(t, ended))
 	is(t, context.Cause(ctx), ErrLeaseLost)
-	equal(t, next(t, collect(t, q, options)).Delivery, 2)
+	equal(t, next(t, collect(t, q, options)).Delivery, 1)
 }
 
 func TestJobsInTransitAreGivenBackUncounted(t *testing.T) {

@@ -13,25 +13,6 @@ import (
 // How long a shutdown waits for the node to confirm that it reads no more.
 const goodbyeTimeout = time.Second
 
-// read receives entries until the shutdown or a permanent error.
-func (c *consumer) read() error {
-	for failures := 0; ; failures++ {
-		var err error
-		if c.prepare != nil {
-			err = c.prepare(c.reading)
-		}
-		if err == nil {
-			err = c.client.cluster.follow(c.reading, slotOf(c.Stream), c.receive)
-		}
-		if isPermanent(err) && (c.prepare == nil || !isMissing(err)) {
-			return err
-		}
-		if !sleep(c.reading, backoff(failures)) {
-			return nil
-		}
-	}
-}
-
 // receive makes one call.
 func (c *consumer) receive(n *node) error {
 	var granting sync.WaitGroup
@@ -129,10 +110,7 @@ func (c *consumer) admit(found *pb.ConsumedEntry) {
 // start needs c.mu.
 func (c *consumer) start(found *pb.ConsumedEntry, deliveries int) {
 	d := &Delivery{Deliveries: deliveries, Redelivered: found.Redelivered, consumer: c, counted: deliveries}
-	d.ID = found.Entry.GetId()
-	for _, field := range found.Entry.GetFields() {
-		d.Fields = append(d.Fields, string(field.Name), string(field.Value))
-	}
+	d.Entry = entryOf(found.Entry.GetId(), found.Entry.GetFields())
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(c.reading))
 	d.cancel = cancel
 	c.held[d.ID] = d

@@ -15,9 +15,9 @@ const (
 
 // route leads the attempts of one operation to the leader of a slot.
 type route struct {
-	cluster                       *cluster
-	slot                          int
-	failures, redirects, refusals int
+	cluster                                 *cluster
+	slot                                    int
+	failures, redirects, refusals, oldNodes int
 }
 
 func (r *route) node() (*node, error) { return r.cluster.node(r.cluster.leaderOf(r.slot)) }
@@ -34,6 +34,11 @@ func (r *route) learn(n *node, err error) (wait time.Duration, again bool) {
 		}
 	case linkError:
 		r.cluster.avoid(n.address, true)
+	case oldNode:
+		r.cluster.avoid(n.address, true)
+		if r.oldNodes++; r.oldNodes > r.cluster.size() {
+			return 0, false
+		}
 	case *ReplyError:
 		if err.refusesLogin() {
 			if r.refusals++; r.refusals == loginAttempts {

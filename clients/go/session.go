@@ -1,6 +1,7 @@
 package slotcast
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"sync"
@@ -15,53 +16,74 @@ const frameCalls, frameBytes = 64, 512 << 10
 type session struct {
 	ctx   context.Context
 	end   context.CancelCauseFunc
-	calls chan *pb.Call // unbuffered, so a command that gives up before its turn is certainly not sent
+	calls chan []*pb.Call // unbuffered, so a command that gives up before its turn is certainly not sent
 
 	mu      sync.Mutex
 	tag     uint64
 	results map[uint64]chan *pb.CallResult
 }
 
-// execute makes one attempt. Unanswered means that the node may have got the command.
-func (n *node) execute(ctx context.Context, cmd command, mark *pb.Producer) (_ *pb.Reply, unanswered bool, _ error) {
+// request is a command with the outcome of its last attempt.
+type request struct {
+	command
+	mark  *pb.Producer
+	reply any
+	err   error
+}
+
+// execute makes one attempt, with all commands in one frame. Unanswered means that the node may have got one of them.
+func (n *node) execute(ctx context.Context, requests ...*request) (unanswered bool) {
 	n.waiting.Add(1)
 	defer n.waiting.Add(-1)
 	var s *session
-	if cmd.blocks {
+	if requests[0].blocks {
 		// Only the end of its session cancels a wait.
 		s = newSession(n)
 		defer s.end(nil)
 	} else {
 		s = n.sharedSession()
 	}
-	tag, results := s.expect()
-	defer s.forget(tag)
+	calls, arrivals := s.expect(requests)
+	defer s.forget(calls)
+	results, sent := make([]*pb.CallResult, len(calls)), false
 	select {
-	case s.calls <- &pb.Call{Tag: tag, Argv: cmd.argv, Producer: mark}:
-	case <-s.ctx.Done():
-		return nil, false, context.Cause(s.ctx)
-	case <-ctx.Done():
-		return nil, false, ctx.Err()
-	}
-	var result *pb.CallResult
-	select {
-	case result = <-results:
+	case s.calls <- calls:
+		sent = true
 	case <-s.ctx.Done():
 	case <-ctx.Done():
 	}
-	if result == nil && len(results) > 0 {
-		result = <-results
+	for range calls {
+		if result := s.next(ctx, arrivals); result != nil {
+			results[result.Tag-calls[0].Tag] = result
+		}
 	}
-	switch {
-	case result.GetReply() != nil:
-		return result.GetReply(), false, nil
-	case result != nil:
-		return nil, false, failure(result)
-	case s.ctx.Err() != nil:
-		_, refused := context.Cause(s.ctx).(*ReplyError)
-		return nil, !refused, context.Cause(s.ctx)
+	for i, r := range requests {
+		switch result := results[i]; {
+		case result.GetReply() != nil:
+			r.reply, r.err = decode(result.GetReply()), nil
+		case result != nil:
+			r.err = failure(result)
+		default:
+			r.err = cmp.Or(context.Cause(s.ctx), ctx.Err())
+			_, refused := r.err.(*ReplyError)
+			unanswered = unanswered || sent && !refused
+		}
 	}
-	return nil, true, ctx.Err()
+	return unanswered
+}
+
+// next returns nil if the session or the context has ended, and no result is left.
+func (s *session) next(ctx context.Context, arrivals chan *pb.CallResult) *pb.CallResult {
+	select {
+	case result := <-arrivals:
+		return result
+	case <-s.ctx.Done():
+	case <-ctx.Done():
+	}
+	if len(arrivals) == 0 {
+		return nil
+	}
+	return <-arrivals
 }
 
 func (n *node) sharedSession() *session {
@@ -74,7 +96,7 @@ func (n *node) sharedSession() *session {
 }
 
 func newSession(n *node) *session {
-	s := &session{calls: make(chan *pb.Call), results: map[uint64]chan *pb.CallResult{}}
+	s := &session{calls: make(chan []*pb.Call), results: map[uint64]chan *pb.CallResult{}}
 	s.ctx, s.end = context.WithCancelCause(n.ctx)
 	go func() { s.end(s.run(n)) }()
 	return s
@@ -117,29 +139,38 @@ func (s *session) write(call stream) {
 	}
 }
 
-func (s *session) gather(first *pb.Call) []*pb.Call {
-	calls := []*pb.Call{first}
-	for size := sizeOf(first.Argv); len(calls) < frameCalls && size < frameBytes; {
+func (s *session) gather(next []*pb.Call) (calls []*pb.Call) {
+	for size := 0; ; {
+		for _, call := range next {
+			calls, size = append(calls, call), size+sizeOf(call.Argv)
+		}
+		if len(calls) >= frameCalls || size >= frameBytes {
+			return calls
+		}
 		select {
-		case next := <-s.calls:
-			calls, size = append(calls, next), size+sizeOf(next.Argv)
+		case next = <-s.calls:
 		default:
 			return calls
 		}
 	}
-	return calls
 }
 
-func (s *session) expect() (uint64, chan *pb.CallResult) {
+// expect gives the commands consecutive tags.
+func (s *session) expect(requests []*request) ([]*pb.Call, chan *pb.CallResult) {
+	calls, arrivals := make([]*pb.Call, len(requests)), make(chan *pb.CallResult, len(requests))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tag++
-	s.results[s.tag] = make(chan *pb.CallResult, 1)
-	return s.tag, s.results[s.tag]
+	for i, r := range requests {
+		s.tag++
+		calls[i], s.results[s.tag] = &pb.Call{Tag: s.tag, Argv: r.argv, Producer: r.mark}, arrivals
+	}
+	return calls, arrivals
 }
 
-func (s *session) forget(tag uint64) {
+func (s *session) forget(calls []*pb.Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.results, tag)
+	for _, call := range calls {
+		delete(s.results, call.Tag)
+	}
 }

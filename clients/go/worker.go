@@ -1,231 +1,116 @@
 package slotcast
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
 	"os"
-	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
 	"time"
-	"unicode/utf8"
+
+	"slotcast/internal/pb"
 )
 
-const workersGroup = "workers"
-
-// Unlimited is for MaxDeliveries and KeepFinished, where 0 means the default.
-const Unlimited = -1
-
-// Job is what a handler gets.
-type Job[T any] struct {
-	Data     T
-	ID       string // the one from Add, or else EntryID
-	EntryID  string
-	Delivery int // 1 at first
-}
-
-// WorkOptions are those of [Queue.Work].
-type WorkOptions struct {
-	// Concurrency is how many jobs the worker takes and runs at a time; 1 by default.
-	Concurrency int
-	// ShutdownTimeout limits the wait for running jobs. They are then cancelled, and go to another worker.
-	ShutdownTimeout time.Duration
-	// OnFailure is called when the handler fails or panics, for your log.
-	OnFailure func(err error, jobID string, delivery int)
-
-	// The rest are settings of the queue. Each worker sets them as it starts, so give all the same ones.
-
-	Lease         time.Duration // how long a dead worker's jobs wait for another; 30 s by default
-	MaxDeliveries int           // after these a failing job is a dead letter; 5 by default, or Unlimited
-	Backoff       *Backoff      // from 1 s to 1 min by default
-	Rate          Rate          // none by default
-	KeepFinished  int           // finished jobs are deleted while the stream is longer than this; or Unlimited
-}
-
-// Backoff is the wait after a failure, which doubles from Min to Max.
-type Backoff struct{ Min, Max time.Duration }
-
-// Rate is how many jobs all workers together may begin in a time.
-type Rate struct {
-	Count int
-	Per   time.Duration
-}
-
-// Unrecoverable marks the error of a handler, so that its job becomes a dead letter at once. It keeps nil.
-func Unrecoverable(err error) error {
-	if err == nil {
-		return nil
-	}
-	return unrecoverable{err}
-}
-
-type unrecoverable struct{ error }
-
-func (e unrecoverable) Unwrap() error { return e.error }
-
-// Work runs the handler for each job. A job is acknowledged if the handler returns nil, and runs again after an error
-// or a panic. The options may be nil.
-//
-// When the context ends or the client closes, Work finishes the running jobs and returns nil. That does not cancel
-// their contexts: only [ErrLeaseLost] does. It returns an error only if that will not pass, such as NOPERM.
-func (q *Queue[T]) Work(ctx context.Context, handler func(context.Context, Job[T]) error, options *WorkOptions) error {
-	o := orZero(options)
-	o.Lease = cmp.Or(o.Lease, 30*time.Second)
-	o.MaxDeliveries = cmp.Or(o.MaxDeliveries, 5)
-	o.Backoff = new(*cmp.Or(o.Backoff, &Backoff{time.Second, time.Minute}))
-	if err := cmp.Or(q.err, o.check()); err != nil {
-		return err
-	}
-	if handler == nil {
-		return invalid("the handler is nil")
-	}
-	host, _ := os.Hostname()
-	w := &worker[T]{queue: q, handler: handler, options: o}
-	c := &consumer{client: q.client, handler: w.handle, prepare: w.prepare, managed: true, lease: o.Lease}
-	c.ConsumeOptions = ConsumeOptions{
-		Stream:          q.name,
-		Group:           workersGroup,
-		Consumer:        fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:8]),
-		Concurrency:     o.Concurrency,
-		ShutdownTimeout: o.ShutdownTimeout,
-	}
-	return c.run(ctx)
-}
-
-func (o WorkOptions) check() error {
-	switch {
-	case o.Lease < time.Millisecond:
-		return invalid("Lease is %v, which is below 1 ms", o.Lease)
-	case o.MaxDeliveries < Unlimited:
-		return invalid("MaxDeliveries is negative")
-	case o.KeepFinished < Unlimited:
-		return invalid("KeepFinished is negative")
-	case o.Backoff.Min < 0 || o.Backoff.Max < o.Backoff.Min:
-		return invalid("Backoff needs 0 <= Min <= Max")
-	case o.Rate != Rate{} && (o.Rate.Count <= 0 || o.Rate.Per <= 0):
-		return invalid("Rate needs a positive Count and Per")
-	}
-	return nil
-}
-
-type worker[T any] struct {
-	queue   *Queue[T]
-	handler func(context.Context, Job[T]) error
+// worker lives from the start of Work to its end. workcall.go has its calls, and attempt.go its jobs.
+type worker struct {
+	client  *Client
 	options WorkOptions
+	bind    func(*attempt) (handler func(context.Context) error, _ error) // reads the data of a job
+
+	taking              context.Context // ends when the shutdown begins
+	wakeSend, wakeDrain signal
+
+	// These belong to the goroutine that makes the calls.
+	warnAt   time.Time // when broken calls are logged next; zero while all is well
+	silences int       // recent calls that were left for their silence
+	silentAt time.Time
+
+	mu      sync.Mutex
+	open    *pb.WorkOpen
+	held    map[string]*attempt // by token, until the outcome is confirmed
+	running int                 // those without an outcome
+	// What the present call has still to send.
+	outcomes []*pb.JobOutcome
+	progress map[string][]byte
+	pinged   bool
 }
 
-func (w *worker[T]) prepare(ctx context.Context) error {
-	name, o := w.queue.name, w.options
-	for _, args := range [][]any{
-		{"XGROUP", "CREATE", name, workersGroup, 0, "MKSTREAM"},
-		{
-			"XGROUP", "CFGSET", name, workersGroup,
-			"LEASE", milliseconds(o.Lease),
-			"MAXDELIVERIES", max(o.MaxDeliveries, 0),
-			"BACKOFF", milliseconds(o.Backoff.Min), milliseconds(o.Backoff.Max),
-			"RATE", o.Rate.Count, milliseconds(o.Rate.Per),
-			"ORDERBY", "order",
-			"CONSUMERTTL", milliseconds(time.Hour),
-		},
-		{"XCFGSET", name, "MAXLEN", o.KeepFinished, "ACKED"},
-	} {
-		if _, err := w.queue.client.write(ctx, args...); err != nil && !hasCode(err, "BUSYGROUP") {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w *worker[T]) handle(ctx context.Context, d *Delivery) {
-	outcome := w.run(ctx, d)
-	if ctx.Err() != nil {
-		return // the handler may have returned early because of that, with the work undone
-	}
-	ctx = context.WithoutCancel(ctx)
-	for failures := 0; ; failures++ {
-		err := report(ctx, d, outcome)
-		// The group may be gone, or so new that it is not managed yet.
-		if err == nil || hasCode(err, "NOGROUP", "ERR") {
-			return
-		}
-		if isPermanent(err) {
-			d.consumer.fail(err)
-		}
-		if !sleep(d.consumer.reading, backoff(failures)) {
-			return
-		}
-	}
-}
-
-func report(ctx context.Context, d *Delivery, outcome error) (err error) {
-	if outcome == nil {
-		_, err = d.Ack(ctx)
+func (w *worker) run(ctx context.Context) (err error) {
+	if err := w.client.addConsumer(); err != nil {
 		return err
 	}
-	// The methods of an error that is a nil pointer may panic. Sprint catches that itself.
-	nack := d.Nack
-	_ = catch(func() error {
-		if errors.As(outcome, new(unrecoverable)) {
-			nack = d.Reject
-		}
-		return nil
-	})
-	_, err = nack(ctx, fmt.Sprint(outcome))
-	return err
-}
+	defer w.client.consumers.Done()
+	host, _ := os.Hostname()
+	w.open.Worker = fmt.Sprintf("%.200s-%d-%s", strings.ToValidUTF8(host, "?"), os.Getpid(), rand.Text()[:8])
+	w.held, w.progress = map[string]*attempt{}, map[string][]byte{}
+	w.wakeSend, w.wakeDrain = newSignal(), newSignal()
+	var stopTaking context.CancelFunc
+	w.taking, stopTaking = w.client.untilClose(ctx)
+	defer stopTaking()
 
-func (w *worker[T]) run(ctx context.Context, d *Delivery) error {
-	id, _ := d.Get("id")
-	job := Job[T]{ID: cmp.Or(id, d.ID), EntryID: d.ID, Delivery: d.Deliveries}
-	if err := catch(func() error { return w.unmarshal(d.Entry, &job.Data) }); err != nil {
-		return Unrecoverable(err)
-	}
-	err := catch(func() error { return w.handler(ctx, job) })
-	if err != nil && w.options.OnFailure != nil {
-		_ = catch(func() error { // a broken log must not end the other jobs
-			w.options.OnFailure(err, job.ID, job.Delivery)
-			return nil
+	var calls sync.WaitGroup
+	calling, hangUp := context.WithCancel(context.Background())
+	defer hangUp()
+	calls.Go(func() {
+		defer stopTaking()
+		err = w.client.cluster.follow(calling, slotOf(w.open.Queues[0]), func(n *node) error {
+			err := w.call(calling, n)
+			if w.taking.Err() != nil && len(w.attempts()) == 0 && !isPermanent(err) {
+				hangUp()
+			}
+			return err
 		})
+		for _, a := range w.attempts() {
+			a.cancel(ErrLeaseLost) // nothing renews it any more
+		}
+	})
+	<-w.taking.Done()
+	w.wakeSend.raise()
+	defer time.AfterFunc(w.drain(), hangUp).Stop()
+	calls.Wait()
+	if left := len(w.attempts()); left > 0 {
+		w.warn("slotcast: no node has confirmed the last jobs of a worker, so they may run again", "jobs", left)
 	}
 	return err
 }
 
-func (w *worker[T]) unmarshal(entry Entry, data *T) error {
-	payload, ok := entry.Get("data")
-	if !ok {
-		return errors.New("the entry has no field data")
+// drain waits until each job has an outcome. It returns how long the node may take to end the call.
+func (w *worker) drain() time.Duration {
+	var timeout <-chan time.Time
+	if w.options.ShutdownTimeout > 0 {
+		timeout = time.After(w.options.ShutdownTimeout)
 	}
-	if !utf8.ValidString(payload) {
-		return errors.New("the data is not JSON: it is not UTF-8")
-	}
-	err := json.Unmarshal([]byte(payload), data)
-	if errors.As(err, new(*json.SyntaxError)) {
-		return fmt.Errorf("the data is not JSON: %w", err)
-	}
-	if err == nil {
-		err = w.queue.validate(*data)
-	}
-	if err != nil {
-		return fmt.Errorf("the data is not valid: %w", err)
-	}
-	return nil
-}
-
-// PanicError is the failure of a handler that panicked.
-type PanicError struct {
-	Value any
-	Stack []byte
-}
-
-func (e *PanicError) Error() string { return fmt.Sprint("panic: ", e.Value) }
-
-func catch(f func() error) (err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = &PanicError{value, debug.Stack()}
+	for {
+		w.mu.Lock()
+		running, hasBegun := w.running, w.open.Resumes || len(w.held) > 0
+		w.mu.Unlock()
+		if !hasBegun {
+			return goodbyeTimeout
 		}
-	}()
-	return f()
+		if running == 0 {
+			return defaultTimeout
+		}
+		select {
+		case <-w.wakeDrain:
+		case <-timeout:
+			for _, a := range w.attempts() {
+				a.cancel(ErrLeaseLost)
+				a.finish(released(0))
+			}
+		}
+	}
+}
+
+func (w *worker) attempts() []*attempt {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Collect(maps.Values(w.held))
+}
+
+func (w *worker) warn(message string, facts ...any) {
+	slog.With("queue", strings.Join(w.open.Queues, ",")).Warn(message, facts...)
 }

@@ -129,6 +129,7 @@ var table = map[string]Row{
 	"WAITAOF":          {Key: 0},
 	"XGROUP":           {Key: 2},
 	"XINFO":            {Key: 2, Reads: true},
+	"XJOB":             {Key: 2},
 	"XLEN":             {Key: 1, Reads: true},
 	"XPENDING":         {Key: 1, Reads: true},
 	"XRANGE":           {Key: 1, Reads: true},

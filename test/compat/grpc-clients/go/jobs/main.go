@@ -6,14 +6,18 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
+	"math"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -23,21 +27,31 @@ import (
 
 const lineBytesMax = 4 << 20
 
-type request struct {
-	Do, Queue string
+type (
+	queue   = slotcast.Queue[json.RawMessage]
+	jobInfo = slotcast.JobInfo[json.RawMessage]
+)
 
-	Tag, Data              json.RawMessage
-	ID, Order, Traceparent string
-	DelayMs                int
-	Every                  struct {
+type request struct {
+	Do, Queue, Name string
+	Queues          []string
+	State           slotcast.JobState
+	Jobs            []request
+
+	Tag, Data                 json.RawMessage
+	ID, Order, Traceparent    string
+	DelayMs, WaitMs           int
+	SkipIfWaiting, KeepResult bool
+	Every                     struct {
 		Name string
 		Rule any // milliseconds, or a cron rule
 	}
 
-	Concurrency, LeaseMs int
-	MaxDeliveries        *int
-	BackoffMs            *[2]int
-	Rate                 struct{ Count, PerMs int }
+	Concurrency                                     int
+	LeaseMs, TimeoutMs, MaxDeliveries, KeepFinished *int
+	BackoffMs                                       *[2]int
+	Rate                                            *struct{ Count, PerMs int }
+	Paused                                          *bool
 }
 
 type event map[string]any
@@ -75,8 +89,13 @@ func (trace) Extract(ctx context.Context, fields map[string]string) context.Cont
 	return ctx
 }
 
-func add(queue *slotcast.Queue[json.RawMessage], r request) {
-	options := &slotcast.AddOptions{ID: r.ID, Order: r.Order, Delay: ms(r.DelayMs)}
+func orZero[T any](value *T) T { return *cmp.Or(value, new(T)) }
+
+func (r request) addOptions() *slotcast.AddOptions {
+	options := &slotcast.AddOptions{
+		ID: r.ID, Order: r.Order, Delay: ms(r.DelayMs),
+		SkipIfWaiting: r.SkipIfWaiting, Timeout: ms(orZero(r.TimeoutMs)), KeepResult: r.KeepResult,
+	}
 	options.Every.Name = r.Every.Name
 	switch rule := r.Every.Rule.(type) {
 	case float64:
@@ -84,60 +103,233 @@ func add(queue *slotcast.Queue[json.RawMessage], r request) {
 	case string:
 		options.Every.Cron = rule
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), trace{}, r.Traceparent), 30*time.Second)
+	return options
+}
+
+func (r request) settings() slotcast.QueueSettings {
+	s := slotcast.QueueSettings{KeepFinished: r.KeepFinished, Paused: r.Paused}
+	if r.LeaseMs != nil {
+		s.Lease = new(ms(*r.LeaseMs))
+	}
+	if r.TimeoutMs != nil {
+		s.Timeout = new(ms(*r.TimeoutMs))
+	}
+	if r.MaxDeliveries != nil {
+		s.MaxDeliveries = new(cmp.Or(*r.MaxDeliveries, slotcast.Unlimited))
+	}
+	if r.BackoffMs != nil {
+		s.Backoff = &slotcast.Backoff{Min: ms(r.BackoffMs[0]), Max: ms(r.BackoffMs[1])}
+	}
+	if r.Rate != nil {
+		s.Rate = &slotcast.Rate{Count: r.Rate.Count, Per: ms(r.Rate.PerMs)}
+	}
+	return s
+}
+
+var refusals = map[string]error{
+	"dead": slotcast.ErrJobDead, "unknown": slotcast.ErrJobUnknown, "dropped": slotcast.ErrResultDropped,
+	"timeout": context.DeadlineExceeded,
+}
+
+func answer(q *queue, r request) {
+	traced := context.WithValue(context.Background(), trace{}, r.Traceparent)
+	ctx, cancel := context.WithTimeout(traced, ms(cmp.Or(r.WaitMs, 30_000)))
 	defer cancel()
-	if id, err := queue.Add(ctx, r.Data, options); err != nil {
+	switch value, err := call(ctx, q, r); {
+	case r.Do == "add" && err == nil:
+		tell(event{"event": "added", "tag": r.Tag, "entryId": value})
+	case r.Do == "add":
 		tell(event{"event": "failed", "tag": r.Tag, "text": err.Error()})
-	} else {
-		tell(event{"event": "added", "tag": r.Tag, "entryId": id})
+	case err == nil:
+		tell(event{"event": "answered", "tag": r.Tag, "value": value})
+	default:
+		line := event{"event": "refused", "tag": r.Tag, "text": err.Error()}
+		for why, kind := range refusals {
+			if errors.Is(err, kind) {
+				line["why"] = why
+			}
+		}
+		tell(line)
 	}
 }
 
-func work(ctx context.Context, queue *slotcast.Queue[json.RawMessage], r request) {
-	options := &slotcast.WorkOptions{Concurrency: r.Concurrency, Lease: ms(r.LeaseMs)}
-	options.Rate = slotcast.Rate{Count: r.Rate.Count, Per: ms(r.Rate.PerMs)}
-	if r.MaxDeliveries != nil {
-		if options.MaxDeliveries = *r.MaxDeliveries; options.MaxDeliveries == 0 {
-			options.MaxDeliveries = slotcast.Unlimited
+func call(ctx context.Context, q *queue, r request) (any, error) {
+	var result json.RawMessage
+	switch r.Do {
+	case "add":
+		return q.Add(ctx, r.Data, r.addOptions())
+	case "addMany":
+		return addMany(ctx, q, r)
+	case "run":
+		return &result, q.Run(ctx, r.Data, &result, r.addOptions())
+	case "wait":
+		return &result, q.Wait(ctx, r.ID, &result)
+	case "get":
+		job, err := q.Get(ctx, r.ID)
+		if errors.Is(err, slotcast.ErrJobUnknown) {
+			return nil, nil
+		}
+		return statusOf(job), err
+	case "list":
+		return collect(q.List(ctx, r.State), statusOf)
+	case "retry":
+		return change(ctx, q, r, q.Retry, q.RetryEntry)
+	case "remove":
+		return change(ctx, q, r, q.Remove, q.RemoveEntry)
+	case "schedules":
+		return collect(q.Schedules(ctx), func(job jobInfo) event {
+			rule := cmp.Or(job.Every.Cron, fmt.Sprint(job.Every.Interval.Milliseconds()))
+			return event{"name": job.Every.Name, "rule": rule, "data": job.Data, "dueAt": unix(job.DueAt)}
+		})
+	case "removeSchedule":
+		return q.RemoveSchedule(ctx, r.Name)
+	case "configure":
+		return nil, q.Configure(ctx, r.settings())
+	case "describe":
+		return describe(ctx, q)
+	case "deadLetters":
+		return collect(q.List(ctx, slotcast.JobDead), func(job jobInfo) event {
+			return event{"data": job.Data, "reason": job.Error}
+		})
+	case "close":
+		stop, _ := closers.Load(r.Queue)
+		stop.(func())()
+		return nil, nil
+	}
+	return nil, fmt.Errorf("cannot do %q", r.Do)
+}
+
+func addMany(ctx context.Context, q *queue, r request) ([]event, error) {
+	jobs, lines := make([]slotcast.NewJob[json.RawMessage], len(r.Jobs)), []event{}
+	for i, job := range r.Jobs {
+		jobs[i].Data, jobs[i].Options = job.Data, *job.addOptions()
+	}
+	added, err := q.AddMany(ctx, jobs)
+	for _, each := range added {
+		lines = append(lines, event{"entryId": each.EntryID, "duplicate": each.Duplicate})
+	}
+	return lines, err
+}
+
+func change(ctx context.Context, q *queue, r request, byID, byEntry func(context.Context, string) (bool, error)) (bool, error) {
+	if r.ID != "" {
+		return byID(ctx, r.ID)
+	}
+	for job, err := range q.List(ctx, r.State) {
+		check(err)
+		return byEntry(ctx, job.EntryID)
+	}
+	return false, errors.New("the list is empty")
+}
+
+func collect(jobs iter.Seq2[jobInfo, error], show func(jobInfo) event) ([]event, error) {
+	lines := []event{}
+	for job, err := range jobs {
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, show(job))
+	}
+	return lines, nil
+}
+
+func unix(at time.Time) int64 { return max(at.UnixMilli(), 0) }
+
+func statusOf(job jobInfo) event {
+	return event{
+		"id": job.ID, "state": job.State, "data": job.Data, "deliveries": job.Deliveries, "progress": job.Progress,
+		"result": job.Result, "error": job.Error, "worker": job.Worker, "addedAt": unix(job.AddedAt),
+		"dueAt": unix(job.DueAt), "startedAt": unix(job.StartedAt), "endedAt": unix(job.EndedAt),
+	}
+}
+
+func describe(ctx context.Context, q *queue) (event, error) {
+	info, err := q.Describe(ctx)
+	line := event{"settings": nil, "counts": event{
+		"delayed": info.Delayed, "waiting": info.Waiting, "running": info.Running, "done": info.Done, "dead": info.Dead,
+		"schedules": info.Schedules,
+	}}
+	if s := info.Settings; s != nil {
+		line["settings"] = event{
+			"leaseMs": s.Lease.Milliseconds(), "maxDeliveries": max(*s.MaxDeliveries, 0), "keepFinished": s.KeepFinished,
+			"timeoutMs": s.Timeout.Milliseconds(), "paused": s.Paused,
+			"backoffMs": []int64{s.Backoff.Min.Milliseconds(), s.Backoff.Max.Milliseconds()},
+			"rate":      event{"count": s.Rate.Count, "perMs": s.Rate.Per.Milliseconds()},
 		}
 	}
-	if r.BackoffMs != nil {
-		options.Backoff = &slotcast.Backoff{Min: ms(r.BackoffMs[0]), Max: ms(r.BackoffMs[1])}
+	return line, err
+}
+
+// By queue, what ends its last worker. By queue and entry, the jobs that have asked for a retry.
+var closers, postponed sync.Map
+
+func work(ctx context.Context, client *slotcast.Client, r request) {
+	s := r.settings()
+	options := &slotcast.WorkOptions{
+		Concurrency: r.Concurrency, Lease: orZero(s.Lease), MaxDeliveries: orZero(s.MaxDeliveries), Backoff: s.Backoff,
+		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout),
+		// Go takes this at the start, before `close` names one. It outlasts the jobs that SIGTERM lets end.
+		ShutdownTimeout: 15 * time.Second,
 	}
-	err := queue.Work(ctx, func(ctx context.Context, job slotcast.Job[json.RawMessage]) error {
-		return handle(ctx, r.Queue, job)
-	}, options)
-	if err != nil {
+	if r.Queues == nil {
+		r.Queues = []string{r.Queue}
+	}
+	var queues []*queue
+	for _, name := range r.Queues {
+		queues = append(queues, slotcast.NewQueue[json.RawMessage](client, name, nil))
+	}
+	ctx, stop := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	defer close(ended)
+	closers.Store(r.Queue, func() { stop(); <-ended })
+	if err := slotcast.Work(ctx, queues, slotcast.Returning(handle), options); err != nil {
 		tell(event{"event": "failed", "text": err.Error()})
 	}
 }
 
-func handle(ctx context.Context, queue string, job slotcast.Job[json.RawMessage]) error {
+func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error) {
 	tell(event{
-		"event": "started", "queue": queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
+		"event": "started", "queue": job.Queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
 		"data": job.Data, "traceparent": ctx.Value(trace{}),
 	})
 	var wish struct {
-		SleepMs      int
-		Fail, Reject *string
+		HangMs, SleepMs, LaterMs, ResultBytes int
+		Fail, Reject                          *string
+		Progress, Result                      json.RawMessage
+		BadResult                             bool
 	}
 	_ = json.Unmarshal(job.Data, &wish) // only an object has wishes
-	if wish.SleepMs > 0 {
-		select {
-		case <-time.After(ms(wish.SleepMs)):
-		case <-ctx.Done():
-			tell(event{"event": "lost", "queue": queue, "entryId": job.EntryID})
-			return nil
+	if wish.Progress != nil {
+		check(job.Progress(wish.Progress))
+	}
+	time.Sleep(ms(wish.HangMs))
+	select {
+	case <-time.After(ms(wish.SleepMs)):
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil {
+		tell(event{"event": "lost", "queue": job.Queue, "entryId": job.EntryID})
+		return nil, nil
+	}
+	if wish.LaterMs > 0 {
+		if _, before := postponed.Swap([2]string{job.Queue, job.EntryID}, true); !before {
+			return nil, slotcast.RetryLater(ms(wish.LaterMs))
 		}
 	}
 	if wish.Fail != nil {
-		return errors.New(*wish.Fail)
+		return nil, errors.New(*wish.Fail)
 	}
 	if wish.Reject != nil {
-		return slotcast.Unrecoverable(errors.New(*wish.Reject))
+		return nil, slotcast.Unrecoverable(errors.New(*wish.Reject))
 	}
-	tell(event{"event": "finished", "queue": queue, "entryId": job.EntryID})
-	return nil
+	tell(event{"event": "finished", "queue": job.Queue, "entryId": job.EntryID})
+	switch {
+	case wish.ResultBytes > 0:
+		return strings.Repeat("x", wish.ResultBytes), nil
+	case wish.BadResult:
+		return math.NaN(), nil
+	}
+	return wish.Result, nil
 }
 
 func connect(addresses string) *slotcast.Client {
@@ -186,14 +378,10 @@ func main() {
 	for {
 		select {
 		case r := <-requests:
-			queue := slotcast.NewQueue[json.RawMessage](client, r.Queue, nil)
-			switch r.Do {
-			case "add":
-				tasks.Go(func() { add(queue, r) })
-			case "work":
-				tasks.Go(func() { work(ctx, queue, r) })
-			default:
-				check(fmt.Errorf("cannot do %q", r.Do))
+			if r.Do == "work" {
+				tasks.Go(func() { work(ctx, client, r) })
+			} else {
+				tasks.Go(func() { answer(slotcast.NewQueue[json.RawMessage](client, r.Queue, nil), r) })
 			}
 		case <-ctx.Done():
 			return

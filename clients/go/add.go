@@ -1,0 +1,130 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Jobs wait in another stream, whose IDs may equal those of the queue.
+const laterPrefix = "later:"
+
+// AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
+type AddOptions struct {
+	ID    string        // a job with an ID that the queue remembers is not added again
+	Order string        // jobs with the same value run one at a time, in the order of their arrival
+	Delay time.Duration // the job arrives after this time
+	At    time.Time     // the job arrives at this time
+	Every Schedule      // the job recurs; not with an ID
+
+	SkipIfWaiting bool          // with Every: an arrival is left out while the last one waits
+	Timeout       time.Duration // an attempt fails after this time; the queue's limit by default
+	KeepResult    bool          // with an ID: the handler's result is stored, for Get and Wait
+}
+
+// Schedule makes a job recur. It needs a name, and either Interval or Cron.
+type Schedule struct {
+	Name     string        // adding the same job again changes nothing, and another one replaces it
+	Interval time.Duration // at least 100 ms
+	Cron     string        // five fields and an optional time zone, such as "0 9 * * 1-5 Europe/Berlin"
+}
+
+// NewJob is one job of [Queue.AddMany].
+type NewJob[T any] struct {
+	Data    T
+	Options AddOptions
+}
+
+// Added is what has become of a [NewJob].
+type Added struct {
+	EntryID   string // as from Add
+	Duplicate bool   // the queue remembers its ID, and EntryID is that of the first job
+	Err       error  // why it was not added. With ErrInDoubt it may have been.
+}
+
+// Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
+// changes when it arrives. The options may be nil.
+func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
+	a, err := q.prepare(ctx, data, orZero(options))
+	if err != nil {
+		return "", err
+	}
+	q.client.addAll(ctx, []*addition{a})
+	added := a.outcome()
+	return added.EntryID, added.Err
+}
+
+// AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
+// failure. Even then it returns an outcome for each job.
+//
+// The jobs keep their order, except that one which a node refuses for a while, as at a quota, can be overtaken.
+// Without a deadline, each batch of some hundred jobs may take 10 seconds.
+func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, error) {
+	all, added := make([]*addition, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
+	err := q.err
+	for i, job := range jobs {
+		if all[i], err = q.prepare(ctx, job.Data, job.Options); err != nil {
+			added[i].Err = err
+			return added, fmt.Errorf("jobs[%d]: %w", i, err)
+		}
+	}
+	q.client.addAll(ctx, all)
+	for i, a := range all {
+		if added[i] = a.outcome(); err == nil && a.err != nil {
+			err = fmt.Errorf("jobs[%d]: %w", i, added[i].Err)
+		}
+	}
+	return added, err
+}
+
+// Cancel removes a delayed job that has not arrived, or ends a recurring one. It returns false if there is none.
+func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
+	entryID, waits := strings.CutPrefix(added, laterPrefix)
+	if err := cmp.Or(q.err, checkEntryID(entryID)); err != nil || !waits {
+		return false, err
+	}
+	count, err := q.client.write(ctx, "XDEL", companion(q.name, "later"), entryID)
+	return as[int64](count) > 0, err
+}
+
+// arrival returns the options of XADD.
+func (o AddOptions) arrival() ([]any, error) {
+	every := o.Every
+	delayed, timed, recurs := o.Delay != 0, !o.At.IsZero(), every != Schedule{}
+	switch {
+	case delayed && timed || (delayed || timed) && recurs:
+		return nil, invalid("only one of Delay, At and Every may be set")
+	case o.Delay < 0:
+		return nil, invalid("Delay is negative")
+	case delayed:
+		return []any{"DELAY", milliseconds(o.Delay)}, nil
+	case timed:
+		return []any{"AT", max(o.At.UnixMilli(), 0)}, nil
+	case !recurs:
+		return nil, nil
+	case o.ID != "":
+		return nil, invalid("a job with Every cannot have an ID")
+	case every.Name == "" || (every.Interval == 0) == (every.Cron == ""):
+		return nil, invalid("Every needs a Name, and either Interval or Cron")
+	case every.Cron != "":
+		return []any{"EVERY", every.Name, every.Cron}, nil
+	case every.Interval < 100*time.Millisecond:
+		return nil, invalid("the Interval of Every is below 100 ms")
+	}
+	return []any{"EVERY", every.Name, milliseconds(every.Interval)}, nil
+}
+
+func (o AddOptions) check() error {
+	switch {
+	case o.Timeout != 0 && o.Timeout < time.Millisecond:
+		return invalid("Timeout is %v, which is below 1 ms", o.Timeout)
+	case o.KeepResult && o.ID == "":
+		return invalid("KeepResult needs an ID")
+	case o.SkipIfWaiting && o.Every == Schedule{}:
+		return invalid("SkipIfWaiting needs Every")
+	}
+	return nil
+}

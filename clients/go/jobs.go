@@ -1,0 +1,168 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"slotcast/internal/pb"
+)
+
+// JobState is where a job stands.
+type JobState string
+
+// The states of a job.
+const (
+	JobDelayed JobState = "delayed" // it waits for its time, or for the backoff after a failure
+	JobWaiting JobState = "waiting" // it waits for a worker, or for an earlier job of its Order
+	JobRunning JobState = "running"
+	JobDone    JobState = "done"
+	JobDead    JobState = "dead" // it is a dead letter
+)
+
+const statePrefix = "JOB_STATE_"
+
+// JobInfo is what the broker knows of a job or a schedule. What it does not know is zero.
+type JobInfo[T any] struct {
+	ID      string // the one from Add, if any
+	EntryID string // changes when the job arrives, dies or is retried
+	State   JobState
+	Order   string
+	Every   Schedule // of a schedule
+
+	Data    T
+	DataErr error  // why Data is zero: the entry is deleted, or holds no T
+	RawData []byte // as stored
+
+	Deliveries int
+	Worker     string          // who has it, or had it last
+	Progress   json.RawMessage // as the worker sent it
+	Result     json.RawMessage // likewise
+	Error      string          // the reason of the last failure. If the job is done: why its result was dropped.
+
+	AddedAt, DueAt, StartedAt, EndedAt time.Time
+}
+
+// Get returns the job that was added with an ID, or [ErrJobUnknown].
+func (q *Queue[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
+	var response pb.JobServiceGetResponse
+	err := q.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: q.name, Job: byID(id)}, &response)
+	if err != nil || response.Job == nil {
+		return JobInfo[T]{}, cmp.Or(err, ErrJobUnknown)
+	}
+	return infoOf[T](response.Job), nil
+}
+
+// List yields the jobs with a state, and fetches them page by page. An error ends it. Of the jobs that are done, only
+// those with an ID are known.
+func (q *Queue[T]) List(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
+	return func(yield func(JobInfo[T], error) bool) {
+		which := &pb.JobServiceListRequest_State{State: pb.JobState(pb.JobState_value[statePrefix+strings.ToUpper(string(state))])}
+		if which.State == pb.JobState_JOB_STATE_UNSPECIFIED {
+			yield(JobInfo[T]{}, invalid("%q is not the state of a job", state))
+			return
+		}
+		q.list(ctx, &pb.JobServiceListRequest{Queue: q.name, Which: which}, yield)
+	}
+}
+
+// Schedules yields the recurring jobs, as List does.
+func (q *Queue[T]) Schedules(ctx context.Context) iter.Seq2[JobInfo[T], error] {
+	return func(yield func(JobInfo[T], error) bool) {
+		which := &pb.JobServiceListRequest_Schedules{Schedules: true}
+		q.list(ctx, &pb.JobServiceListRequest{Queue: q.name, Which: which}, yield)
+	}
+}
+
+func (q *Queue[T]) list(ctx context.Context, request *pb.JobServiceListRequest, yield func(JobInfo[T], error) bool) {
+	for {
+		var page pb.JobServiceListResponse
+		if err := q.call(ctx, "List", request, &page); err != nil {
+			yield(JobInfo[T]{}, err)
+			return
+		}
+		for _, job := range page.Jobs {
+			if !yield(infoOf[T](job), nil) {
+				return
+			}
+		}
+		if request.PageToken = page.NextPageToken; request.PageToken == "" {
+			return
+		}
+	}
+}
+
+// Retry lets a dead or delayed job run now. It returns false if there is no such job with this ID.
+func (q *Queue[T]) Retry(ctx context.Context, id string) (bool, error) { return q.retry(ctx, byID(id)) }
+
+// RetryEntry is Retry by the EntryID of a [JobInfo], for a job without an ID.
+func (q *Queue[T]) RetryEntry(ctx context.Context, entryID string) (bool, error) {
+	return q.retry(ctx, byEntry(entryID))
+}
+
+// Remove deletes a job and frees its ID. A running job is cancelled. It returns false if the job is unknown.
+func (q *Queue[T]) Remove(ctx context.Context, id string) (bool, error) {
+	return q.remove(ctx, byID(id))
+}
+
+// RemoveEntry is Remove by the EntryID of a [JobInfo], for a job without an ID.
+func (q *Queue[T]) RemoveEntry(ctx context.Context, entryID string) (bool, error) {
+	return q.remove(ctx, byEntry(entryID))
+}
+
+// RemoveSchedule ends a recurring job. It returns false if none has this name.
+func (q *Queue[T]) RemoveSchedule(ctx context.Context, name string) (bool, error) {
+	return q.remove(ctx, &pb.JobSelector{By: &pb.JobSelector_Schedule{Schedule: name}})
+}
+
+func (q *Queue[T]) retry(ctx context.Context, job *pb.JobSelector) (bool, error) {
+	var response pb.JobServiceRetryResponse
+	err := q.call(ctx, "Retry", &pb.JobServiceRetryRequest{Queue: q.name, Job: job}, &response)
+	return response.Retried, err
+}
+
+func (q *Queue[T]) remove(ctx context.Context, job *pb.JobSelector) (bool, error) {
+	var response pb.JobServiceRemoveResponse
+	err := q.call(ctx, "Remove", &pb.JobServiceRemoveRequest{Queue: q.name, Job: job}, &response)
+	return response.Removed, err
+}
+
+func byID(id string) *pb.JobSelector { return &pb.JobSelector{By: &pb.JobSelector_Id{Id: id}} }
+
+func byEntry(id string) *pb.JobSelector { return &pb.JobSelector{By: &pb.JobSelector_Entry{Entry: id}} }
+
+func infoOf[T any](job *pb.Job) JobInfo[T] {
+	info := JobInfo[T]{
+		ID: job.Id, EntryID: job.Entry, Order: job.Order, RawData: job.Data,
+		State:      JobState(strings.ToLower(strings.TrimPrefix(job.State.String(), statePrefix))),
+		Every:      Schedule{Name: job.Schedule, Cron: job.Rule},
+		Deliveries: int(job.Deliveries), Worker: job.Worker, Progress: job.Progress, Result: job.Result, Error: job.Error,
+		AddedAt: timeOf(job.AddTime), DueAt: timeOf(job.DueTime), StartedAt: timeOf(job.StartTime), EndedAt: timeOf(job.EndTime),
+	}
+	if interval, err := time.ParseDuration(job.Rule + "ms"); err == nil {
+		info.Every = Schedule{Name: job.Schedule, Interval: interval}
+	}
+	var data T
+	if job.Data == nil {
+		info.DataErr = errors.New("slotcast: the job has no data any more")
+	} else if err := unmarshal(job.Data, &data); err != nil {
+		info.DataErr = fmt.Errorf("slotcast: the data is %w", err)
+	} else {
+		info.Data = data
+	}
+	return info
+}
+
+func timeOf(stamp *timestamppb.Timestamp) time.Time {
+	if stamp == nil {
+		return time.Time{}
+	}
+	return stamp.AsTime()
+}

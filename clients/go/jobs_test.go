@@ -1,0 +1,158 @@
+package slotcast
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"math/big"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"slotcast/internal/pb"
+)
+
+func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
+	type inner struct{ Text string }
+	type private struct{ text string }
+	for _, value := range []any{
+		"\xff", []*string{new("a\xc3")}, map[string]int{"\xff": 1}, struct{ inner }{inner{"\xff"}},
+		private{"a"}, struct{ private }{private{"a"}}, map[string]any{"v": errors.New("a")}, *big.NewInt(7),
+	} {
+		if text, err := marshal(value); err == nil {
+			t.Errorf("%#v became %s", value, text)
+		}
+	}
+	type partial struct {
+		*inner
+		private
+		Skipped error `json:"-"`
+	}
+	for _, value := range []any{
+		"\uFFFD", `\ufffd`, []byte{0xff}, nil, time.Now(), big.NewInt(7), []big.Int{*big.NewInt(7)}, json.RawMessage("{}"),
+		partial{nil, private{"\xff"}, errors.New("a")}, struct{ inner }{inner{"a"}},
+	} {
+		_, err := marshal([]any{value, struct{}{}})
+		check(t, err)
+	}
+}
+
+func TestABatchRepeatsOnlyWhatHasNoOutcome(t *testing.T) {
+	f := newFake(t, replies(1), fails("INDOUBT", ""), fails("WRONGTYPE", ""), breakCall)
+	added, err := NewQueue[int](f.connect(t), "q", nil).AddMany(t.Context(), make([]NewJob[int], window+1))
+	equal(t, hasCode(err, "WRONGTYPE"), true)
+	equal(t, f.marks()[:7], []uint64{1, 2, 3, 4, 2, 4, 5})
+	for i, each := range added {
+		equal(t, each.Err != nil, i == 2 || i == window)
+	}
+	is(t, added[window].Err, ErrNotSent)
+}
+
+func TestBeforeAnUpgradeJobsKeepTheirOrder(t *testing.T) {
+	refusal, ok := fails("ERR", "not before all nodes are upgraded"), replies(1)
+	f := newFake(t, refusal, ok, ok, ok, refusal)
+	q := NewQueue[int](f.connect(t), "q", nil)
+	_, err := q.AddMany(t.Context(), []NewJob[int]{{1, AddOptions{ID: "a"}}, {Data: 2}, {3, AddOptions{ID: "b"}}})
+	check(t, err)
+	equal(t, strings.Contains(fmt.Sprint(q.Run(t.Context(), 4, nil, nil)), "version 11"), true)
+	var sent []string
+	for i := range f.marks() {
+		argv := f.calls[i].Argv
+		sent = append(sent, string(argv[0])+string(argv[slices.IndexFunc(argv, func(arg []byte) bool { return string(arg) == "data" })+1]))
+	}
+	equal(t, sent, []string{"XADD1", "EVAL1", "XADD2", "EVAL3", "XADD4"})
+}
+
+func TestAnOldNodeIsNamed(t *testing.T) {
+	f := newFake(t)
+	f.jobs = func(grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }
+	q := NewQueue[int](f.connect(t), "q", nil)
+	_, ended := work(t, q, nil, func(context.Context, Job[int]) error { return nil })
+	for _, err := range []error{q.Wait(t.Context(), "a", nil), next(t, ended)} {
+		equal(t, strings.HasSuffix(fmt.Sprint(err), "nodes must be upgraded before libraries"), true)
+	}
+}
+
+func TestARemovalInDoubtIsNotRepeated(t *testing.T) {
+	f, calls := newFake(t), make(chan bool, 99)
+	f.jobs = func(call grpc.ServerStream) error {
+		if calls <- true; len(calls) < 3 {
+			return status.Error(codes.Unavailable, "")
+		}
+		return call.SendMsg(&pb.JobServiceGetResponse{})
+	}
+	q := NewQueue[int](f.connect(t), "q", nil)
+	_, err := q.Remove(t.Context(), "a")
+	is(t, err, ErrInDoubt)
+	_, err = q.Get(t.Context(), "a")
+	is(t, err, ErrJobUnknown)
+	equal(t, len(calls), 3)
+}
+
+type lines chan string
+
+func (l lines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestAWorkerLogsAndLeavesASilentNodeWithItsOutcomes(t *testing.T) {
+	logged := make(lines, 99)
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(logged)
+	f, firsts := newFake(t), make(chan *pb.JobServiceWorkRequest, 9)
+	f.jobs = func(call grpc.ServerStream) error {
+		var first, later pb.JobServiceWorkRequest
+		call.RecvMsg(&first)
+		if firsts <- &first; first.Open.Resumes {
+			call.SendMsg(&pb.JobServiceWorkResponse{Confirmed: first.Open.Held})
+		} else {
+			job := &pb.LeasedJob{Token: "t", Queue: "q", Id: "ann", Data: []byte("1")}
+			call.SendMsg(&pb.JobServiceWorkResponse{Ready: true, Warnings: []string{"OOM"}})
+			call.SendMsg(&pb.JobServiceWorkResponse{Jobs: []*pb.LeasedJob{job}})
+			call.RecvMsg(&later)
+			call.SendMsg(&pb.JobServiceWorkResponse{Ping: durationpb.New(time.Millisecond)})
+		}
+		for call.RecvMsg(&later) == nil && !later.Drain {
+		}
+		return nil
+	}
+	stop, ended := work(t, NewQueue[int](f.connect(t), "q", nil), nil, func(context.Context, Job[int]) error {
+		panic("boom")
+	})
+	one, two := next(t, firsts), next(t, firsts)
+	equal(t, one.Open.Settings.String(), "")
+	equal(t, two.Open.Worker, one.Open.Worker)
+	equal(t, two.Open.Held, []string{"t"})
+	equal(t, len(two.Outcomes), 1)
+	equal(t, two.Outcomes[0].GetFailed(), "panic: boom")
+	stop()
+	check(t, next(t, ended))
+	text := next(t, logged) + next(t, logged)
+	for _, part := range []string{"OOM", "job=ann", "panic: boom", "jobs_test.go"} {
+		equal(t, strings.Contains(text, part), true)
+	}
+}
+
+func TestAHandlerLearnsWhyItIsCancelled(t *testing.T) {
+	t.Parallel()
+	c, name := live(t, nil)
+	q, causes := NewQueue[int](c, name, nil), make(chan error, 9)
+	add(t, q, 1, &AddOptions{Timeout: 50 * time.Millisecond})
+	add(t, q, 2, &AddOptions{ID: "removed"})
+	work(t, q, &WorkOptions{MaxDeliveries: 1, ShutdownTimeout: 1}, func(ctx context.Context, job Job[int]) error {
+		q.Remove(t.Context(), job.ID)
+		<-ctx.Done()
+		causes <- context.Cause(ctx)
+		return nil
+	})
+	equal(t, []error{next(t, causes), next(t, causes)}, []error{ErrJobTimeout, ErrJobRemoved})
+}

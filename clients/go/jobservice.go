@@ -1,0 +1,84 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+const jobService = "/slotcast.v1.JobService/"
+
+// call makes a unary call of JobService, through failovers.
+func (q *Queue[T]) call(ctx context.Context, method string, request, response proto.Message) error {
+	if err := cmp.Or(q.err, checkNames(request), ctx.Err()); err != nil {
+		return err
+	}
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	// By the time of a repetition the job may have died again, or a new one may have its ID.
+	cmd := command{slot: slotOf(q.name), repeatable: method != "Retry" && method != "Remove"}
+	return q.client.repeat(ctx, cmd, func(n *node) (bool, error) {
+		inDoubt, err := n.invoke(ctx, method, request, response)
+		if _, broken := err.(linkError); broken {
+			err = cmp.Or(ctx.Err(), err)
+		}
+		return inDoubt, err
+	})
+}
+
+// checkNames finds what gRPC would report like a broken connection.
+func checkNames(request proto.Message) error {
+	if encoded, err := proto.Marshal(request); err != nil || len(encoded) > argumentBytesMax {
+		return invalid("the name of a queue or job is not UTF-8, or is too long")
+	}
+	return nil
+}
+
+// invoke uses a stream, which tells a call that has never begun from one that has broken.
+func (n *node) invoke(ctx context.Context, method string, request, response proto.Message) (inDoubt bool, _ error) {
+	n.waiting.Add(1)
+	defer n.waiting.Add(-1)
+	calling, hangUp := context.WithCancel(n.ctx)
+	defer hangUp()
+	defer context.AfterFunc(ctx, hangUp)()
+	call, err := n.open(calling, jobService+method)
+	if err != nil {
+		return false, err
+	}
+	call.send(request)
+	_ = call.CloseSend()
+	switch err := call.receiveOfJobs(response).(type) {
+	case nil:
+		_ = call.RecvMsg(&emptypb.Empty{}) // hanging up before the status would reset the stream
+		return false, nil
+	case *ReplyError, oldNode:
+		return leavesDoubt(err), err
+	default:
+		return true, err
+	}
+}
+
+// receiveOfJobs is receive for JobService, whose calls end with the errors of their commands.
+func (s stream) receiveOfJobs(frame any) error {
+	err := s.RecvMsg(frame)
+	switch code := status.Code(err); {
+	case err == nil || err == io.EOF:
+	case len(s.Trailer().Get("slotcast-code")) > 0:
+		reply := &ReplyError{Text: status.Convert(err).Message()}
+		reply.Code, _, _ = strings.Cut(reply.Text, " ")
+		if code == codes.Unavailable || code == codes.ResourceExhausted {
+			reply.retryDelay = 100 * time.Millisecond
+		}
+		return reply
+	case code == codes.Unimplemented:
+		return oldNode{s.node.address}
+	}
+	return s.received(err)
+}

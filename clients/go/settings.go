@@ -1,0 +1,119 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"slotcast/internal/pb"
+)
+
+// Unlimited is for MaxDeliveries and KeepFinished.
+const Unlimited = -1
+
+// Backoff is the wait after a failure, which doubles from Min to Max.
+type Backoff struct{ Min, Max time.Duration }
+
+// Rate is how many jobs all workers together may begin in a time.
+type Rate struct {
+	Count int
+	Per   time.Duration
+}
+
+// QueueSettings are stored with a queue. [WorkOptions] explains them.
+type QueueSettings struct {
+	Lease         *time.Duration
+	MaxDeliveries *int
+	Backoff       *Backoff
+	Rate          *Rate // an empty one means no limit
+	KeepFinished  *int
+	Timeout       *time.Duration // 0 means no limit
+	Paused        *bool          // workers get no jobs
+}
+
+// QueueInfo has the settings of a queue, and the numbers of its jobs by state.
+type QueueInfo struct {
+	Settings *QueueSettings // nil until a worker or Configure has set the queue up
+
+	Delayed, Waiting, Running, Done, Dead, Schedules int
+}
+
+// Configure stores the settings that are not nil. A worker changes them only by an option that it sets.
+func (q *Queue[T]) Configure(ctx context.Context, settings QueueSettings) error {
+	if err := settings.check(); err != nil {
+		return err
+	}
+	request := &pb.JobServiceConfigureRequest{Queue: q.name, Settings: settings.wire()}
+	return q.call(ctx, "Configure", request, &pb.JobServiceConfigureResponse{})
+}
+
+// Describe returns the queue's settings and counts.
+func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
+	var response pb.JobServiceDescribeResponse
+	err := q.call(ctx, "Describe", &pb.JobServiceDescribeRequest{Queue: q.name}, &response)
+	n := response.Counts
+	info := QueueInfo{
+		Delayed: int(n.GetDelayed()), Waiting: int(n.GetWaiting()), Running: int(n.GetRunning()),
+		Done: int(n.GetDone()), Dead: int(n.GetDead()), Schedules: int(n.GetSchedules()),
+	}
+	if s := response.Settings; s != nil {
+		info.Settings = &QueueSettings{
+			Lease:         new(s.Lease.AsDuration()),
+			MaxDeliveries: new(cmp.Or(int(s.GetMaxDeliveries()), Unlimited)),
+			Backoff:       &Backoff{s.Backoff.GetMin().AsDuration(), s.Backoff.GetMax().AsDuration()},
+			Rate:          &Rate{int(s.Rate.GetCount()), s.Rate.GetPeriod().AsDuration()},
+			KeepFinished:  new(int(s.GetKeepFinished())),
+			Timeout:       new(s.Timeout.AsDuration()),
+			Paused:        new(s.GetPaused()),
+		}
+	}
+	return info, err
+}
+
+func (s QueueSettings) check() error {
+	switch backoff, rate, timeout := orZero(s.Backoff), orZero(s.Rate), orZero(s.Timeout); {
+	case s.Lease != nil && *s.Lease < time.Millisecond:
+		return invalid("Lease is %v, which is below 1 ms", *s.Lease)
+	case timeout != 0 && timeout < time.Millisecond:
+		return invalid("Timeout is %v, which is below 1 ms", timeout)
+	case orZero(s.MaxDeliveries) < Unlimited:
+		return invalid("MaxDeliveries is negative")
+	case orZero(s.KeepFinished) < Unlimited:
+		return invalid("KeepFinished is negative")
+	case backoff.Min < 0 || backoff.Max < backoff.Min:
+		return invalid("Backoff needs 0 <= Min <= Max")
+	case rate != Rate{} && (rate.Count <= 0 || rate.Per <= 0):
+		return invalid("Rate needs a positive Count and Per")
+	}
+	return nil
+}
+
+func (s QueueSettings) wire() *pb.QueueSettings {
+	settings := &pb.QueueSettings{Lease: wireDuration(s.Lease), Timeout: wireDuration(s.Timeout), Paused: s.Paused}
+	if s.MaxDeliveries != nil {
+		settings.MaxDeliveries = new(wireCount(*s.MaxDeliveries))
+	}
+	if s.Backoff != nil {
+		settings.Backoff = &pb.Backoff{Min: wireDuration(&s.Backoff.Min), Max: wireDuration(&s.Backoff.Max)}
+	}
+	if s.Rate != nil {
+		settings.Rate = &pb.Rate{Count: wireCount(s.Rate.Count), Period: wireDuration(&s.Rate.Per)}
+	}
+	if s.KeepFinished != nil {
+		settings.KeepFinished = new(int64(*s.KeepFinished))
+	}
+	return settings
+}
+
+// wireCount keeps a count that is too large from wrapping around to one that a node accepts.
+func wireCount(count int) uint32 { return uint32(min(max(int64(count), 0), math.MaxUint32)) }
+
+func wireDuration(duration *time.Duration) *durationpb.Duration {
+	if duration == nil {
+		return nil
+	}
+	return durationpb.New(*duration)
+}

@@ -1,0 +1,91 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"reflect"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"slotcast/internal/pb"
+)
+
+const (
+	// Further waits take turns, so that a connection keeps streams for its workers and commands.
+	waitsMax  = 4096
+	waitSlice = 2 * time.Second
+)
+
+// Run adds a job and waits for it, as [Queue.Wait] does. The job stays if the wait ends first. Without an ID it gets a
+// random one, which is remembered until a minute after the context's deadline, if there is one. The options may be nil.
+func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOptions) error {
+	o, queue := orZero(options), *q
+	if o.Every != (Schedule{}) {
+		return invalid("Run cannot wait for a job with Every")
+	}
+	if err := cmp.Or(checkResult(result), checkNames(&pb.JobServiceWaitRequest{Queue: q.name, Id: o.ID})); err != nil {
+		return err
+	}
+	if deadline, ok := ctx.Deadline(); ok && o.ID == "" {
+		queue.options.RememberIDs = time.Until(deadline.Add(time.Minute))
+	}
+	o.ID, o.KeepResult = cmp.Or(o.ID, rand.Text()), true
+	if _, err := queue.Add(ctx, data, &o); err != nil {
+		return err
+	}
+	if err := q.Wait(ctx, o.ID, result); err != nil {
+		return fmt.Errorf("job %s: %w", o.ID, err)
+	}
+	return nil
+}
+
+// Wait returns once the job with this ID is done. If a result was kept, it is unmarshalled into result, which is a
+// pointer or nil. Otherwise Wait ends with [ErrJobDead], [ErrJobUnknown], [ErrResultDropped] or the context's error.
+//
+// Without a deadline it waits for any time, but gives up when no node has answered for some 10 seconds.
+func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
+	if err := cmp.Or(q.err, checkResult(result)); err != nil {
+		return err
+	}
+	for {
+		switch job, err := q.waitOnce(ctx, id); {
+		case err != nil || job == nil:
+			return cmp.Or(err, ErrJobUnknown)
+		case job.State == pb.JobState_JOB_STATE_DEAD:
+			return fmt.Errorf("%w: %s", ErrJobDead, job.Error)
+		case job.State != pb.JobState_JOB_STATE_DONE:
+		case job.Error != "":
+			return fmt.Errorf("%w: %s", ErrResultDropped, job.Error)
+		case result == nil || len(job.Result) == 0:
+			return nil
+		default:
+			if err := unmarshal(job.Result, result); err != nil {
+				return fmt.Errorf("slotcast: the job is done, but its result is %w", err)
+			}
+			return nil
+		}
+	}
+}
+
+func (q *Queue[T]) waitOnce(ctx context.Context, id string) (*pb.Job, error) {
+	select {
+	case q.client.waits <- struct{}{}:
+		defer func() { <-q.client.waits }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var response pb.JobServiceWaitResponse
+	request := &pb.JobServiceWaitRequest{Queue: q.name, Id: id, Timeout: durationpb.New(waitSlice)}
+	err := q.call(ctx, "Wait", request, &response)
+	return response.Job, err
+}
+
+func checkResult(result any) error {
+	if v := reflect.ValueOf(result); result != nil && (v.Kind() != reflect.Pointer || v.IsNil()) {
+		return invalid("the result is a %T that points to nothing", result)
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"runtime"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"slotcast/internal/pb"
+)
+
+const (
+	// A frame is sent when it reaches this, so it may have one result more.
+	workFrameBytes = 1 << 20
+	// A large job on a slow link looks like silence too. So each silence doubles the patience for a while, and
+	// node.watch still finds a node that hangs.
+	silencesMax, silencesTime = 8, 10 * time.Minute
+)
+
+var cancelCauses = map[string]error{"timeout": ErrJobTimeout, "removed": ErrJobRemoved}
+
+// call makes one call of JobService.Work, and logs if such calls keep failing.
+func (w *worker) call(ctx context.Context, n *node) error {
+	err := w.converse(ctx, n)
+	if _, old := err.(oldNode); old && w.open.Resumes {
+		err = linkError{n.address, err.Error()} // the node that has served this worker may come back
+	}
+	if now := time.Now(); w.warnAt.IsZero() {
+		w.warnAt = now.Add(warnAfter)
+	} else if now.After(w.warnAt) && ctx.Err() == nil {
+		w.warnAt = now.Add(warnEvery)
+		w.warn("slotcast: a worker cannot reach a node that serves it (still trying)", "error", err)
+	}
+	return err
+}
+
+func (w *worker) converse(calling context.Context, n *node) error {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	ctx, hangUp := context.WithCancel(n.ctx)
+	defer hangUp()
+	defer context.AfterFunc(calling, hangUp)()
+	call, err := n.open(ctx, jobService+"Work")
+	if err != nil {
+		return err
+	}
+	open := w.reopen()
+	sending.Go(func() { w.send(ctx, call, open) })
+	patience := defaultTimeout
+	silence := time.AfterFunc(math.MaxInt64, hangUp)
+	for {
+		var frame pb.JobServiceWorkResponse
+		if time.Since(w.silentAt) > silencesTime {
+			w.silences = 0
+		}
+		silence.Reset(patience << w.silences)
+		err := call.receiveOfJobs(&frame)
+		if !silence.Stop() {
+			w.silences, w.silentAt = min(w.silences+1, silencesMax), time.Now()
+			return linkError{n.address, "the node is silent"}
+		}
+		if err != nil {
+			return err
+		}
+		patience, w.warnAt = cmp.Or(frame.Ping.AsDuration(), patience), time.Time{}
+		for _, a := range w.take(&frame) {
+			a.log("slotcast: a job is cancelled", context.Cause(a.ctx))
+		}
+		for _, warning := range frame.Warnings {
+			w.warn("slotcast: a node warns a worker", "warning", warning)
+		}
+	}
+}
+
+// reopen makes all that is unconfirmed due again.
+func (w *worker) reopen() *pb.WorkOpen {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	open := proto.CloneOf(w.open)
+	w.outcomes = nil
+	for token, a := range w.held {
+		open.Held = append(open.Held, token)
+		if a.progress != nil {
+			w.progress[token] = a.progress
+		}
+		if a.outcome != nil {
+			w.outcomes = append(w.outcomes, a.outcome)
+		}
+	}
+	return open
+}
+
+func (w *worker) take(frame *pb.JobServiceWorkResponse) (cancelled []*attempt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, token := range frame.Confirmed {
+		delete(w.held, token)
+	}
+	for _, each := range frame.Cancelled {
+		if a := w.held[each.Token]; a != nil && a.ctx.Err() == nil {
+			a.cancel(cmp.Or(cancelCauses[each.Reason], ErrLeaseLost))
+			cancelled = append(cancelled, a)
+		}
+	}
+	for _, job := range frame.Jobs {
+		a := &attempt{LeasedJob: job, worker: w}
+		a.ctx, a.cancel = context.WithCancelCause(context.WithoutCancel(w.taking))
+		w.held[job.Token] = a
+		w.running++
+		if w.taking.Err() == nil {
+			go a.run()
+		} else {
+			go a.finish(released(0))
+		}
+	}
+	if frame.Ping != nil {
+		w.pinged = true
+		w.wakeSend.raise()
+	}
+	w.open.Resumes = w.open.Resumes || frame.Ready
+	return cancelled
+}
+
+func (w *worker) send(ctx context.Context, call stream, open *pb.WorkOpen) {
+	for ; ; open = nil {
+		frame := w.nextFrame()
+		frame.Open, frame.Drain = open, w.taking.Err() != nil
+		if proto.Size(frame) > 0 {
+			call.send(frame)
+		}
+		select {
+		case <-w.wakeSend:
+			runtime.Gosched() // lets other jobs join the frame
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	frame, size := &pb.JobServiceWorkRequest{}, 0
+	for token, value := range w.progress {
+		if size >= workFrameBytes {
+			break
+		}
+		frame.Progress, size = append(frame.Progress, &pb.JobProgress{Token: token, Value: value}), size+len(token)+len(value)
+		delete(w.progress, token)
+	}
+	count := 0
+	// One goes in any case, or constant progress could hold outcomes back.
+	for ; count < len(w.outcomes) && (size < workFrameBytes || count == 0); count++ {
+		size += proto.Size(w.outcomes[count])
+	}
+	frame.Outcomes, w.outcomes = w.outcomes[:count], append([]*pb.JobOutcome(nil), w.outcomes[count:]...)
+	if w.pinged {
+		w.pinged = false
+		for token, a := range w.held {
+			if a.outcome == nil {
+				frame.Running = append(frame.Running, token)
+			}
+		}
+		// Their leases must last until their turn.
+		for _, outcome := range w.outcomes {
+			frame.Running = append(frame.Running, outcome.Token)
+		}
+	}
+	if size >= workFrameBytes {
+		w.wakeSend.raise()
+	}
+	return frame
+}
