@@ -17,7 +17,6 @@ const (
 	progressBytesMax = 1 << 10
 	concurrencyMax   = 1 << 16
 	delayMax         = 100 * 365 * 24 * time.Hour
-	leaseMin         = 100 * time.Millisecond
 )
 
 // Job is what a handler gets.
@@ -71,7 +70,7 @@ type WorkOptions struct {
 	// The rest are settings of the queue, which each worker sets as it starts. Those that are zero get their defaults,
 	// unless Configure has set them.
 
-	Lease         time.Duration // how long a dead worker's jobs wait for another; 30 s by default, 100 ms at least
+	Lease         time.Duration // how long a dead worker's jobs wait for another; 30 s by default
 	MaxDeliveries int           // after these a failing job is a dead letter; 5 by default, or Unlimited
 	Backoff       *Backoff      // from 1 s to 1 min by default
 	Rate          Rate          // none by default
@@ -139,10 +138,6 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 		return nil, invalid("Concurrency is negative")
 	case o.ShutdownTimeout < 0:
 		return nil, invalid("ShutdownTimeout is negative")
-	}
-	// Programs with values beyond the limits keep working.
-	if settings.Lease != nil {
-		*settings.Lease = max(o.Lease, leaseMin)
 	}
 	return &pb.WorkOpen{Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire()}, nil
 }
