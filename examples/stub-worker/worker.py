@@ -8,7 +8,6 @@ import uuid
 from queue import SimpleQueue
 
 import grpc
-
 from slotcast.v1.job_service_pb2_grpc import JobServiceStub
 from slotcast.v1.work_pb2 import JobOutcome, LeasedJob, WorkOpen
 from slotcast.v1.work_pb2 import JobServiceWorkRequest as Request

@@ -75,10 +75,10 @@ test('at a follower it does each job once, through a broken call and a kill of t
     const node = new JobServiceClient(cluster.grpcAddress(other), credentials.createInsecure())
     t.after(() => node.close())
     await call(node, 'configure', { settings: { lease: { seconds: BigInt(LEASE_S) } } })
-    // The first job runs through both faults, and then for longer than its lease.
+    // The first job runs through the faults.
     const jobs = Array.from({ length: JOBS }, (_, n) => ({
       id: `${n}`,
-      data: Buffer.from(JSON.stringify({ n, seconds: n === 0 ? 3 * LEASE_S : 0.4 })),
+      data: Buffer.from(JSON.stringify({ n, seconds: n === 0 ? LEASE_S : 0.4 })),
       keepResult: true,
     }))
     await call(node, 'add', { jobs })
@@ -110,5 +110,11 @@ test('at a follower it does each job once, through a broken call and a kill of t
         [JobState.JOB_STATE_DONE, `${n * n}`, 1],
       )
     }
+
+    // An election extends leases, so only a job after it shows that pings are answered.
+    const data = Buffer.from(JSON.stringify({ n: 1, seconds: 2 * LEASE_S }))
+    await call(node, 'add', { jobs: [{ id: 'long', data }] })
+    const { job } = await call(node, 'wait', { id: 'long' })
+    assert.deepEqual([job.state, job.deliveries], [JobState.JOB_STATE_DONE, 1])
   })
 })
