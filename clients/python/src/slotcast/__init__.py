@@ -1,16 +1,20 @@
 """The client of Slotcast: job queues, streams and pub/sub. `slotcast.aio` has the same for asyncio."""
 
 from . import aio
+from ._adding import Added, AddManyError, NewJob
 from ._errors import (
     ClosedError,
     ConnectError,
     DeadlineError,
     InDoubtError,
+    JobError,
     ReplyError,
+    RetryLater,
     SlotcastError,
     UnrecoverableError,
 )
 from ._job import DeadLetter, Propagator
+from ._job_info import JobInfo, JobState, QueueInfo
 from ._settings import Every, QueueSettings, Rate
 from ._subscription import Message
 from ._sync.client import Client, connect
@@ -19,6 +23,8 @@ from ._sync.readers import Consumer, Delivery, Subscription
 from ._target import Tls
 
 __all__ = [
+    "AddManyError",
+    "Added",
     "Client",
     "ClosedError",
     "ConnectError",
@@ -29,12 +35,18 @@ __all__ = [
     "Every",
     "InDoubtError",
     "Job",
+    "JobError",
+    "JobInfo",
+    "JobState",
     "Message",
+    "NewJob",
     "Propagator",
     "Queue",
+    "QueueInfo",
     "QueueSettings",
     "Rate",
     "ReplyError",
+    "RetryLater",
     "SlotcastError",
     "Subscription",
     "Tls",

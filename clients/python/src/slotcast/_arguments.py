@@ -10,6 +10,7 @@ Name = str | bytes
 Duration = float | timedelta
 
 _SECONDS_MAX = 100 * 365 * 86_400
+_REASON_BYTES = 256
 
 
 def encode(word: Word, what: str = "an argument") -> bytes:
@@ -36,17 +37,35 @@ def name_of(name: Name, what: str) -> bytes:
     return encode(name, what)
 
 
+def text_name(name: Name, what: str) -> str:
+    try:
+        return name_of(name, what).decode()
+    except UnicodeDecodeError:
+        raise ValueError(f"{what} must be UTF-8, unlike {name!r}") from None
+
+
 def names_of(names: Name | Iterable[Name], what: str) -> list[bytes]:
     """One name or many, each once."""
     many = names if isinstance(names, Iterable) and not isinstance(names, str | bytes) else [names]
     return list(dict.fromkeys(name_of(name, what) for name in many))
 
 
-def whole(number: int, what: str, least: int = 0) -> int:
+def cut_reason(reason: str) -> str:
+    """Protobuf refuses lone surrogates, and half a character."""
+    return reason[:_REASON_BYTES].encode(errors="backslashreplace")[:_REASON_BYTES].decode(errors="ignore")
+
+
+def flag(value: bool, what: str) -> bool:
+    if not isinstance(value, bool):
+        raise TypeError(f"{what} must be a bool, not {type(value).__name__}")
+    return value
+
+
+def whole(number: int, what: str, least: int = 0, bits: int = 53) -> int:
     if isinstance(number, bool) or not isinstance(number, int):
         raise TypeError(f"{what} must be an int, not {type(number).__name__}")
-    if not least <= number < 2**53:
-        raise ValueError(f"{what} must be at least {least} and below 2**53, not {number}")
+    if not least <= number < 2**bits:
+        raise ValueError(f"{what} must be at least {least} and below 2**{bits}, not {number}")
     return number
 
 

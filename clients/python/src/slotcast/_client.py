@@ -1,9 +1,9 @@
 """The client, on asyncio."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, Self, overload
+from typing import Any, Self, Unpack, overload
 
 from ._arguments import Duration, Name, Word, check_callable, encode, milliseconds, name_of, names_of, time_limit, whole
 from ._cluster import Cluster
@@ -11,10 +11,12 @@ from ._command import Command, value_of
 from ._consumer import Consumer, unique_name
 from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
-from ._job import Data, Format, Propagator
+from ._handling import Formats, in_tasks
+from ._job import Data, Format, Job, Propagator
 from ._link import Link
 from ._opening import Opening
 from ._queue import Queue
+from ._settings import QueueSettings
 from ._signals import on_signals
 from ._subscription import Subscription
 from ._target import DEFAULT_ADDRESS, Tls, target_of
@@ -62,6 +64,20 @@ class Client:
         if validator is not None:
             check_callable(validator, "validator")
         return Queue(self._link, name, Format(validator, self._propagator), remember_ids)
+
+    def work(
+        self,
+        queues: Sequence[Name | Queue[Any]],
+        handler: Callable[[Job[Any]], Awaitable[object]],
+        *,
+        concurrency: int = 1,
+        on_failure: Callable[[BaseException, Job[Any]], object] | None = None,
+        **settings: Unpack[QueueSettings],
+    ) -> Worker:
+        """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
+        formats = self._formats(queues)
+        handle = in_tasks(formats, handler, on_failure, self._link.pacer)
+        return Worker(self._link, formats, handle, concurrency, settings)
 
     def consume(
         self,
@@ -128,6 +144,17 @@ class Client:
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+    def _formats(self, queues: Sequence[Any], core_of: Callable[[Any], Any] = lambda queue: queue) -> Formats:
+        if isinstance(queues, str | bytes) or not isinstance(queues, Sequence):
+            raise TypeError(f"queues must be a list, with the most urgent first, not {type(queues).__name__}")
+        each = [queue if isinstance(queue, Queue) else self.queue(queue) for queue in map(core_of, queues)]
+        if any(queue._link is not self._link for queue in each):
+            raise ValueError("a queue belongs to another client")
+        formats = {queue.name: queue._format for queue in each}
+        if not each or len(formats) < len(each):
+            raise ValueError("work needs at least one queue, and each only once")
+        return formats
 
     def _workers(self) -> list[Worker]:
         return [reader for reader in self._link.readers if isinstance(reader, Worker)]

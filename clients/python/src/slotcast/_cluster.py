@@ -1,18 +1,22 @@
 """The channels to the nodes, and the first contact."""
 
 import asyncio
-from typing import Any
+from typing import Any, TypeVar
 
 import grpc
 from google.protobuf.message import Message
 
-from ._errors import ConnectError, ReplyError
+from . import _process
+from ._errors import ClosedError, ConnectError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyResponse
 from ._reach import UnreachedAddresses, may_use_proxy, proxy_note
 from ._retry import Backoff, failure_of_status
 from ._slots import SlotMap
 from ._target import DEFAULT_PORT, Target
 
+Response = TypeVar("Response", bound=Message)
+
+_POLL_SECONDS = 0.01
 _REDIS_PORTS = (":6379", ":7001", ":7002", ":7003")
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -31,12 +35,14 @@ _OPTIONS = (
 
 class Cluster:
     def __init__(self, target: Target) -> None:
+        _process.claim()
         self.slots = SlotMap(target.addresses)
         self.unreached = UnreachedAddresses(target.addresses)
         self._seeds = target.addresses
         self._metadata = target.metadata()
         self._credentials = target.tls.credentials() if target.tls else None
         self._channels: dict[str, grpc.aio.Channel] = {}
+        self._is_closed = False
 
     async def discover(self, timeout: float | None) -> None:
         """Asks all seeds at once, so that a hung one costs no time."""
@@ -59,7 +65,39 @@ class Cluster:
         begin = self._channel(address).stream_stream(f"/slotcast.v1.{method}", _serialize, response.FromString)
         return begin(metadata=self._metadata)
 
+    async def ask(self, address: str, method: str, request: Message, response: type[Response]) -> Response:
+        begin = self._channel(address).unary_unary(f"/slotcast.v1.{method}", _serialize, response.FromString)
+        task = asyncio.current_task()
+        assert task
+        cancels = task.cancelling()
+        try:
+            answer: Response = await begin(request, metadata=self._metadata)
+        except (asyncio.CancelledError, grpc.aio.AioRpcError):
+            # A call that fails just as it is cancelled swallows the cancellation.
+            if task.cancelling() > cancels:
+                raise asyncio.CancelledError from None
+            if self._is_closed:
+                raise ClosedError("the client is closed") from None
+            raise
+        self.unreached.reached(address)
+        return answer
+
+    async def connects(self, address: str, patience: float) -> bool:
+        """The status of a failed call does not tell whether it was sent."""
+        for _ in range(round(patience / _POLL_SECONDS)):
+            state = self._channel(address).get_state(try_to_connect=True)
+            if state not in (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING):
+                return state == grpc.ChannelConnectivity.READY
+            await asyncio.sleep(_POLL_SECONDS)
+        return False
+
+    def check_open(self) -> None:
+        _process.claim()
+        if self._is_closed:
+            raise ClosedError("the client is closed")
+
     async def close(self) -> None:
+        self._is_closed = True
         await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
 
     async def _ask(self, seed: str, reasons: dict[str, str]) -> None:
@@ -78,6 +116,7 @@ class Cluster:
                 reasons[seed] = error.details() or error.code().name
 
     def _channel(self, address: str) -> grpc.aio.Channel:
+        self.check_open()
         if address not in self._channels:
             options = (*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address))))
             self._channels[address] = (

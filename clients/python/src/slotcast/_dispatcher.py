@@ -6,12 +6,13 @@ A command that may have been executed is sent again only if it just reads, or ha
 import asyncio
 import time
 from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ._cluster import Cluster
 from ._command import Command
 from ._duplex import PATIENCE
-from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
+from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError, SlotcastError
 from ._generated.command_service_pb2 import CallResult
 from ._generated.producer_pb2 import Producer as Mark
 from ._generated.reply_pb2 import Reply
@@ -19,7 +20,7 @@ from ._producer import Producer
 from ._retry import Backoff, Retry, Silence, failure_of
 from ._session import Session
 
-_LARGE = 2**18
+LARGE = 2**18
 _SLOWEST_BYTES_A_SECOND = 2**20
 # A shard may forget a producer after ten minutes, and would then execute its write again.
 _DOUBT_SECONDS_MAX = 9 * 60
@@ -29,7 +30,9 @@ _UNASKED = {"DENIED", "NOAUTH", "NOPERM", "WRONGPASS"}
 
 @dataclass(slots=True)
 class _Progress:
+    command: Command
     slot: int | None
+    outcome: Reply | SlotcastError | None = None
     mark: Mark | None = None
     doubt_since: float | None = None
     silences: int = 0
@@ -38,6 +41,24 @@ class _Progress:
 
     def doubt(self) -> None:
         self.doubt_since = self.doubt_since or time.monotonic()
+
+    def give_up(self, error: SlotcastError) -> None:
+        is_unknown = self.doubt_since and not self.command.reads
+        self.outcome = InDoubtError(f"the write may or may not have happened: {error}") if is_unknown else error
+
+    def note(self, retry: Retry) -> None:
+        # A redirect must not hide why the leader that it names has failed.
+        if not (str(retry).startswith("MOVED") and self.has_failed):
+            self.last_failure, self.has_failed = str(retry), True
+        self.silences += isinstance(retry, Silence)
+        if retry.in_doubt:
+            self.doubt()
+
+    def give_up_if_unsafe(self) -> None:
+        if self.outcome is None and self.doubt_since and not self.command.reads:
+            is_forgotten = "no longer remembered" in self.last_failure
+            if not self.mark or is_forgotten or time.monotonic() - self.doubt_since > _DOUBT_SECONDS_MAX:
+                self.give_up(SlotcastError(self.last_failure))
 
 
 class Dispatcher:
@@ -51,28 +72,39 @@ class Dispatcher:
         self._is_closed = False
 
     async def execute(self, command: Command, deadline: float | None, *, small_reply: bool = False) -> Reply:
-        progress = _Progress(command.slot)
-        producer = None
+        [outcome] = await self.execute_in_order([command], deadline, small_reply=small_reply)
+        if isinstance(outcome, SlotcastError):
+            raise outcome
+        return outcome
+
+    async def execute_in_order(
+        self, commands: Sequence[Command], deadline: float | None, *, small_reply: bool
+    ) -> list[Reply | SlotcastError]:
+        """For writes to one key. Executes as many as the producer has room for, and at least the first."""
+        self._cluster.check_open()
+        first, producer = commands[0], None
+        batch = [_Progress(first, first.slot)]
         try:
-            async with asyncio.timeout(deadline):
-                if command.is_marked and command.slot is not None:
-                    producer = self._producers[self._cluster.slots.shard_of(command.slot), small_reply]
-                    progress.mark = await producer.mark()
-                return await self._repeat(command, progress)
+            async with asyncio.timeout(deadline) as timer:
+                if first.is_marked and first.slot is not None:
+                    producer = self._producers[self._cluster.slots.shard_of(first.slot), small_reply]
+                    batch[0].mark = await producer.mark()
+                    # Waiting for more room would never end if the marks that are taken here hold the window.
+                    while len(batch) < len(commands) and producer.has_room:
+                        batch.append(_Progress(commands[len(batch)], first.slot, mark=await producer.mark()))
+                while unanswered := [progress for progress in batch if progress.outcome is None]:
+                    if deadline and len(unanswered) < len(batch):
+                        timer.reschedule(asyncio.get_running_loop().time() + deadline)
+                    await self._repeat(unanswered)
         except TimeoutError:
-            error: Exception = DeadlineError(f"the deadline passed: {progress.last_failure}")
-        except ClosedError as closed:
-            error = closed
-        except ReplyError as refusal:
-            if refusal.code not in _UNASKED:
-                raise
-            error = refusal
+            for progress in batch:
+                if progress.outcome is None:
+                    progress.give_up(DeadlineError(f"the deadline passed: {progress.last_failure}"))
         finally:
-            if producer and progress.mark:
-                producer.finish(progress.mark)
-        if progress.doubt_since and not command.reads:
-            raise InDoubtError(f"the write may or may not have happened: {error}")
-        raise error
+            for progress in batch:
+                if producer and progress.mark:
+                    producer.finish(progress.mark)
+        return [progress.outcome for progress in batch if progress.outcome is not None]
 
     async def close(self) -> None:
         self._is_closed = True
@@ -80,56 +112,74 @@ class Dispatcher:
             session.close()
         await asyncio.gather(*(session.task for session in self._sessions), return_exceptions=True)
 
-    async def _repeat(self, command: Command, progress: _Progress) -> Reply:
-        backoff = Backoff()
+    async def _repeat(self, batch: list[_Progress]) -> None:
+        """Sends all, and then the first that has failed alone: a node that is just recovering would take later ones."""
+        backoff, sent = Backoff(), batch
         while True:
-            try:
-                return await self._attempt(command, progress)
-            except Retry as retry:
-                delay = retry.delay
-                # A redirect must not hide why the leader that it names has failed.
-                if not (str(retry).startswith("MOVED") and progress.has_failed):
-                    progress.last_failure, progress.has_failed = str(retry), True
-                progress.silences += isinstance(retry, Silence)
-                if retry.in_doubt:
-                    progress.doubt()
-            if progress.doubt_since and not command.reads:
-                is_forgotten = "no longer remembered" in progress.last_failure
-                if not progress.mark or is_forgotten or time.monotonic() - progress.doubt_since > _DOUBT_SECONDS_MAX:
-                    raise InDoubtError(f"the write may or may not have happened: {progress.last_failure}")
+            delay = await self._attempt(sent)
+            for progress in batch:
+                progress.give_up_if_unsafe()
+            if not (sent := [progress for progress in sent if progress.outcome is None][:1]):
+                return
             await backoff.wait(delay)
 
-    async def _attempt(self, command: Command, progress: _Progress) -> Reply:
+    async def _attempt(self, batch: list[_Progress]) -> float:
+        """Returns how long the node asks to wait."""
         if self._is_closed:
-            raise ClosedError("the client is closed")
-        address = self._cluster.slots.address_for(progress.slot)
+            for progress in batch:
+                progress.give_up(ClosedError("the client is closed"))
+            return 0
+        first, size = batch[0], sum(progress.command.size for progress in batch)
+        address = self._cluster.slots.address_for(first.slot)
         # Only the end of its session ends a command's wait. A large command, or one that meets silence again and
         # again because of a large reply, needs more patience than others should wait for.
-        is_alone = command.blocks or command.size > _LARGE or progress.silences > 1
+        is_alone = first.command.blocks or size > LARGE or first.silences > 1
         if is_alone:
-            session = self._open(address, PATIENCE * max(1, progress.silences) + command.size / _SLOWEST_BYTES_A_SECOND)
+            session = self._open(address, PATIENCE * max(1, first.silences) + size / _SLOWEST_BYTES_A_SECOND)
         else:
             if address not in self._shared or self._shared[address].task.done():
                 self._shared[address] = self._open(address, PATIENCE)
             session = self._shared[address]
-        attempt, result = session.send(command.argv, progress.mark), None
+        attempts = [session.send(progress.command.argv, progress.mark) for progress in batch]
+        delay = 0.0
         try:
-            result = await attempt.outcome
+            for attempt in attempts:
+                await attempt.outcome
         finally:
-            session.forget(attempt)
-            if attempt.is_sent and not isinstance(result, CallResult | ReplyError):
-                progress.doubt()
             if is_alone:
-                session.close()
+                session.task.cancel()
+            for progress, attempt in zip(batch, attempts, strict=True):
+                session.forget(attempt)
+                attempt.outcome.cancel()
+                result = None if attempt.outcome.cancelled() else attempt.outcome.result()
+                if attempt.is_sent and not isinstance(result, CallResult | ReplyError):
+                    progress.doubt()
+                if result is not None:
+                    delay = max(delay, self._take(progress, result, address))
+        return delay
+
+    def _take(self, progress: _Progress, result: CallResult | Exception, address: str) -> float:
         if isinstance(result, Exception):
             # Many commands share this error, and each `raise` would add to its traceback.
-            raise type(result)(*result.args)
-        if result.HasField("reply"):
-            return result.reply
-        if result.HasField("redirect"):
+            failure = type(result)(*result.args)
+        elif result.HasField("reply"):
+            progress.outcome = result.reply
+            return 0
+        elif result.HasField("redirect"):
             progress.slot = result.redirect.moved.slot
-            raise failure_of(result.redirect, self._cluster.slots, address)
-        raise failure_of(result.error, self._cluster.slots, address)
+            failure = failure_of(result.redirect, self._cluster.slots, address)
+        else:
+            failure = failure_of(result.error, self._cluster.slots, address)
+        if isinstance(failure, Retry):
+            progress.note(failure)
+            return failure.delay
+        if not isinstance(failure, SlotcastError):
+            raise failure
+        if isinstance(failure, ReplyError) and failure.code not in _UNASKED:
+            progress.outcome = failure
+        else:
+            progress.give_up(failure)
+        return 0
 
     def _open(self, address: str, patience: float) -> Session:
         session = Session(self._cluster, address, patience)

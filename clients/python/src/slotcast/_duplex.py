@@ -26,7 +26,7 @@ class Duplex(Generic[Frame]):
         self._cluster = cluster
         self._method = method
         self._response = response
-        self._patience = patience
+        self.patience = patience
         self._has_frames = asyncio.Event()
         self._quiet = 0.0
         self._is_reading = True
@@ -40,10 +40,12 @@ class Duplex(Generic[Frame]):
         next_frame: Callable[[], Message | None],
         receive: Callable[[Frame], Awaitable[None]],
         expects_frame: Callable[[float], bool] = lambda quiet: True,
+        explain_end: Callable[[grpc.aio.AioRpcError | None, str], Exception] | None = None,
     ) -> NoReturn:
         """Raises Retry or ReplyError when the call ends, and whatever `receive` raises."""
         call = self._cluster.call(self.address, self._method, self._response)
         unreached = self._cluster.unreached
+        explain = explain_end or self._explain_end
 
         async def write() -> None:
             # The reader reports how the call has ended.
@@ -61,20 +63,16 @@ class Duplex(Generic[Frame]):
                     unreached.reached(self.address)
                     await receive(frame)
                     self._is_reading = True
-                failure: Exception = Retry(f"{self.address} ended the call")
             except grpc.aio.AioRpcError as error:
-                failure = failure_of_status(error, self.address)
-                if isinstance(failure, Retry):
-                    failure = Retry(unreached.explain(self.address, str(failure)))
+                return explain(error, self.address)
             except Exception as error:
                 return error
-            self._cluster.slots.suspect(self.address)
-            return failure
+            return explain(None, self.address)
 
         writer, reader = asyncio.create_task(write()), asyncio.create_task(read())
         try:
             # Counts ticks and not time, or a blocked event loop would look like a silent node.
-            while self._quiet < self._patience:
+            while self._quiet < self.patience:
                 await asyncio.wait([reader], timeout=_TICK)
                 if reader.done():
                     raise Retry(f"the call to {self.address} was cancelled") if reader.cancelled() else reader.result()
@@ -85,3 +83,10 @@ class Duplex(Generic[Frame]):
             call.cancel()
             writer.cancel()
             reader.cancel()
+
+    def _explain_end(self, error: grpc.aio.AioRpcError | None, address: str) -> Exception:
+        self._cluster.slots.suspect(address)
+        if error is None:
+            return Retry(f"{address} ended the call")
+        failure = failure_of_status(error, address)
+        return Retry(self._cluster.unreached.explain(address, str(failure))) if isinstance(failure, Retry) else failure

@@ -1,5 +1,13 @@
 """What the client raises. Wrong arguments get Python's own TypeError and ValueError."""
 
+import contextlib
+import logging
+from typing import Literal
+
+from ._arguments import Duration, milliseconds
+
+log = logging.getLogger("slotcast")
+
 
 class SlotcastError(Exception):
     """The base of the client's errors."""
@@ -30,5 +38,35 @@ class ClosedError(SlotcastError):
     """The client or consumer is closed."""
 
 
+class JobError(SlotcastError):
+    """`wait` or `run` has no result for the job with this `id`. After `timeout`, the job may still run."""
+
+    def __init__(self, id: str, code: Literal["dead", "unknown", "dropped", "timeout"], text: str) -> None:
+        super().__init__(id, code, text)
+        self.id = id
+        self.code = code
+
+    def __str__(self) -> str:
+        return f"job {self.id!r} {self.args[2]}"
+
+
 class UnrecoverableError(Exception):
     """Raised by a handler to make its job a dead letter at once."""
+
+
+class RetryLater(Exception):
+    """Raised by a handler to run its job again after `delay`. That is no failure, and the delivery does not count."""
+
+    def __init__(self, delay: Duration) -> None:
+        super().__init__(delay)
+        self._delay_ms = milliseconds(delay, "the delay of RetryLater")
+
+
+def text_of(error: BaseException) -> str:
+    """Begins with the type, unless that says nothing. The text of a KeyError is only the key."""
+    name, text = type(error).__name__, ""
+    with contextlib.suppress(Exception):
+        text = str(error)
+    if text and type(error) not in (Exception, RuntimeError, ValueError, UnrecoverableError):
+        return f"{name}: {text}"
+    return text or name

@@ -2,7 +2,8 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from typing import NoReturn
 
 from ._duplex import PATIENCE, Duplex
 from ._errors import ClosedError, InDoubtError, ReplyError, SlotcastError
@@ -31,21 +32,14 @@ _REPEAT_AFTER = 0.05
 
 class Feed:
     def __init__(
-        self,
-        link: Link,
-        key: bytes,
-        opening: ConsumeOpen,
-        limit: int,
-        deliver: Callable[[Held], None],
-        create_group: Callable[[], Awaitable[None]] | None = None,
+        self, link: Link, key: bytes, opening: ConsumeOpen, limit: int, deliver: Callable[[Held], None]
     ) -> None:
-        """At most `limit` entries are unfinished. `create_group` runs first, and again if the group disappears."""
+        """At most `limit` entries are unfinished."""
         self._link = link
         self._key = key
         self._opening = opening
         self._limit = limit
         self._deliver = deliver
-        self._create_group = create_group
         self._ledger = Ledger(self._wake)
         self._holdings = Holdings(key, self._ledger, self._wake)
         self._token = b""
@@ -91,26 +85,12 @@ class Feed:
 
     async def _run(self) -> Exception:
         try:
-            while True:
-                if self._create_group and self._wants_entries:
-                    await self._create_group()
-                try:
-                    await self._follow_leader()
-                except ReplyError as error:
-                    # A group that another worker is making again has no settings yet, and refuses a nack.
-                    is_gone = error.code == "NOGROUP" or "a group with settings" in str(error)
-                    if not is_gone or not self._create_group:
-                        raise
-                    self._token = b""
-                    self._ledger.abandon(error)
-                    for held in self._holdings.running():
-                        self._holdings.lose(held)
-                await self._backoff.wait()
+            await self._follow_leader()
         except Exception as error:
             self._holdings.end(error if isinstance(error, SlotcastError) else ClosedError("the consumer has failed"))
             return error
 
-    async def _follow_leader(self) -> None:
+    async def _follow_leader(self) -> NoReturn:
         cluster = self._link.cluster
         while True:
             address = cluster.slots.address_for(slot_of(self._key))

@@ -4,6 +4,7 @@ import asyncio
 import threading
 from collections.abc import Callable
 
+from ._arguments import cut_reason
 from ._errors import SlotcastError
 from ._generated.consume_pb2 import (
     NACK_MODE_FAIL,
@@ -18,7 +19,6 @@ from ._generated.consume_pb2 import (
 from ._ledger import Ledger, Outcome
 
 _RENEWALS_A_LEASE = 3
-_REASON_BYTES = 256
 
 
 class Held:
@@ -41,13 +41,13 @@ class Held:
         self.holdings.finish(self, ConsumeAck())
 
     def nack(self, reason: str, delay_ms: int | None = None) -> None:
-        request = ConsumeNack(mode=NACK_MODE_FAIL, reason=_cut(reason))
+        request = ConsumeNack(mode=NACK_MODE_FAIL, reason=cut_reason(reason))
         if delay_ms is not None:
             request.delay.FromMilliseconds(delay_ms)
         self.holdings.finish(self, request)
 
     def reject(self, reason: str) -> None:
-        self.holdings.finish(self, ConsumeNack(mode=NACK_MODE_FATAL, reason=_cut(reason)))
+        self.holdings.finish(self, ConsumeNack(mode=NACK_MODE_FATAL, reason=cut_reason(reason)))
 
     def give_back(self) -> None:
         """Does not count as a delivery. In a plain group, the entry stays pending for this consumer's next run."""
@@ -153,8 +153,3 @@ class Holdings:
             if held.id in lost:
                 self.lose(held)
         self._learn(outcome.lease.ToMilliseconds() / 1000 if outcome.HasField("lease") else None)
-
-
-def _cut(reason: str) -> str:
-    """Protobuf refuses lone surrogates, and half a character."""
-    return reason[:_REASON_BYTES].encode(errors="backslashreplace")[:_REASON_BYTES].decode(errors="ignore")

@@ -1,24 +1,22 @@
 """A job, and the entry that holds it."""
 
 import asyncio
-import contextlib
 import inspect
-import logging
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, ClassVar, Generic, Protocol, TypeVar
 
-from . import _json
+from . import _json, _models
 from ._arguments import Word, decode, encode
-from ._errors import UnrecoverableError
-from ._holdings import Held
+from ._errors import UnrecoverableError, log, text_of
+from ._work_call import Attempt
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
 
-log = logging.getLogger("slotcast")
-_OWN_FIELDS = ("data", "id", "order")
+_OWN_FIELDS = ("data", "id", "order", "timeout-ms", "keep-result")
+_PROGRESS_BYTES_MAX = 1024
 
 
 class Propagator(Protocol):
@@ -39,12 +37,28 @@ class BaseJob(Generic[Data]):
     """1 at first."""
     context: Any
     """What the client's propagator extracted, or None."""
+    queue: str = field(default="", kw_only=True)
+    """The name of its queue."""
+    _attempt: ClassVar[Attempt | None] = None  # set on the job, but no field, so that `asdict` leaves it out
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self).items() if name != "_attempt"}
+
+    def _report(self, progress: object) -> None:
+        written = _json.dump(progress, "the progress", _PROGRESS_BYTES_MAX)
+        if self._attempt:
+            self._attempt.call.report(self._attempt, written)
 
 
 @dataclass(frozen=True)
 class Job(BaseJob[Data]):
     lost: asyncio.Event
-    """Set when the lease is lost: another worker may have the job."""
+    """Set when the handler should stop: its time is over, the job was removed, or another worker may have it."""
+
+    async def progress(self, value: object) -> None:
+        """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
+        self._report(value)
+        await asyncio.sleep(0)
 
 
 @dataclass(frozen=True)
@@ -75,44 +89,40 @@ class Format(Generic[Data]):
     def write_data(self, data: object) -> bytes:
         written = _json.dump(data)
         if self._validator:
-            self._validator(_json.load(written))  # what a worker will see
+            _models.check_unchanged(data, self._validator(_json.load(written)))  # what a worker will see
         return written
 
     def write_context(self) -> list[Word]:
         carrier: dict[str, str] = {}
         if self._propagator:
             self._propagator.inject(carrier)
-        return [word for field in carrier.items() if field[0] not in _OWN_FIELDS for word in field]
+        return [word for pair in carrier.items() if pair[0] not in _OWN_FIELDS for word in pair]
 
-    def read(self, held: Held, job: Callable[..., AnyJob], lost: object) -> AnyJob:
+    def read(self, attempt: Attempt, make: Callable[..., AnyJob], lost: object) -> AnyJob:
         """Raises UnrecoverableError if no handler could use the entry."""
-        if "data" not in held.fields:
-            raise UnrecoverableError("the entry has no field data")
+        leased = attempt.job
         try:
-            data = _json.load(held.fields["data"])
+            data = _json.load(leased.data)
         except ValueError as error:
             raise UnrecoverableError(str(error)) from None
         try:
             data = self._validator(data) if self._validator else data
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             raise UnrecoverableError(f"the data is not valid: {text_of(error)}") from None
-        job_id = decode(held.fields.get("id", b"")) or held.id
-        return job(data, job_id, held.id, held.delivery or 1, self._read_context(held), lost)
+        context = self._read_context(attempt)
+        job = make(data, leased.id or leased.entry, leased.entry, leased.delivery, context, lost, queue=leased.queue)
+        vars(job)["_attempt"] = attempt
+        return job
 
-    def _read_context(self, held: Held) -> object:
+    def _read_context(self, attempt: Attempt) -> object:
         if not self._propagator:
             return None
+        fields = {decode(each.name): decode(each.value) for each in reversed(attempt.job.fields)}
         try:
-            return self._propagator.extract({k: decode(v) for k, v in held.fields.items() if k not in _OWN_FIELDS})
-        except Exception:
-            log.exception("the trace context of job %s is unreadable", held.id)
+            return self._propagator.extract({name: value for name, value in fields.items() if name not in _OWN_FIELDS})
+        except (Exception, SystemExit):
+            log.exception("the trace context of %s is unreadable", attempt)
             return None
-
-
-def text_of(error: BaseException) -> str:
-    with contextlib.suppress(Exception):
-        return str(error) or type(error).__name__
-    return type(error).__name__
 
 
 def read_dead_letter(letter_id: str, words: list[str]) -> tuple[dict[str, str], DeadLetter]:
@@ -122,14 +132,11 @@ def read_dead_letter(letter_id: str, words: list[str]) -> tuple[dict[str, str], 
     own = len(pairs) - (int(count) + 1 if name == "@notes" and count.isdecimal() else 0)
     notes = dict(pairs[own:])
     fields = {name: encode(value) for name, value in reversed(pairs[:own])}
-    data = None
-    with contextlib.suppress(ValueError):
-        data = _json.load(fields.get("data", b""))
     return notes, DeadLetter(
         id=letter_id,
         job_id=decode(fields.get("id", b"")) or notes.get("@id", ""),
         entry_id=notes.get("@id", ""),
-        data=data,
+        data=_json.load_or_none(fields.get("data", b"")),
         fields=fields,
         reason=notes.get("@reason", ""),
         deliveries=int(notes.get("@deliveries", 0)),

@@ -1,33 +1,44 @@
 """JSON as the other clients read and write it. Python's own also has NaN and Infinity."""
 
-import dataclasses
 import json
 import math
 from typing import Any
 
+from . import _models
 
-def dump(data: object) -> bytes:
+
+def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> bytes:
     try:
         text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
-    except (ValueError, RecursionError) as error:
-        raise ValueError(f"the data cannot be JSON: {error}") from None
+    except (TypeError, ValueError, RecursionError) as error:
+        raise (TypeError if isinstance(error, TypeError) else ValueError)(f"{what} cannot be JSON: {error}") from None
     # UTF-8 cannot hold a lone surrogate. Python's escape for one is also JSON's.
-    return text.encode(errors="backslashreplace")
+    written = text.encode(errors="backslashreplace")
+    if len(written) > bytes_max:
+        raise ValueError(f"{what} has {len(written)} bytes, and the limit is {bytes_max}")
+    return written
 
 
-def load(data: bytes) -> Any:
+def load(data: bytes, what: str = "the data") -> Any:
     try:
         return json.loads(data.decode(), parse_constant=_finite, parse_float=_finite)
     except (ValueError, RecursionError) as error:
-        raise ValueError(f"the data is not JSON: {error}") from None
+        raise ValueError(f"{what} is not JSON: {error}") from None
 
 
-def _plain(value: Any) -> object:
-    if hasattr(value, "model_dump"):
-        return value.model_dump(mode="json", by_alias=True)
-    if dataclasses.is_dataclass(value):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    raise TypeError(f"the data cannot be JSON: it has a value of type {type(value).__name__}")
+def load_or_none(data: bytes) -> Any:
+    try:
+        return load(data) if data else None
+    except ValueError:
+        return None
+
+
+def _plain(value: object) -> object:
+    if _models.is_model(value):
+        return _models.dump(value)
+    if (fields := _models.fields_of(value)) is None:
+        raise TypeError(f"it has a value of type {type(value).__name__}")
+    return fields
 
 
 def _finite(text: str) -> float:

@@ -1,5 +1,6 @@
 """What queues, consumers and subscriptions need of their client."""
 
+import asyncio
 from typing import Any, Protocol
 
 from ._arguments import Word
@@ -7,6 +8,10 @@ from ._cluster import Cluster
 from ._command import Command, value_of
 from ._dispatcher import Dispatcher
 from ._errors import ClosedError
+from ._pacer import Pacer
+
+# A connection carries only so many calls, and waits for jobs must leave room for those that finish the jobs.
+_WAITS_MAX = 256
 
 
 class Reader(Protocol):
@@ -20,6 +25,9 @@ class Link:
         self.deadline = deadline
         self.readers: set[Reader] = set()
         self.is_closing = False
+        self.is_upgraded = False  # known to have cluster version 11
+        self.pacer = Pacer()
+        self.waits = asyncio.Semaphore(_WAITS_MAX)
 
     async def ask(self, *words: Word) -> Any:
         """For reads, and for writes with small replies. Strings in the reply are text."""

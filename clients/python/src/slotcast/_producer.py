@@ -17,6 +17,10 @@ class Producer:
         self._oldest = 1
         self._finished: set[int] = set()
 
+    @property
+    def has_room(self) -> bool:
+        return not self._room.locked()
+
     async def mark(self) -> Mark:
         await self._room.acquire()
         self._last += 1

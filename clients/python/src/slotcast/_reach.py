@@ -1,14 +1,15 @@
 """Why an address cannot be reached: a node advertises one of another network, or a proxy is in the way."""
 
-import logging
 import os
 import re
 import time
 from collections.abc import Iterable
 
+from ._errors import log
+
 # Seconds. By then a dead leader has a successor, and is not dialled any more.
 WARN_AFTER = 5.0
-_WARN_EVERY = 60.0
+WARN_EVERY = 60.0
 _LOOPBACK = re.compile(r"(127(\.\d+){3}|\[::1\]|(.+\.)?localhost):\d+", re.IGNORECASE)
 
 
@@ -45,6 +46,6 @@ class UnreachedAddresses:
         )
         now = time.monotonic()
         if now >= self._warn_at.setdefault(address, now + WARN_AFTER):
-            self._warn_at[address] = now + _WARN_EVERY
-            logging.getLogger("slotcast").warning("cannot reach a node: %s", text)
+            self._warn_at[address] = now + WARN_EVERY
+            log.warning("cannot reach a node: %s", text)
         return text

@@ -1,12 +1,26 @@
-"""The options of `add` and `work`, as arguments of commands."""
+"""The options of `add`, `work` and `configure`, as nodes expect them."""
 
 import math
+from collections.abc import Iterable
 from datetime import datetime
-from typing import NamedTuple, TypedDict, Unpack
+from typing import NamedTuple, TypedDict
 
 from ._arguments import Duration, Word, milliseconds, name_of, whole
+from ._generated import job_pb2
 
 GROUP = "workers"
+# The options of other job libraries.
+_INSTEAD = {
+    ("priority",): "use a queue for each priority, as in client.work(['urgent', 'mail'], handler)",
+    ("attempts", "retries", "max_retries", "max_deliveries"): "give max_deliveries to work() or configure()",
+    ("backoff", "retry_backoff"): "give backoff to work() or configure()",
+    ("limiter", "rate_limit"): "give rate to work() or configure()",
+    ("job_id", "task_id"): "give id to add()",
+    ("countdown", "delay_ms"): "give delay to add(), in seconds",
+    ("eta",): "give at to add()",
+    ("repeat", "cron"): "give every to add()",
+    ("time_limit", "job_timeout", "timeout_ms"): "use timeout, in seconds",
+}
 
 
 class Every(NamedTuple):
@@ -24,7 +38,7 @@ class Rate(NamedTuple):
 
 
 class QueueSettings(TypedDict, total=False):
-    """Each worker sets them as it starts, so give all workers of a queue the same ones."""
+    """A worker sets them as it starts. Those that it leaves out get their defaults, unless `configure` has set them."""
 
     lease: Duration
     """How long a dead worker's jobs wait for another. 30 s by default."""
@@ -36,30 +50,44 @@ class QueueSettings(TypedDict, total=False):
     """A `Rate`. None by default."""
     keep_finished: int | float
     """Finished jobs are deleted while the stream is longer than this. 0 by default. `math.inf` keeps all."""
+    timeout: Duration | None
+    """The time limit of jobs that have none of their own. None at first. A worker without it changes nothing."""
 
 
-def setup_commands(key: bytes, **settings: Unpack[QueueSettings]) -> list[list[Word]]:
-    for name in settings.keys() - QueueSettings.__optional_keys__:
-        raise TypeError(f"work() got an unexpected keyword argument {name!r}")
-    lease = milliseconds(settings.get("lease", 30), "lease", 0.001)
-    deliveries = whole(settings.get("max_deliveries", 5), "max_deliveries")
-    backoff = settings.get("backoff", (1, 60))
-    _check_pair(backoff, "backoff", "the first wait and the longest")
-    first, longest = (milliseconds(wait, "backoff") for wait in backoff)
-    if first > longest:
-        raise ValueError("the first wait of backoff must not exceed the longest")
-    jobs = period = 0
-    if (rate := settings.get("rate")) is not None:
+def refuse_options(function: str, names: Iterable[str]) -> None:
+    for name in names:
+        hint = next((f": {advice}" for others, advice in _INSTEAD.items() if name in others), "")
+        raise TypeError(f"{function}() got an unexpected keyword argument {name!r}{hint}")
+
+
+def write_settings(function: str, given: QueueSettings) -> job_pb2.QueueSettings:
+    """Only those that are given, since the broker has the defaults."""
+    refuse_options(function, given.keys() - QueueSettings.__optional_keys__)
+    settings = job_pb2.QueueSettings()
+    if "lease" in given:
+        settings.lease.FromMilliseconds(milliseconds(given["lease"], "lease", 0.001))
+    if "max_deliveries" in given:
+        settings.max_deliveries = whole(given["max_deliveries"], "max_deliveries", bits=32)
+    if "backoff" in given:
+        _check_pair(given["backoff"], "backoff", "the first wait and the longest")
+        first, longest = (milliseconds(wait, "backoff") for wait in given["backoff"])
+        if first > longest:
+            raise ValueError("the first wait of backoff must not exceed the longest")
+        settings.backoff.min.FromMilliseconds(first)
+        settings.backoff.max.FromMilliseconds(longest)
+    if "rate" in given:
+        settings.rate.SetInParent()
+    if (rate := given.get("rate")) is not None:
         _check_pair(rate, "rate", "a number of jobs and a time")
-        jobs, period = whole(rate[0], "the jobs of rate", 1), milliseconds(rate[1], "the time of rate", 0.001)
-    keep = settings.get("keep_finished", 0)
-    length = -1 if keep == math.inf else whole(keep, "keep_finished")  # type: ignore[arg-type]
-    limits: list[Word] = ["LEASE", lease, "MAXDELIVERIES", deliveries, "BACKOFF", first, longest, "RATE", jobs, period]
-    return [
-        ["XGROUP", "CREATE", key, GROUP, 0, "MKSTREAM"],
-        ["XGROUP", "CFGSET", key, GROUP, *limits, "ORDERBY", "order", "CONSUMERTTL", 3_600_000],
-        ["XCFGSET", key, "MAXLEN", length, "ACKED"],
-    ]
+        settings.rate.count = whole(rate[0], "the jobs of rate", 1, bits=32)
+        settings.rate.period.FromMilliseconds(milliseconds(rate[1], "the time of rate", 0.001))
+    if "keep_finished" in given:
+        keep = given["keep_finished"]
+        settings.keep_finished = -1 if keep == math.inf else whole(keep, "keep_finished")  # type: ignore[arg-type]
+    if "timeout" in given:
+        limit = given["timeout"]
+        settings.timeout.FromMilliseconds(0 if limit is None else milliseconds(limit, "timeout", 0.001))
+    return settings
 
 
 def arrival(

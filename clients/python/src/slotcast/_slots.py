@@ -23,7 +23,7 @@ class SlotMap:
 
     def __init__(self, seeds: Iterable[str]) -> None:
         self.redirects = 0
-        self._addresses = list(seeds)  # the one that failed last comes last
+        self.addresses = list(seeds)  # the one that failed last comes last
         self._shards = [0] * SLOTS
         self._leaders: dict[int, str] = {}
         self._epoch = 0
@@ -35,11 +35,11 @@ class SlotMap:
     def address_for(self, slot: int | None) -> str:
         """The slot's leader, or else a node that can name it."""
         leader = None if slot is None else self._leaders.get(self._shards[slot])
-        return leader or self._addresses[0]
+        return leader or self.addresses[0]
 
     def load(self, topology: Topology, teller: str) -> None:
         nodes = {node.node_id: self._meet(node.grpc) for node in topology.nodes if node.grpc.host}
-        self._addresses.sort(key=lambda address: address != teller)
+        self.addresses.sort(key=lambda address: address != teller)
         self._epoch, self._epoch_at = topology.config_epoch, time.monotonic()
         for shard in topology.shards:
             for slots in shard.ranges:
@@ -69,13 +69,13 @@ class SlotMap:
         self._ask_last(address)
 
     def _ask_last(self, address: str) -> None:
-        self._addresses.sort(key=lambda other: other == address)
+        self.addresses.sort(key=lambda other: other == address)
 
     def _assign(self, slots: SlotRange, shard: int) -> None:
         self._shards[slots.first : slots.last + 1] = [shard] * (slots.last + 1 - slots.first)
 
     def _meet(self, node: Endpoint) -> str:
         address = f"[{node.host}]:{node.port}" if ":" in node.host else f"{node.host}:{node.port}"
-        if address not in self._addresses:
-            self._addresses.append(address)
+        if address not in self.addresses:
+            self.addresses.append(address)
         return address

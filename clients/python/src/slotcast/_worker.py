@@ -1,44 +1,55 @@
-"""Runs the jobs of a queue."""
+"""Runs the jobs of one or several queues."""
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Self
 
-from ._arguments import Duration, Word, decode, seconds
+from ._arguments import Duration, seconds, text_name, whole
 from ._consumer import unique_name
-from ._duplex import HEARTBEAT
-from ._errors import DeadlineError, InDoubtError, ReplyError, UnrecoverableError
-from ._feed import Feed
-from ._generated.consume_pb2 import ConsumeOpen
-from ._holdings import Held
-from ._job import log, text_of
+from ._errors import log
+from ._generated.work_pb2 import JobOutcome, WorkOpen
+from ._handling import Handle
 from ._link import Link
-from ._retry import Backoff
-from ._settings import GROUP
+from ._settings import QueueSettings, write_settings
 from ._signals import on_signals
+from ._work_call import Attempt, WorkCall
 
-# Runs one job, and returns how it failed. Not all exceptions can pass through a future.
-Attempt = Callable[[Held], Awaitable[BaseException | None]]
+_CONCURRENCY_MAX = 65_536
+# Seconds in which a handler that watches `lost` can end by itself.
+_CANCEL_AFTER = 0.1
 
 
 class Worker:
     """Works from the moment that it is made until it is closed, or meets an error that will not pass."""
 
-    def __init__(self, link: Link, key: bytes, setup: list[list[Word]], concurrency: int, attempt: Attempt) -> None:
-        link.register(self)
+    def __init__(
+        self,
+        link: Link,
+        queues: Iterable[str],
+        handle: Handle,
+        concurrency: int,
+        settings: QueueSettings,
+        *,
+        can_cancel: bool = True,
+    ) -> None:
         self.name = unique_name()
+        opening = WorkOpen(
+            queues=[text_name(queue, "the name of a queue") for queue in queues],
+            worker=self.name,
+            concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
+            settings=write_settings("work", settings),
+        )
         self._link = link
-        self._key = key
-        self._setup = setup
-        self._attempt = attempt
-        self._running: set[asyncio.Task[None]] = set()
+        self._handle = handle
+        self._can_cancel = can_cancel
+        self._running: dict[Attempt, asyncio.Task[None]] = {}
         self._is_stopped = asyncio.Event()
         self._give_up_at = math.inf
         self._changed = asyncio.Event()
-        opening = ConsumeOpen(group=GROUP.encode(), consumer=self.name.encode(), heartbeat=HEARTBEAT)
-        self._feed = Feed(link, key, opening, concurrency, self._begin, self._create_group)
-        self._feed.task.add_done_callback(lambda _: self._stop(math.inf))
+        link.register(self)
+        self._call = WorkCall(link.cluster, opening, self._begin, self._time_out)
+        self._call.task.add_done_callback(lambda _: self._stop(math.inf))
         self._life = asyncio.create_task(self._live())
 
     async def run(self, timeout: Duration | None = None) -> None:
@@ -65,7 +76,7 @@ class Worker:
         await self.close()
 
     def _stop(self, timeout: float) -> None:
-        self._feed.stop_reading()
+        self._call.drain()
         self._give_up_at = min(self._give_up_at, asyncio.get_running_loop().time() + timeout)
         self._is_stopped.set()
         self._changed.set()
@@ -78,57 +89,31 @@ class Worker:
             timer = loop.call_at(min(self._give_up_at, loop.time() + 3600), self._changed.set)
             await self._changed.wait()
             timer.cancel()
-        await self._feed.close()
-        for task in self._running:
+        error = await self._call.close(self._link.deadline)
+        for task in self._running.values():
             task.cancel()
-        if self._feed.task.cancelled():
+        if error:
+            log.error("%s has ended: %s", self._call.title, error)
+        else:
             self._link.readers.discard(self)  # one that has failed stays for the client's `run` to report
-            return None
-        log.error("the worker of %r has ended: %s", decode(self._key), self._feed.task.result())
-        return self._feed.task.result()
+        return error
 
-    async def _create_group(self) -> None:
-        backoff = Backoff()
-        while True:
-            try:
-                for command in self._setup:
-                    await self._ask_unless_done(command)
-                return
-            except (DeadlineError, InDoubtError) as error:
-                log.warning("the worker of %r cannot begin yet: %s", decode(self._key), error)
-            except ReplyError as error:
-                if not is_missing(error):  # else the queue was deleted just now
-                    raise
-            await backoff.wait()
+    def _begin(self, attempt: Attempt) -> None:
+        async def work() -> None:
+            self._call.finish(attempt, await self._handle(attempt))
 
-    async def _ask_unless_done(self, command: list[Word]) -> None:
-        try:
-            await self._link.ask(*command)
-        except ReplyError as error:
-            if error.code != "BUSYGROUP":
-                raise
-
-    def _begin(self, held: Held) -> None:
-        def ended(task: asyncio.Task[None]) -> None:
-            if held.request is None:  # or its lease would be renewed for ever
-                held.nack("the handler was cancelled")
-            self._running.discard(task)
+        def ended(_: object) -> None:
+            # Without an outcome, its lease would be renewed for ever.
+            self._call.finish(attempt, JobOutcome(failed="the handler was cancelled"))
+            del self._running[attempt]
             self._changed.set()
 
-        task = asyncio.create_task(self._work(held))
-        self._running.add(task)
-        task.add_done_callback(ended)
+        self._running[attempt] = asyncio.create_task(work())
+        self._running[attempt].add_done_callback(ended)
 
-    async def _work(self, held: Held) -> None:
-        error = await self._attempt(held)
-        if held.lost.is_set():
-            return  # the handler may have returned early because of that, with the work undone
-        if error is None:
-            held.ack()
-        elif isinstance(error, UnrecoverableError):
-            held.reject(text_of(error))
-        else:
-            held.nack(text_of(error))
+    def _time_out(self, attempt: Attempt) -> None:
+        if self._can_cancel:
+            asyncio.get_running_loop().call_later(_CANCEL_AFTER, self._running[attempt].cancel)
 
 
 class Shift:
@@ -151,11 +136,6 @@ class Shift:
         await asyncio.gather(*(worker.close(self._timeout) for worker in self._workers))
         for worker in self._workers:
             await worker.wait()
-
-
-def is_missing(error: ReplyError) -> bool:
-    """Whether it says that the stream or its group does not exist."""
-    return error.code == "NOGROUP" or any(words in str(error) for words in ("no such key", "requires the key to exist"))
 
 
 def _patience(timeout: Duration | None) -> float:

@@ -128,6 +128,7 @@ COMMANDS: dict[bytes, tuple[int | bytes, bool, bool, bool]] = {
     b'WAITAOF': (0, False, False, False),
     b'XGROUP': (2, False, False, False),
     b'XINFO': (2, False, True, False),
+    b'XJOB': (2, False, False, False),
     b'XLEN': (1, False, True, False),
     b'XPENDING': (1, False, True, False),
     b'XRANGE': (1, False, True, False),

@@ -1,12 +1,13 @@
 """The client, for threads."""
 
-from collections.abc import Callable
-from typing import Any, overload
+from collections.abc import Callable, Sequence
+from typing import Any, Unpack, overload
 
 from .. import _client
 from .._arguments import Duration, Name
 from .._job import Data
-from .jobs import Queue, run_shift
+from .._settings import QueueSettings
+from .jobs import Job, Queue, Worker, run_shift, start_worker
 from .loop import Closing, blocking, call, facing, facing_function
 from .readers import Consumer, Subscription
 
@@ -33,6 +34,19 @@ class Client(Closing[_client.Client]):
     def queue(self, name: Name, **options: Any) -> Queue[Any]:
         """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns."""
         return Queue(self._core.queue(name, **options))
+
+    def work(
+        self,
+        queues: Sequence[Name | Queue[Any]],
+        handler: Callable[[Job[Any]], object],
+        *,
+        concurrency: int = 1,
+        on_failure: Callable[[BaseException, Job[Any]], object] | None = None,
+        **settings: Unpack[QueueSettings],
+    ) -> Worker:
+        """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
+        formats = self._core._formats(queues, lambda queue: queue._core if isinstance(queue, Queue) else queue)
+        return start_worker(self._core._link, formats, handler, on_failure, concurrency, settings)
 
     def run(self, timeout: Duration | None = None) -> None:
         """Like `Worker.run`, for all running workers of this client. If one of them ends, the others are closed."""

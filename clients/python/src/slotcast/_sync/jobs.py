@@ -1,18 +1,24 @@
 """Queues, and workers whose handlers run in threads."""
 
+import builtins
 import inspect
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Unpack
 
 from .. import _queue, _worker
+from .._adding import Added, NewJob
 from .._arguments import Duration, check_callable
-from .._errors import UnrecoverableError
-from .._holdings import Held
-from .._job import BaseJob, Data, log
+from .._errors import RetryLater, UnrecoverableError, log
+from .._generated.work_pb2 import JobOutcome
+from .._handling import Formats, OnFailure, log_failure, raised, returned, unreadable
+from .._job import BaseJob, Data
+from .._job_info import JobInfo, JobState
+from .._link import Link
 from .._settings import QueueSettings
 from .._signals import on_signals
+from .._work_call import Attempt
 from .loop import Closing, Face, background_loop, blocking, call
 from .threads import Threads
 
@@ -22,7 +28,11 @@ _NEEDS_AIO = "an async handler needs slotcast.aio.connect()"
 @dataclass(frozen=True)
 class Job(BaseJob[Data]):
     lost: threading.Event
-    """Set when the lease is lost: another worker may have the job."""
+    """Set when the handler should stop: its time is over, the job was removed, or another worker may have it."""
+
+    def progress(self, value: object) -> None:
+        """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
+        call(self._report, value)
 
 
 class Worker(Closing[_worker.Worker]):
@@ -42,6 +52,15 @@ class Worker(Closing[_worker.Worker]):
 
 class Queue(Face[_queue.Queue[Data]]):
     add = blocking(_queue.Queue[Any].add)
+    run = blocking(_queue.Queue[Any].run)
+    get = blocking(_queue.Queue[Any].get)
+    wait = blocking(_queue.Queue[Any].wait)
+    schedules = blocking(_queue.Queue[Any].schedules)
+    retry = blocking(_queue.Queue[Any].retry)
+    remove = blocking(_queue.Queue[Any].remove)
+    remove_schedule = blocking(_queue.Queue[Any].remove_schedule)
+    configure = blocking(_queue.Queue[Any].configure)
+    describe = blocking(_queue.Queue[Any].describe)
     cancel = blocking(_queue.Queue[Any].cancel)
     dead_letters = blocking(_queue.Queue[Any].dead_letters)
     redrive = blocking(_queue.Queue[Any].redrive)
@@ -49,6 +68,24 @@ class Queue(Face[_queue.Queue[Data]]):
     @property
     def name(self) -> str:
         return self._core.name
+
+    def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
+        """Adds any number of jobs in their order, and takes them only as fast as they are stored.
+
+        It is not atomic: an `AddManyError` tells which were added.
+        """
+        adder = self._core._adder()
+        with adder.telling_outcomes():
+            for job in jobs:
+                if adder.put(job):
+                    call(adder.flush)
+            call(adder.flush)
+        return adder.added
+
+    def list(self, state: JobState) -> Iterator[JobInfo]:
+        """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known."""
+        pages = self._core._pages_of(state)
+        return (job for page in iter(lambda: call(anext, pages, None), None) for job in page)
 
     def work(
         self,
@@ -63,36 +100,52 @@ class Queue(Face[_queue.Queue[Data]]):
         A job is acknowledged when the handler returns, and runs again if it raises. `on_failure` is then called,
         instead of the log `slotcast`.
         """
-        check_callable(handler, "the handler")
-        check_callable(report := on_failure or _queue.log_failure, "on_failure")
-        if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(report):
-            raise TypeError(_NEEDS_AIO)
+        formats = {self.name: self._core._format}
+        return start_worker(self._core._link, formats, handler, on_failure, concurrency, settings)
 
-        def attempt(held: Held) -> BaseException | None:
+
+def start_worker(
+    link: Link,
+    formats: Formats,
+    handler: Callable[[Job[Any]], object],
+    on_failure: OnFailure | None,
+    concurrency: int,
+    settings: QueueSettings,
+) -> Worker:
+    check_callable(handler, "the handler")
+    check_callable(report := on_failure or log_failure, "on_failure")
+    if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(report):
+        raise TypeError(_NEEDS_AIO)
+    threads = Threads()
+
+    def in_thread(attempt: Attempt) -> JobOutcome:
+        try:
+            job: Job[Any] = formats[attempt.job.queue].read(attempt, Job, attempt.lost_for_threads)
+        except UnrecoverableError as error:
+            return unreadable(attempt, error)
+        try:
+            if inspect.iscoroutine(result := handler(job)):
+                result.close()
+                raise TypeError(_NEEDS_AIO)
+        except BaseException as error:
+            outcome = raised(error)
             try:
-                job: Job[Data] = self._core._format.read(held, Job, held.lost_for_threads)
-            except UnrecoverableError as error:
-                return _queue.log_unreadable(error, held)
-            try:
-                if inspect.iscoroutine(result := handler(job)):
-                    result.close()
-                    raise TypeError(_NEEDS_AIO)
-            except BaseException as error:
-                try:
+                if not isinstance(error, RetryLater):
                     report(error, job)
-                except Exception:
-                    log.exception("on_failure has failed")
-                return error
-            return None
+            except BaseException:
+                log.exception("on_failure has failed")
+            return outcome
+        return returned(attempt, result)
 
-        def start() -> Worker:
-            threads = Threads()
-            worker = self._core._start(lambda held: threads.run(lambda: attempt(held)), concurrency, settings)
-            worker._life.add_done_callback(lambda _: threads.close())
-            return Worker(worker)
+    async def handle(attempt: Attempt) -> JobOutcome:
+        return await threads.run(lambda: in_thread(attempt))
 
-        worker: Worker = call(start)
+    def start() -> _worker.Worker:
+        worker = _worker.Worker(link, formats, handle, concurrency, settings, can_cancel=False)
+        worker._life.add_done_callback(lambda _: threads.close())
         return worker
+
+    return Worker(call(start))
 
 
 def run_shift(shift: _worker.Shift) -> None:

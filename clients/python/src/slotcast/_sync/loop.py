@@ -4,11 +4,11 @@ import asyncio
 import concurrent.futures
 import functools
 import inspect
-import os
 import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
+from .. import _process
 from .._link import Reader
 
 Core = TypeVar("Core")
@@ -20,19 +20,18 @@ _lock = threading.Lock()
 
 
 @functools.cache
-def _start() -> tuple[asyncio.AbstractEventLoop, threading.Thread, int]:
+def _start() -> tuple[asyncio.AbstractEventLoop, threading.Thread]:
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
     thread.start()
-    return loop, thread, os.getpid()
+    return loop, thread
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
     """All clients share one, because grpcio's loops disturb each other."""
+    _process.claim()
     with _lock:
-        loop, thread, process = _start()
-    if process != os.getpid():
-        raise RuntimeError("gRPC does not survive a fork: connect only after it, or use the start method 'spawn'")
+        loop, thread = _start()
     if thread is threading.current_thread():
         raise RuntimeError("a validator or propagator cannot use the client")
     return loop

@@ -5,26 +5,29 @@ import queue
 import threading
 from collections.abc import Callable
 
-Task = Callable[[], BaseException | None]
+from .._generated.work_pb2 import JobOutcome
+from .._handling import raised
+
+Task = Callable[[], JobOutcome]
 
 
 class Threads:
     """Grows to as many threads as tasks run at once. Only the loop's thread calls it."""
 
     def __init__(self) -> None:
-        self._tasks: queue.SimpleQueue[tuple[Task, asyncio.Future[BaseException | None]] | None] = queue.SimpleQueue()
+        self._tasks: queue.SimpleQueue[tuple[Task, asyncio.Future[JobOutcome]] | None] = queue.SimpleQueue()
         self._count = 0
         self._busy = 0
 
-    async def run(self, task: Task) -> BaseException | None:
+    async def run(self, task: Task) -> JobOutcome:
         if self._busy == self._count:
             try:
                 threading.Thread(target=self._serve, name="slotcast-handler", daemon=True).start()
             except RuntimeError as error:  # the system has no more threads
-                return error
+                return raised(error)
             self._count += 1
         self._busy += 1
-        done: asyncio.Future[BaseException | None] = asyncio.Future()
+        done: asyncio.Future[JobOutcome] = asyncio.Future()
         self._tasks.put((task, done))
         result = await asyncio.shield(done)
         self._busy -= 1
@@ -39,5 +42,5 @@ class Threads:
             try:
                 result = task()
             except BaseException as error:
-                result = error
+                result = raised(error)
             done.get_loop().call_soon_threadsafe(done.set_result, result)

@@ -1,0 +1,130 @@
+from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
+from . import delivery_pb2 as _delivery_pb2
+from . import stream_pb2 as _stream_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class JobState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    JOB_STATE_UNSPECIFIED: _ClassVar[JobState]
+    JOB_STATE_DELAYED: _ClassVar[JobState]
+    JOB_STATE_WAITING: _ClassVar[JobState]
+    JOB_STATE_RUNNING: _ClassVar[JobState]
+    JOB_STATE_DONE: _ClassVar[JobState]
+    JOB_STATE_DEAD: _ClassVar[JobState]
+JOB_STATE_UNSPECIFIED: JobState
+JOB_STATE_DELAYED: JobState
+JOB_STATE_WAITING: JobState
+JOB_STATE_RUNNING: JobState
+JOB_STATE_DONE: JobState
+JOB_STATE_DEAD: JobState
+
+class Job(_message.Message):
+    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    ORDER_FIELD_NUMBER: _ClassVar[int]
+    DELIVERIES_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    ADD_TIME_FIELD_NUMBER: _ClassVar[int]
+    DUE_TIME_FIELD_NUMBER: _ClassVar[int]
+    START_TIME_FIELD_NUMBER: _ClassVar[int]
+    END_TIME_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULE_FIELD_NUMBER: _ClassVar[int]
+    RULE_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    entry: str
+    state: JobState
+    data: bytes
+    order: str
+    deliveries: int
+    worker: str
+    progress: bytes
+    result: bytes
+    error: str
+    add_time: _timestamp_pb2.Timestamp
+    due_time: _timestamp_pb2.Timestamp
+    start_time: _timestamp_pb2.Timestamp
+    end_time: _timestamp_pb2.Timestamp
+    schedule: str
+    rule: str
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ...) -> None: ...
+
+class JobSelector(_message.Message):
+    __slots__ = ("id", "entry", "schedule")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULE_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    entry: str
+    schedule: str
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., schedule: _Optional[str] = ...) -> None: ...
+
+class NewJob(_message.Message):
+    __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields")
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    ORDER_FIELD_NUMBER: _ClassVar[int]
+    DELAY_FIELD_NUMBER: _ClassVar[int]
+    AT_FIELD_NUMBER: _ClassVar[int]
+    EVERY_FIELD_NUMBER: _ClassVar[int]
+    SKIP_IF_WAITING_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    KEEP_RESULT_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    id: str
+    order: str
+    delay: _duration_pb2.Duration
+    at: _timestamp_pb2.Timestamp
+    every: _delivery_pb2.Recurrence
+    skip_if_waiting: bool
+    timeout: _duration_pb2.Duration
+    keep_result: bool
+    fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
+    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ...) -> None: ...
+
+class QueueSettings(_message.Message):
+    __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused")
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    MAX_DELIVERIES_FIELD_NUMBER: _ClassVar[int]
+    BACKOFF_FIELD_NUMBER: _ClassVar[int]
+    RATE_FIELD_NUMBER: _ClassVar[int]
+    KEEP_FINISHED_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    lease: _duration_pb2.Duration
+    max_deliveries: int
+    backoff: _delivery_pb2.Backoff
+    rate: _delivery_pb2.Rate
+    keep_finished: int
+    timeout: _duration_pb2.Duration
+    paused: bool
+    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ...) -> None: ...
+
+class JobCounts(_message.Message):
+    __slots__ = ("delayed", "waiting", "running", "done", "dead", "schedules")
+    DELAYED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    DONE_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULES_FIELD_NUMBER: _ClassVar[int]
+    delayed: int
+    waiting: int
+    running: int
+    done: int
+    dead: int
+    schedules: int
+    def __init__(self, delayed: _Optional[int] = ..., waiting: _Optional[int] = ..., running: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., schedules: _Optional[int] = ...) -> None: ...

@@ -1,0 +1,145 @@
+from google.protobuf import duration_pb2 as _duration_pb2
+from . import job_pb2 as _job_pb2
+from . import producer_pb2 as _producer_pb2
+from . import reply_pb2 as _reply_pb2
+from . import work_pb2 as _work_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class JobServiceAddRequest(_message.Message):
+    __slots__ = ("queue", "jobs", "remember", "producer")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    REMEMBER_FIELD_NUMBER: _ClassVar[int]
+    PRODUCER_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
+    remember: _duration_pb2.Duration
+    producer: _producer_pb2.Producer
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ...) -> None: ...
+
+class JobServiceAddResponse(_message.Message):
+    __slots__ = ("jobs",)
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    jobs: _containers.RepeatedCompositeFieldContainer[AddedJob]
+    def __init__(self, jobs: _Optional[_Iterable[_Union[AddedJob, _Mapping]]] = ...) -> None: ...
+
+class AddedJob(_message.Message):
+    __slots__ = ("entry", "duplicate", "error")
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    DUPLICATE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    entry: str
+    duplicate: bool
+    error: _reply_pb2.Error
+    def __init__(self, entry: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ...) -> None: ...
+
+class JobServiceGetRequest(_message.Message):
+    __slots__ = ("queue", "job")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    job: _job_pb2.JobSelector
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+
+class JobServiceGetResponse(_message.Message):
+    __slots__ = ("job",)
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    job: _job_pb2.Job
+    def __init__(self, job: _Optional[_Union[_job_pb2.Job, _Mapping]] = ...) -> None: ...
+
+class JobServiceWaitRequest(_message.Message):
+    __slots__ = ("queue", "id", "timeout")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    id: str
+    timeout: _duration_pb2.Duration
+    def __init__(self, queue: _Optional[str] = ..., id: _Optional[str] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class JobServiceWaitResponse(_message.Message):
+    __slots__ = ("job",)
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    job: _job_pb2.Job
+    def __init__(self, job: _Optional[_Union[_job_pb2.Job, _Mapping]] = ...) -> None: ...
+
+class JobServiceListRequest(_message.Message):
+    __slots__ = ("queue", "state", "schedules", "page_size", "page_token")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULES_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    state: _job_pb2.JobState
+    schedules: bool
+    page_size: int
+    page_token: str
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceListResponse(_message.Message):
+    __slots__ = ("jobs", "next_page_token")
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.Job]
+    next_page_token: str
+    def __init__(self, jobs: _Optional[_Iterable[_Union[_job_pb2.Job, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceRetryRequest(_message.Message):
+    __slots__ = ("queue", "job")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    job: _job_pb2.JobSelector
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+
+class JobServiceRetryResponse(_message.Message):
+    __slots__ = ("retried",)
+    RETRIED_FIELD_NUMBER: _ClassVar[int]
+    retried: bool
+    def __init__(self, retried: bool = ...) -> None: ...
+
+class JobServiceRemoveRequest(_message.Message):
+    __slots__ = ("queue", "job")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    job: _job_pb2.JobSelector
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+
+class JobServiceRemoveResponse(_message.Message):
+    __slots__ = ("removed",)
+    REMOVED_FIELD_NUMBER: _ClassVar[int]
+    removed: bool
+    def __init__(self, removed: bool = ...) -> None: ...
+
+class JobServiceConfigureRequest(_message.Message):
+    __slots__ = ("queue", "settings")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    settings: _job_pb2.QueueSettings
+    def __init__(self, queue: _Optional[str] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ...) -> None: ...
+
+class JobServiceConfigureResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class JobServiceDescribeRequest(_message.Message):
+    __slots__ = ("queue",)
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    def __init__(self, queue: _Optional[str] = ...) -> None: ...
+
+class JobServiceDescribeResponse(_message.Message):
+    __slots__ = ("settings", "counts")
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_FIELD_NUMBER: _ClassVar[int]
+    settings: _job_pb2.QueueSettings
+    counts: _job_pb2.JobCounts
+    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ...) -> None: ...

@@ -1,0 +1,109 @@
+from google.protobuf import duration_pb2 as _duration_pb2
+from . import job_pb2 as _job_pb2
+from . import stream_pb2 as _stream_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class JobServiceWorkRequest(_message.Message):
+    __slots__ = ("open", "running", "progress", "outcomes", "drain")
+    OPEN_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    OUTCOMES_FIELD_NUMBER: _ClassVar[int]
+    DRAIN_FIELD_NUMBER: _ClassVar[int]
+    open: WorkOpen
+    running: _containers.RepeatedScalarFieldContainer[str]
+    progress: _containers.RepeatedCompositeFieldContainer[JobProgress]
+    outcomes: _containers.RepeatedCompositeFieldContainer[JobOutcome]
+    drain: bool
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ...) -> None: ...
+
+class WorkOpen(_message.Message):
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes")
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    HELD_FIELD_NUMBER: _ClassVar[int]
+    RESUMES_FIELD_NUMBER: _ClassVar[int]
+    queues: _containers.RepeatedScalarFieldContainer[str]
+    group: str
+    worker: str
+    concurrency: int
+    settings: _job_pb2.QueueSettings
+    held: _containers.RepeatedScalarFieldContainer[str]
+    resumes: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ...) -> None: ...
+
+class JobProgress(_message.Message):
+    __slots__ = ("token", "value")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    value: bytes
+    def __init__(self, token: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+
+class JobOutcome(_message.Message):
+    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    DONE_FIELD_NUMBER: _ClassVar[int]
+    DONE_WITHOUT_RESULT_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    REJECTED_FIELD_NUMBER: _ClassVar[int]
+    RELEASED_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    done: bytes
+    done_without_result: str
+    failed: str
+    rejected: str
+    released: _duration_pb2.Duration
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class JobServiceWorkResponse(_message.Message):
+    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings")
+    CONFIRMED_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    PING_FIELD_NUMBER: _ClassVar[int]
+    READY_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    confirmed: _containers.RepeatedScalarFieldContainer[str]
+    cancelled: _containers.RepeatedCompositeFieldContainer[JobCancellation]
+    jobs: _containers.RepeatedCompositeFieldContainer[LeasedJob]
+    ping: _duration_pb2.Duration
+    ready: bool
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class LeasedJob(_message.Message):
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    DELIVERY_FIELD_NUMBER: _ClassVar[int]
+    KEEP_RESULT_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    queue: str
+    entry: str
+    id: str
+    data: bytes
+    delivery: int
+    keep_result: bool
+    fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ...) -> None: ...
+
+class JobCancellation(_message.Message):
+    __slots__ = ("token", "reason")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    reason: str
+    def __init__(self, token: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...

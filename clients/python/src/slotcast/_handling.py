@@ -1,0 +1,88 @@
+"""Calls a handler, and turns its end into the outcome of its job."""
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any
+
+from . import _json
+from ._arguments import check_callable, cut_reason
+from ._errors import RetryLater, UnrecoverableError, log, text_of
+from ._generated.work_pb2 import JobOutcome
+from ._job import BaseJob, Format, Job
+from ._pacer import Pacer
+from ._process import end_if_child
+from ._work_call import Attempt, released
+
+Handle = Callable[[Attempt], Awaitable[JobOutcome]]
+Formats = Mapping[str, Format[Any]]
+OnFailure = Callable[[BaseException, Any], object]
+
+_RESULT_BYTES_MAX = 2**20
+
+
+def in_tasks(formats: Formats, handler: Callable[[Any], object], on_failure: OnFailure | None, pacer: Pacer) -> Handle:
+    check_callable(handler, "the handler")
+    check_callable(report := on_failure or log_failure, "on_failure")
+
+    async def handle(attempt: Attempt) -> JobOutcome:
+        if attempt.lost.is_set():
+            return released()  # while it waited for its turn
+        try:
+            job = formats[attempt.job.queue].read(attempt, Job, attempt.lost)
+        except UnrecoverableError as error:
+            return unreadable(attempt, error)
+        try:
+            result = await _complete(handler(job))
+        except BaseException as error:
+            outcome = raised(error)
+            _pass_on_interruption(error)
+            try:
+                if not isinstance(error, RetryLater):
+                    await _complete(report(error, job))
+            except BaseException as second:
+                _pass_on_interruption(second)
+                log.exception("on_failure has failed")
+            return outcome
+        return returned(attempt, result)
+
+    return lambda attempt: pacer.run(handle(attempt))
+
+
+def returned(attempt: Attempt, result: object) -> JobOutcome:
+    end_if_child(None)
+    if not attempt.job.keep_result or result is None:
+        return JobOutcome(done=b"")
+    try:
+        return JobOutcome(done=_json.dump(result, "the result", _RESULT_BYTES_MAX))
+    except Exception as error:
+        log.warning("%s is done, but its result is dropped: %s", attempt, error)
+        return JobOutcome(done_without_result=cut_reason(text_of(error)))
+
+
+def raised(error: BaseException) -> JobOutcome:
+    end_if_child(error)
+    if isinstance(error, RetryLater):
+        return released(error._delay_ms)
+    reason = cut_reason(text_of(error))
+    return JobOutcome(rejected=reason) if isinstance(error, UnrecoverableError) else JobOutcome(failed=reason)
+
+
+def unreadable(attempt: Attempt, error: UnrecoverableError) -> JobOutcome:
+    log.warning("%s becomes a dead letter: %s", attempt, error)
+    return raised(error)
+
+
+def log_failure(error: BaseException, job: BaseJob[Any]) -> None:
+    log.warning("job %r of %r has failed in delivery %d", job.id, job.queue, job.delivery, exc_info=error)
+
+
+def _pass_on_interruption(error: BaseException) -> None:
+    """A handler also gets CancelledError from other tasks that it awaits, which is a failure like any other."""
+    is_cancelled = isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling()
+    if is_cancelled or isinstance(error, KeyboardInterrupt | GeneratorExit):
+        raise error
+
+
+async def _complete(result: object) -> object:
+    return await result if inspect.isawaitable(result) else result

@@ -1,0 +1,122 @@
+"""What the broker tells of jobs and queues, as plain values."""
+
+import math
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any, Literal, get_args
+
+from google.protobuf.duration_pb2 import Duration
+from google.protobuf.timestamp_pb2 import Timestamp
+
+from . import _json
+from ._arguments import text_name
+from ._errors import JobError
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobSelector
+from ._generated.job_service_pb2 import JobServiceDescribeResponse
+from ._settings import QueueSettings, Rate
+
+JobState = Literal["delayed", "waiting", "running", "done", "dead"]
+STATES: tuple[JobState, ...] = get_args(JobState)
+
+
+@dataclass(frozen=True, kw_only=True)
+class JobInfo:
+    """A job or a schedule. What is unknown, or is not JSON, is None."""
+
+    id: str | None
+    entry_id: str
+    """It changes when the job arrives, dies or is retried."""
+    state: JobState
+    data: Any
+    """As it was added, without the validator."""
+    order: str | None
+    deliveries: int
+    worker: str | None
+    progress: Any
+    result: Any
+    error: str | None
+    """The reason of its last failure. For a job that is done: why its result was not kept."""
+    added_at: datetime | None
+    due_at: datetime | None
+    started_at: datetime | None
+    ended_at: datetime | None
+    schedule: str | None
+    """The name of a schedule."""
+    rule: float | str | None
+    """The rule of a schedule: seconds, or cron fields."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class QueueInfo:
+    counts: dict[str, int]
+    """For each state, and for `schedules`."""
+    settings: QueueSettings | None
+    """None until a worker or `configure` has set up the queue."""
+    paused: bool
+
+
+def read_job(job: Job) -> JobInfo:
+    return JobInfo(
+        id=job.id or None,
+        entry_id=job.entry,
+        state=STATES[job.state - 1],
+        data=_json.load_or_none(job.data),
+        order=job.order or None,
+        deliveries=job.deliveries,
+        worker=job.worker or None,
+        progress=_json.load_or_none(job.progress),
+        result=_json.load_or_none(job.result),
+        error=job.error or None,
+        added_at=_time(job.add_time),
+        due_at=_time(job.due_time),
+        started_at=_time(job.start_time),
+        ended_at=_time(job.end_time),
+        schedule=job.schedule or None,
+        rule=int(job.rule) / 1000 if job.rule.isdecimal() else job.rule or None,
+    )
+
+
+def read_result(id: str, job: Job) -> Any:
+    """Of a job that has ended."""
+    if job.state == JOB_STATE_DEAD:
+        raise JobError(id, "dead", f"is dead: {job.error}")
+    if job.error:
+        raise JobError(id, "dropped", f"is done, but its result was dropped: {job.error}")
+    try:
+        return _json.load(job.result or b"null", "its result")
+    except ValueError as error:
+        raise JobError(id, "dropped", f"is done, but {error}") from None
+
+
+def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
+    stored = queue.settings
+    settings = QueueSettings(
+        lease=_seconds(stored.lease),
+        max_deliveries=stored.max_deliveries,
+        backoff=(_seconds(stored.backoff.min), _seconds(stored.backoff.max)),
+        rate=Rate(stored.rate.count, _seconds(stored.rate.period)) if stored.rate.count else None,
+        keep_finished=math.inf if stored.keep_finished < 0 else stored.keep_finished,
+        timeout=_seconds(stored.timeout) or None,
+    )
+    counts = {name: getattr(queue.counts, name) for name in (*STATES, "schedules")}
+    return QueueInfo(counts=counts, settings=settings if queue.HasField("settings") else None, paused=stored.paused)
+
+
+def selector_of(job: str | JobInfo) -> JobSelector:
+    if not isinstance(job, JobInfo):
+        return JobSelector(id=text_name(job, "id"))
+    if job.schedule:
+        return JobSelector(schedule=job.schedule)
+    # The id of an old job may be forgotten or taken again. A job that is done may have no entry.
+    return JobSelector(id=job.id) if job.id and job.state == "done" else JobSelector(entry=job.entry_id)
+
+
+def _seconds(duration: Duration) -> float:
+    return duration.ToMilliseconds() / 1000
+
+
+def _time(time: Timestamp) -> datetime | None:
+    try:
+        return time.ToDatetime(UTC) if time.ByteSize() else None
+    except (OverflowError, ValueError):  # an entry's ID may lie beyond the year 9999
+        return None

@@ -1,0 +1,104 @@
+"""Reaches JobService. Any node serves it, so a call goes to the queue's leader first and then to the others."""
+
+import asyncio
+
+import grpc
+from google.protobuf.message import Message
+
+from ._cluster import Cluster, Response
+from ._duplex import PATIENCE
+from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
+from ._retry import ELSEWHERE, Backoff, Retry, Silence, failure_of_status
+from ._slots import slot_of
+
+_TOO_OLD = "upgrade the nodes before the libraries"
+
+
+class Route:
+    """The nodes that one call has tried."""
+
+    def __init__(self, cluster: Cluster, key: bytes) -> None:
+        self._cluster = cluster
+        self._slot = slot_of(key)
+        self._tried: set[str] = set()
+        self._old: set[str] = set()
+
+    def next_address(self) -> str:
+        slots = self._cluster.slots
+        if self._tried.issuperset(slots.addresses):
+            self._tried.clear()
+        address = next(each for each in (slots.address_for(self._slot), *slots.addresses) if each not in self._tried)
+        self._tried.add(address)
+        return address
+
+    def reached(self, address: str) -> None:
+        self._tried, self._old = {address}, set()
+
+    def failure(self, error: grpc.aio.AioRpcError, address: str) -> Retry | ReplyError:
+        if error.code() == grpc.StatusCode.UNIMPLEMENTED:
+            self._old.add(address)
+            if self._old.issuperset(self._cluster.slots.addresses):
+                return ReplyError(f"ERR no node has JobService: {_TOO_OLD}")
+            return Retry(f"{address} has no JobService: {_TOO_OLD}")
+        trailers = dict(tuple(error.trailing_metadata() or ()))
+        if "slotcast-code" in trailers and error.code() != grpc.StatusCode.INTERNAL:
+            refusal, details = ReplyError(error.details()), trailers.get("grpc-status-details-bin")
+            has_delay = isinstance(details, bytes) and b"/google.rpc.RetryInfo" in details
+            if has_delay or refusal.code in (*ELSEWHERE, "INDOUBT"):
+                return Retry(str(refusal), in_doubt=refusal.code == "INDOUBT")
+            return refusal
+        if isinstance(failure := failure_of_status(error, address), ReplyError):
+            return failure
+        return Retry(self.unreachable(address, str(failure)), in_doubt=True)
+
+    def unreachable(self, address: str, text: str) -> str:
+        self._cluster.slots.suspect(address)
+        hint = f" (other nodes have no JobService: {_TOO_OLD})" if self._old else ""
+        return self._cluster.unreached.explain(address, text) + hint
+
+
+async def ask(
+    cluster: Cluster,
+    key: bytes,
+    method: str,
+    request: Message,
+    response: type[Response],
+    deadline: float | None,
+    blocks: float = 0,
+) -> Response:
+    """One call, with its retries. The node may take `blocks` seconds longer."""
+    # By a second time the job may have died again, or a new one may have its id.
+    is_once = method in ("Retry", "Remove")
+    route, backoff, patience = Route(cluster, key), Backoff(), PATIENCE
+    retry, in_doubt, is_sent = Retry("no answer came"), False, False
+    try:
+        async with asyncio.timeout(deadline and deadline + blocks):
+            while not (is_once and in_doubt):
+                await backoff.wait()
+                cluster.check_open()
+                address = route.next_address()
+                if is_once and not await cluster.connects(address, PATIENCE):
+                    retry = Retry(route.unreachable(address, f"{address} cannot be reached"))
+                    continue
+                is_sent = True
+                try:
+                    async with asyncio.timeout(patience * (3 if is_once else 1) + blocks):
+                        return await cluster.ask(address, f"JobService/{method}", request, response)
+                except TimeoutError:
+                    retry = Silence(route.unreachable(address, f"{address} does not answer"), in_doubt=True)
+                    patience = min(patience + PATIENCE, 12 * PATIENCE)  # it may be a large page on a slow network
+                except grpc.aio.AioRpcError as error:
+                    if isinstance(failure := route.failure(error, address), ReplyError):
+                        raise failure from None
+                    retry = failure
+                in_doubt, is_sent = in_doubt or retry.in_doubt, False
+        end: Exception = retry
+    except TimeoutError:
+        if is_sent:
+            cluster.slots.suspect(address)  # so that calls with short deadlines also get past a hung node
+        end = DeadlineError(f"the deadline passed: {retry}")
+    except ClosedError as closed:
+        end = closed
+    if (in_doubt or is_sent) and (is_once or method == "Configure"):
+        raise InDoubtError(f"the write may or may not have happened: {end}")
+    raise end

@@ -1,0 +1,69 @@
+"""Finds what pydantic's models would lose on their way through JSON."""
+
+import contextlib
+import dataclasses
+import json
+import math
+from collections import deque
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+_MISSING = object()
+
+
+def is_model(value: object) -> bool:
+    return hasattr(value, "model_dump") and not isinstance(value, type)
+
+
+def dump(model: Any) -> object:
+    """Refuses the values for which pydantic writes a placeholder."""
+    plain = model.model_dump(mode="json", by_alias=True)
+    unseen: list[tuple[str, Any]] = [(type(model).__name__, model)]
+    seen = {id(model)}
+    while unseen:
+        path, value = unseen.pop()
+        is_secret = hasattr(value, "get_secret_value") and value.get_secret_value()
+        if is_secret and any(json.dumps(mask) in json.dumps(plain) for mask in ("*" * 10, str(value))):
+            raise ValueError(f"{path} is a secret, and only its mask would be stored")
+        if isinstance(value, float) and not math.isfinite(value) and "null" in json.dumps(plain):
+            raise ValueError(f"{path} is {value}")
+        for name, part in enumerate(value) if isinstance(value, set | frozenset) else (_parts(value) or {}).items():
+            if not isinstance(part, str | int | None) and id(part) not in seen:
+                seen.add(id(part))
+                unseen.append((f"{path}.{name}", part))
+    return plain
+
+
+def check_unchanged(given: object, read: object, path: str = "data", in_model: bool = False) -> None:
+    """A validator may make anything of the data. But if it makes the given model again, that must be equal."""
+    with contextlib.suppress(TypeError, ValueError):  # arrays have no truth
+        if given == read:
+            return
+    if is_model(given) and not in_model:
+        if not isinstance(given, type(read)):
+            return
+        in_model = True
+    before, after = _parts(given), _parts(read)
+    is_retyped = is_model(given) and type(given) is not type(read)
+    if in_model and (before is None or after is None or len(before) != len(after) or is_retyped):
+        raise ValueError(f"{path} would reach the handler changed: its model does not read back what it writes as JSON")
+    if before and after:
+        for name, part in before.items():
+            check_unchanged(part, after.get(name, _MISSING), f"{path}.{name}", in_model)
+
+
+def fields_of(value: object) -> dict[str, Any] | None:
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    return None
+
+
+def _parts(value: Any) -> Mapping[Any, Any] | None:
+    if is_model(value):
+        fields = {name: getattr(value, name, None) for name in getattr(type(value), "model_fields", ())}
+        return fields | (getattr(value, "model_extra", None) or {})
+    if isinstance(value, list | tuple | deque):
+        return dict(enumerate(value))
+    if isinstance(value, Iterable) and hasattr(value, "tolist"):
+        return _parts(value.tolist())
+    return value if isinstance(value, Mapping) else fields_of(value)

@@ -1,0 +1,201 @@
+"""A worker's call of JobService.Work, which is opened again after each break."""
+
+import asyncio
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+
+import grpc
+
+from ._cluster import Cluster
+from ._duplex import PATIENCE, Duplex
+from ._errors import log
+from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob, WorkOpen
+from ._job_service import Route
+from ._reach import WARN_AFTER, WARN_EVERY
+from ._retry import Backoff, Retry, Silence
+
+# The outcome that crosses it adds at most as much again.
+_FRAME_BYTES = 2**20
+# After a blocked event loop a ping may wait behind other frames, so a heartbeat that is this old is repeated unasked.
+_BEAT_SECONDS = 0.5
+# So many pings show that a call works, even if it brings no job.
+_PINGS_OF_A_SOUND_CALL = 4
+
+
+class Attempt:
+    """One delivery of a job."""
+
+    def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
+        self.call = call
+        self.job = job
+        self.token = job.token
+        self.lost = asyncio.Event()
+        self.lost_for_threads = threading.Event()
+
+    def __str__(self) -> str:
+        return f"job {self.job.id or self.job.entry!r} of {self.job.queue!r}"
+
+    def lose(self) -> None:
+        self.lost.set()
+        self.lost_for_threads.set()
+
+
+def released(delay_ms: int = 0) -> JobOutcome:
+    outcome = JobOutcome()
+    outcome.released.FromMilliseconds(delay_ms)
+    return outcome
+
+
+class WorkCall:
+    def __init__(
+        self, cluster: Cluster, opening: WorkOpen, begin: Callable[[Attempt], None], time_out: Callable[[Attempt], None]
+    ) -> None:
+        self.title = f"the worker of {', '.join(map(repr, opening.queues))}"
+        self._cluster = cluster
+        self._route = Route(cluster, opening.queues[0].encode())
+        self._opening = opening
+        self._begin = begin
+        self._time_out = time_out
+        self._running: dict[str, Attempt] = {}
+        self._unconfirmed: dict[str, JobOutcome] = {}
+        self._progress: dict[str, bytes] = {}
+        self._is_draining = False
+        self._backoff = Backoff()
+        self._silences = 0
+        self._warn_at: float | None = None
+        # The state of the current call.
+        self._duplex: Duplex[JobServiceWorkResponse] | None = None
+        self._unsent: deque[JobOutcome] = deque()
+        self._unsent_progress: set[str] = set()
+        self._is_open = self._has_sent_drain = False
+        self._pings = 0
+        self._beat_at = 0.0
+        # Ends when the worker has drained, or with the error that will not pass.
+        self.task = asyncio.create_task(self._run())
+
+    def report(self, attempt: Attempt, progress: bytes) -> None:
+        if attempt.token in self._running:
+            self._progress[attempt.token] = progress
+            self._unsent_progress.add(attempt.token)
+            self._wake()
+
+    def finish(self, attempt: Attempt, outcome: JobOutcome) -> None:
+        """Only the first outcome counts."""
+        if self._running.pop(attempt.token, None):
+            if attempt.lost.is_set():
+                outcome = released()  # the handler may have returned early because of that, with the work undone
+            outcome.token = attempt.token
+            self._unconfirmed[attempt.token] = outcome
+            self._unsent.append(outcome)
+            self._wake()
+
+    def drain(self) -> None:
+        self._is_draining = True
+        self._wake()
+
+    async def close(self, deadline: float | None) -> Exception | None:
+        """Releases the jobs that still run, and waits for all confirmations until the deadline."""
+        self._give_up()
+        if self._is_open or self._unconfirmed:
+            await asyncio.wait([self.task], timeout=deadline)
+        self.task.cancel()
+        await asyncio.wait([self.task])
+        if self._unconfirmed:
+            log.warning("%s could not report on %d jobs, which may run again", self.title, len(self._unconfirmed))
+        return None if self.task.cancelled() else self.task.result()
+
+    def _give_up(self) -> None:
+        for attempt in list(self._running.values()):
+            attempt.lose()
+            self.finish(attempt, released())
+
+    def _wake(self) -> None:
+        if self._duplex:
+            self._duplex.wake()
+
+    async def _run(self) -> Exception | None:
+        while self._running or self._unconfirmed or not self._is_draining:
+            await self._backoff.wait()
+            address, patience = self._route.next_address(), self._stretched(PATIENCE)
+            self._duplex = Duplex(self._cluster, address, "JobService/Work", JobServiceWorkResponse, patience)
+            try:
+                await self._duplex.run(self._next_frame, self._receive, explain_end=self._explain_end)
+            except Retry as retry:
+                self._is_open, self._has_sent_drain, self._pings = False, False, 0
+                self._silences = min(self._silences + isinstance(retry, Silence), 12)
+                self._warn_if_lasting(retry)
+            except Exception as error:
+                self._give_up()
+                return error
+        return None
+
+    def _stretched(self, patience: float) -> float:
+        """Silence again and again may be a large job on a slow network."""
+        return patience * max(1, self._silences)
+
+    def _explain_end(self, error: grpc.aio.AioRpcError | None, address: str) -> Exception:
+        return self._route.failure(error, address) if error else Retry(f"{address} ended the call")
+
+    def _warn_if_lasting(self, retry: Retry) -> None:
+        now = time.monotonic()
+        self._warn_at = self._warn_at or now + WARN_AFTER
+        if now >= self._warn_at and not self._is_draining:
+            self._warn_at = now + WARN_EVERY
+            log.warning("%s finds no node that serves it, and keeps trying: %s", self.title, retry)
+
+    def _next_frame(self) -> JobServiceWorkRequest | None:
+        frame, size = JobServiceWorkRequest(), 0
+        if not self._is_open:
+            self._is_open = True
+            frame.open.CopyFrom(self._opening)
+            frame.open.held.extend([*self._unconfirmed, *self._running])
+            self._unsent, self._unsent_progress = deque(self._unconfirmed.values()), set(self._progress)
+        if self._is_draining and not self._has_sent_drain:
+            frame.drain = self._has_sent_drain = True
+        if (now := time.monotonic()) >= self._beat_at:
+            self._beat_at = now + _BEAT_SECONDS
+            # Outcomes may have to wait for later frames.
+            frame.running.extend([*self._running, *(outcome.token for outcome in self._unsent)])
+        while self._unsent and size < _FRAME_BYTES:
+            frame.outcomes.append(outcome := self._unsent.popleft())
+            size += outcome.ByteSize()
+            if outcome.token in self._unsent_progress:
+                self._unsent_progress.remove(outcome.token)
+                size += frame.progress.add(token=outcome.token, value=self._progress[outcome.token]).ByteSize()
+        while self._unsent_progress and size < _FRAME_BYTES:
+            token = self._unsent_progress.pop()
+            size += frame.progress.add(token=token, value=self._progress[token]).ByteSize()
+        return frame if frame.ListFields() else None
+
+    async def _receive(self, frame: JobServiceWorkResponse) -> None:
+        assert self._duplex
+        for token in frame.confirmed:
+            self._unconfirmed.pop(token, None)
+            self._progress.pop(token, None)
+        for cancelled in frame.cancelled:
+            if (attempt := self._running.get(cancelled.token)) and not attempt.lost.is_set():
+                log.warning("%s is cancelled: %s", attempt, cancelled.reason)
+                attempt.lose()
+                if cancelled.reason == "timeout":
+                    self._time_out(attempt)
+        for job in frame.jobs:
+            attempt = self._running[job.token] = Attempt(self, job)
+            if self._is_draining:
+                self.finish(attempt, released())
+            else:
+                self._begin(attempt)
+        if frame.HasField("ping"):
+            self._pings, self._beat_at = self._pings + 1, 0
+            self._duplex.patience = self._stretched(frame.ping.ToMilliseconds() / 1000)
+        if frame.jobs or self._pings == _PINGS_OF_A_SOUND_CALL:
+            self._route.reached(self._duplex.address)
+            self._backoff.reset()
+            self._silences, self._warn_at = 0, None
+        if frame.ready:
+            self._opening.resumes = True
+        for warning in frame.warnings:
+            log.warning("%s: %s", self.title, warning)
+        if time.monotonic() >= self._beat_at:
+            self._wake()
