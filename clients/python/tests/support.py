@@ -92,12 +92,13 @@ class FakeNode:
 
 
 @contextlib.asynccontextmanager
-async def fake_node(host: str = "127.0.0.1", port: int = 0) -> AsyncIterator[FakeNode]:
+async def fake_node(host: str = "127.0.0.1", port: int = 0, **job_service: Any) -> AsyncIterator[FakeNode]:
     server, node = grpc.aio.server(), FakeNode()
     services: dict[str, Any] = {
         "ClusterService": {"GetTopology": grpc.unary_unary_rpc_method_handler(node.topology)},
         "CommandService": {"Session": grpc.stream_stream_rpc_method_handler(node.session)},
         "GroupService": {"Consume": grpc.stream_stream_rpc_method_handler(node.consume)},
+        "JobService": job_service,
     }
     server.add_generic_rpc_handlers(
         [grpc.method_handlers_generic_handler(f"slotcast.v1.{name}", methods) for name, methods in services.items()]

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from queue import SimpleQueue
@@ -18,7 +19,7 @@ from support import soon, until
 
 import slotcast
 from slotcast import Client, Job
-from slotcast._holdings import Held
+from slotcast._work_call import Attempt
 
 
 @dataclass
@@ -131,7 +132,7 @@ def test_after_the_timeout_of_close_another_worker_gets_the_job_at_once(client: 
     worker.close(timeout=0.05)
     assert first.lost.is_set()
     with queue.work(jobs.put, backoff=(60, 60)):
-        assert jobs.get(timeout=10).delivery == 2
+        assert jobs.get(timeout=10).delivery == 1
 
 
 def test_a_worker_outlasts_its_queue_but_not_a_key_of_another_type(client: Client, name: str) -> None:
@@ -157,11 +158,13 @@ async def test_asyncio_handlers_fail_alone_and_leave_nothing_behind(addresses: s
         if job.data == 1 and job.delivery == 1 and (task := asyncio.current_task()):
             task.cancel()
             await asyncio.sleep(1)
+        if job.data == 2 and job.delivery == 1:
+            sys.exit(3)
         done.append(job.data)
 
     def held() -> int:
         gc.collect()
-        return sum(isinstance(thing, Held) for thing in gc.get_objects())
+        return sum(isinstance(thing, Attempt) for thing in gc.get_objects())
 
     before = held()
     async with slotcast.aio.connect(addresses) as client:
@@ -170,7 +173,7 @@ async def test_asyncio_handlers_fail_alone_and_leave_nothing_behind(addresses: s
         queue.work(handle, concurrency=50, backoff=(0, 0), on_failure=lambda error, _: failures.append(error))
         await soon(lambda: len(done) == 600)
         assert held() - before <= 100
-    assert (sorted(done), len(failures)) == (list(range(600)), 1)
+    assert (sorted(done), len(failures)) == (list(range(600)), 2)
 
 
 PROGRAM = """
@@ -222,3 +225,62 @@ def test_a_worker_outlasts_a_job_that_fails_while_its_queue_is_made_again(client
             queue.add(data)
             while (got := seen.get(timeout=10)) != data:
                 assert got == "second"
+
+
+async def test_short_blocks_of_the_loop_do_not_add_up(addresses: str, name: str) -> None:
+    runs: list[int] = []
+
+    async def handle(job: slotcast.aio.Job[int]) -> None:
+        if job.data % 2:
+            await asyncio.sleep(0)
+        time.sleep(0.15)
+        runs.append(job.data)
+
+    async with slotcast.aio.connect(addresses) as client:
+        queue = client.queue(name)
+        await queue.add_many(slotcast.NewJob(number, id=str(number)) for number in range(20))
+        async with queue.work(handle, concurrency=20, lease=2, max_deliveries=1):
+            await soon(lambda: len(runs) == 20)
+        assert await queue.dead_letters() == []
+        ends = {job.ended_at async for job in queue.list("done") if int(job.id or 0) % 2}
+    assert len(ends) > 3, "acks leave also between handlers that resume"
+
+
+async def test_a_time_limit_cancels_an_asyncio_handler(addresses: str, name: str) -> None:
+    async with slotcast.aio.connect(addresses) as client:
+        queue = client.queue(name)
+        queue.work(lambda job: asyncio.sleep(job.data, "slept"), max_deliveries=1)
+        with pytest.raises(slotcast.JobError, match="dead: timeout"):
+            await queue.run(60, timeout=0.1)
+        assert await queue.run(0, wait=10) == "slept"
+
+
+def test_a_failure_names_its_type_and_is_logged(client: Client, name: str, caplog: pytest.LogCaptureFixture) -> None:
+    queue = client.queue(name, validator=dict)
+    with client.work([f"{name}-urgent", queue], lambda job: job.progress(job.data["vat"]), max_deliveries=1):
+        with pytest.raises(slotcast.JobError, match="dead: KeyError: 'vat'") as raised:
+            queue.run([])
+        with pytest.raises(slotcast.JobError, match="progress has 1026 bytes"):
+            queue.run({"vat": "x" * 1024})
+    assert f"job '{raised.value.id}' of '{name}' has failed" in caplog.text
+
+
+def test_add_many_reads_lazily_in_the_callers_thread_and_tells_what_it_added(client: Client, name: str) -> None:
+    def jobs() -> Iterator[slotcast.NewJob]:
+        yield from map(slotcast.NewJob, range(300))
+        assert client.command("XLEN", name) > 0
+        yield slotcast.NewJob(math.nan)
+
+    with pytest.raises(slotcast.AddManyError, match="cannot be JSON") as raised:
+        client.queue(name).add_many(jobs())
+    assert raised.value.outcomes == [(job.entry_id, False) for job in client.queue(name).list("waiting")]
+
+
+async def test_closing_ends_a_wait(addresses: str, name: str) -> None:
+    async with slotcast.aio.connect(addresses) as client:
+        await client.queue(name).add(1, id="a")
+        waiting = asyncio.create_task(client.queue(name).wait("a"))
+        with pytest.raises(slotcast.JobError, match="it is waiting"):
+            await client.queue(name).wait("a", 0)
+    with pytest.raises(slotcast.ClosedError):
+        await waiting

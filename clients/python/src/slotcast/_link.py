@@ -11,7 +11,7 @@ from ._errors import ClosedError
 from ._pacer import Pacer
 
 # A connection carries only so many calls, and waits for jobs must leave room for those that finish the jobs.
-_WAITS_MAX = 256
+_WAITS_MAX = 1024
 
 
 class Reader(Protocol):

@@ -52,6 +52,7 @@ class Queue(Generic[Data]):
 
     async def add(
         self,
+        /,
         data: object,
         *,
         id: str | None = None,
@@ -105,6 +106,7 @@ class Queue(Generic[Data]):
 
     async def run(
         self,
+        /,
         data: object,
         *,
         wait: Duration = 30,

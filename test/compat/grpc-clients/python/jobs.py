@@ -6,24 +6,30 @@ Usage: jobs.py sync|asyncio ADDRESS[,ADDRESS...]
 import asyncio
 import contextlib
 import contextvars
+import dataclasses
 import json
+import math
 import os
 import queue
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 from typing import Any
 
 import slotcast
 
-ADDS_AT_ONCE = 64
+CALLS_AT_ONCE = 1024
 Order = dict[str, Any]
 AnyJob = slotcast.Job[Any] | slotcast.aio.Job[Any]
 
 traceparent: contextvars.ContextVar[str | None] = contextvars.ContextVar("traceparent", default=None)
 printing = threading.Lock()
+postponed: set[tuple[str, str]] = set()
+workers: dict[str, Any] = {}
 
 
 class Propagator:
@@ -48,6 +54,52 @@ def telling_failure(**about: object) -> Iterator[None]:
         tell("failed", **about, text=str(error))
 
 
+@contextlib.contextmanager
+def answering(order: Order) -> Iterator[Callable[[object], None]]:
+    tag = order["tag"]
+    if order["do"] == "add":
+        traceparent.set(order.get("traceparent"))
+        with telling_failure(tag=tag):
+            yield lambda entry_id: tell("added", tag=tag, entryId=entry_id)
+        return
+    try:
+        yield lambda value: tell("answered", tag=tag, value=plain(value))
+    except Exception as error:
+        tell("refused", tag=tag, text=str(error), why=error.code if isinstance(error, slotcast.JobError) else None)
+
+
+def plain(value: object) -> object:
+    match value:
+        case list():
+            return list(map(plain, value))
+        case datetime():
+            return round(value.timestamp() * 1000)
+        case slotcast.Added():
+            return {"entryId": value.entry_id, "duplicate": value.duplicate}
+        case slotcast.DeadLetter():
+            return {"data": value.data, "reason": value.reason}
+        case slotcast.JobInfo(schedule=None):
+            return {name.replace("_at", "At"): plain(part) for name, part in dataclasses.asdict(value).items()}
+        case slotcast.JobInfo():
+            rule = round(value.rule * 1000) if isinstance(value.rule, float) else value.rule
+            return {"name": value.schedule, "rule": rule, "data": value.data, "dueAt": plain(value.due_at)}
+        case slotcast.QueueInfo():
+            return {"counts": value.counts, "settings": value.settings and plain_settings(value.settings, value.paused)}
+    return value
+
+
+def plain_settings(settings: Any, paused: bool) -> object:
+    return {
+        "leaseMs": settings["lease"] * 1000,
+        "maxDeliveries": settings["max_deliveries"],
+        "backoffMs": [wait * 1000 for wait in settings["backoff"]],
+        "rate": (rate := settings["rate"]) and {"count": rate.jobs, "perMs": rate.per * 1000},
+        "keepFinished": None if settings["keep_finished"] == math.inf else settings["keep_finished"],
+        "timeoutMs": (settings["timeout"] or 0) * 1000,
+        "paused": paused,
+    }
+
+
 def take_orders(take: Callable[[Order | None], object]) -> None:
     """Ends with None, at SIGTERM or the end of the input."""
 
@@ -69,22 +121,18 @@ def connect_options() -> dict[str, Any]:
     return {**login, "tls": slotcast.Tls(ca=ca) if ca else None, "propagator": Propagator()}
 
 
-def add_options(order: Order) -> dict[str, Any]:
-    options = {"id": order.get("id"), "order": order.get("order")}
-    if "delayMs" in order:
-        options["delay"] = order["delayMs"] / 1000
+def options_of(order: Order) -> dict[str, Any]:
+    """Those of jobs and of queues."""
+    names = {name: name for name in ("id", "order", "concurrency", "paused")}
+    names |= {"skipIfWaiting": "skip_if_waiting", "keepResult": "keep_result"}
+    names |= {"maxDeliveries": "max_deliveries", "keepFinished": "keep_finished"}
+    options = {ours: order[theirs] for theirs, ours in names.items() if theirs in order}
+    for name in ("delay", "timeout", "lease", "wait"):
+        if f"{name}Ms" in order:
+            options[name] = order[f"{name}Ms"] / 1000
     if every := order.get("every"):
         rule = every["rule"]
         options["every"] = slotcast.Every(every["name"], rule if isinstance(rule, str) else rule / 1000)
-    return options
-
-
-def work_options(order: Order) -> dict[str, Any]:
-    options = {"concurrency": order.get("concurrency", 1), "on_failure": lambda error, job: None}
-    if "leaseMs" in order:
-        options["lease"] = order["leaseMs"] / 1000
-    if "maxDeliveries" in order:
-        options["max_deliveries"] = order["maxDeliveries"]
     if "backoffMs" in order:
         options["backoff"] = tuple(ms / 1000 for ms in order["backoffMs"])
     if "rate" in order:
@@ -92,81 +140,123 @@ def work_options(order: Order) -> dict[str, Any]:
     return options
 
 
-def begin(name: str, job: AnyJob) -> float:
-    """Returns how long the job sleeps."""
-    about = {"queue": name, "id": job.id, "entryId": job.entry_id}
+def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, listed: list[slotcast.JobInfo]) -> Any:
+    """With asyncio, the result is to be awaited."""
+    options = options_of(order)
+    calls: dict[str, Callable[[], object]] = {
+        "add": lambda: jobs.add(order["data"], **options),
+        "addMany": lambda: jobs.add_many(slotcast.NewJob(job["data"], **options_of(job)) for job in order["jobs"]),
+        "run": lambda: jobs.run(order["data"], **options),
+        "wait": lambda: jobs.wait(order["id"], options.get("wait")),
+        "get": lambda: jobs.get(order["id"]),
+        "retry": lambda: jobs.retry(order.get("id") or listed[0]),
+        "remove": lambda: jobs.remove(order.get("id") or listed[0]),
+        "schedules": jobs.schedules,
+        "removeSchedule": lambda: jobs.remove_schedule(order["name"]),
+        "configure": lambda: jobs.configure(**options),
+        "describe": jobs.describe,
+        "deadLetters": jobs.dead_letters,
+        "close": lambda: workers[jobs.name].close(options.get("timeout")),
+    }
+    return calls[order["do"]]()
+
+
+def start(client: slotcast.Client | slotcast.aio.Client, order: Order, handle: Callable[[Any], Any]) -> Any:
+    name, options = order["queue"], options_of(order)
+    if "queues" in order:
+        workers[name] = client.work(order["queues"], handle, **options)
+    else:
+        workers[name] = client.queue(name).work(handle, **options)
+    return workers[name]
+
+
+def begin(job: AnyJob) -> Order:
+    """Returns what the handler is to do."""
+    about = {"queue": job.queue, "id": job.id, "entryId": job.entry_id}
     tell("started", **about, delivery=job.delivery, data=job.data, traceparent=job.context)
-    return float(job.data.get("sleepMs", 0)) / 1000 if isinstance(job.data, dict) else 0
+    return job.data if isinstance(job.data, dict) else {}
 
 
-def end(name: str, job: AnyJob, is_lost: bool) -> None:
-    if is_lost:
-        tell("lost", queue=name, entryId=job.entry_id)
-        return
-    if isinstance(job.data, dict) and "fail" in job.data:
-        raise RuntimeError(job.data["fail"])
-    if isinstance(job.data, dict) and "reject" in job.data:
-        raise slotcast.UnrecoverableError(job.data["reject"])
-    tell("finished", queue=name, entryId=job.entry_id)
+def end(job: AnyJob, plan: Order) -> object:
+    if job.lost.is_set():
+        tell("lost", queue=job.queue, entryId=job.entry_id)
+        return None
+    if "laterMs" in plan and (job.queue, job.entry_id) not in postponed:
+        postponed.add((job.queue, job.entry_id))
+        raise slotcast.RetryLater(plan["laterMs"] / 1000)
+    if "fail" in plan:
+        raise RuntimeError(plan["fail"])
+    if "reject" in plan:
+        raise slotcast.UnrecoverableError(plan["reject"])
+    tell("finished", queue=job.queue, entryId=job.entry_id)
+    if "resultBytes" in plan:
+        return "x" * plan["resultBytes"]
+    return math.nan if plan.get("badResult") else plan.get("result")
 
 
 def with_threads(addresses: str) -> None:
-    def add(order: Order) -> None:
-        traceparent.set(order.get("traceparent"))
-        with telling_failure(tag=order["tag"]):
-            entry_id = client.queue(order["queue"]).add(order["data"], **add_options(order))
-            tell("added", tag=order["tag"], entryId=entry_id)
+    def serve(order: Order) -> None:
+        with answering(order) as answer:
+            jobs = client.queue(order["queue"])
+            listed = list(jobs.list(order["state"])) if "state" in order else []
+            answer(listed if order["do"] == "list" else call(jobs, order, listed))
 
-    def work(order: Order) -> None:
-        def handle(job: slotcast.Job[Any]) -> None:
-            sleep = begin(order["queue"], job)
-            end(order["queue"], job, sleep > 0 and job.lost.wait(sleep))
-
-        with telling_failure():
-            worker = client.queue(order["queue"]).work(handle, **work_options(order))
-            threading.Thread(target=telling_failure()(worker.wait)).start()
+    def handle(job: slotcast.Job[Any]) -> object:
+        plan = begin(job)
+        if "progress" in plan:
+            job.progress(plan["progress"])
+        time.sleep(plan.get("hangMs", 0) / 1000)
+        job.lost.wait(plan.get("sleepMs", 0) / 1000)
+        return end(job, plan)
 
     orders: queue.SimpleQueue[Order | None] = queue.SimpleQueue()
-    with slotcast.connect(addresses, **connect_options()) as client, ThreadPoolExecutor(ADDS_AT_ONCE) as adding:
+    with slotcast.connect(addresses, **connect_options()) as client, ThreadPoolExecutor(CALLS_AT_ONCE) as calling:
         take_orders(orders.put)
         for order in iter(orders.get, None):
-            if order["do"] == "add":
-                adding.submit(add, order)
+            if order["do"] == "work":
+                with telling_failure():
+                    threading.Thread(target=telling_failure()(start(client, order, handle).wait)).start()
             else:
-                work(order)
+                calling.submit(serve, order)
 
 
 async def with_asyncio(addresses: str) -> None:
-    async def add(order: Order) -> None:
-        traceparent.set(order.get("traceparent"))
-        with telling_failure(tag=order["tag"]):
-            entry_id = await client.queue(order["queue"]).add(order["data"], **add_options(order))
-            tell("added", tag=order["tag"], entryId=entry_id)
+    async def serve(order: Order) -> None:
+        with answering(order) as answer:
+            jobs = client.queue(order["queue"])
+            listed = [job async for job in jobs.list(order["state"])] if "state" in order else []
+            answer(listed if order["do"] == "list" else await call(jobs, order, listed))
+
+    async def handle(job: slotcast.aio.Job[Any]) -> object:
+        plan = begin(job)
+        if "progress" in plan:
+            await job.progress(plan["progress"])
+        hangs_until = loop.time() + plan.get("hangMs", 0) / 1000
+        while loop.time() < hangs_until:
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.sleep(hangs_until - loop.time())
+        if plan.get("sleepMs"):
+            with contextlib.suppress(TimeoutError, asyncio.CancelledError):
+                await asyncio.wait_for(job.lost.wait(), plan["sleepMs"] / 1000)
+        return end(job, plan)
 
     async def work(order: Order) -> None:
-        async def handle(job: slotcast.aio.Job[Any]) -> None:
-            is_lost = False
-            if sleep := begin(order["queue"], job):
-                with contextlib.suppress(TimeoutError):
-                    is_lost = await asyncio.wait_for(job.lost.wait(), sleep)
-            end(order["queue"], job, is_lost)
-
         with telling_failure():
-            await client.queue(order["queue"]).work(handle, **work_options(order)).wait()
+            await start(client, order, handle).wait()
 
     orders: asyncio.Queue[Order | None] = asyncio.Queue()
     loop = asyncio.get_running_loop()
     async with (
         asyncio.TaskGroup() as working,
         slotcast.aio.connect(addresses, **connect_options()) as client,
-        asyncio.TaskGroup() as adding,
+        asyncio.TaskGroup() as calling,
     ):
         take_orders(lambda order: loop.is_closed() or loop.call_soon_threadsafe(orders.put_nowait, order))
         while order := await orders.get():
-            if order["do"] == "add":
-                adding.create_task(add(order))
-            else:
+            if order["do"] == "work":
                 working.create_task(work(order))
+            else:
+                calling.create_task(serve(order))
 
 
 if __name__ == "__main__":

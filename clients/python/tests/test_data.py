@@ -1,0 +1,60 @@
+"""Data reaches the handler as it was, or is refused."""
+
+import importlib
+import math
+from datetime import UTC, datetime
+from typing import Annotated, Any
+
+import pytest
+
+from slotcast._job import Format
+
+# Checking its types would take mypy longer than all else.
+pydantic = importlib.import_module("pydantic")
+NOW = datetime.now(UTC)
+
+
+def model(kind: Any, value: object, **field: object) -> Any:
+    return pydantic.create_model("Model", x=(kind, pydantic.Field(0, **field)))(x=value)
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        model(int, 7, serialization_alias="userId"),
+        model(int, 7, exclude=True),
+        model(Any, NOW),
+        model(Any, {1: "a"}),
+        model(Annotated[int, pydantic.AfterValidator(lambda x: x * 100)], 7),
+    ],
+)
+def test_a_model_that_would_be_read_back_changed_is_refused(data: Any) -> None:
+    with pytest.raises(ValueError, match=r"data\.x.* changed"):
+        Format(data.model_validate, None).write_data(data)
+    with pytest.raises(ValueError, match=r"data\.0\.x.* changed"):
+        Format(lambda many: [data.model_validate(one) for one in many], None).write_data([data])
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        model(pydantic.SecretStr, "abc"),
+        model(Any, [pydantic.SecretBytes(b"abc")]),
+        model(Any, math.inf),
+        ValueError(),
+        b"",
+        (x for x in ""),
+        type(model(int, 1)),
+    ],
+)
+def test_what_json_would_lose_is_refused_without_a_validator_too(data: object) -> None:
+    with pytest.raises((TypeError, ValueError), match="cannot be JSON") as raised:
+        Format(None, None).write_data({"v": data})
+    assert "abc" not in str(raised.value)
+
+
+def test_models_that_lose_nothing_pass() -> None:
+    revealed = Annotated[pydantic.SecretStr, pydantic.PlainSerializer(lambda secret: secret.get_secret_value())]  # type: ignore[name-defined]
+    for data in (model(datetime, NOW), model(dict[int, set[int]], {1: {2}}), model(revealed, "abc")):
+        assert data.model_validate_json(Format(data.model_validate, None).write_data(data)) == data
+    assert Format(None, None).write_data(model(int, 7, serialization_alias="userId")) == b'{"userId":7}'

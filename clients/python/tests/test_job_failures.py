@@ -1,0 +1,100 @@
+"""Queues beside nodes that are old, or that fail at a bad moment."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from typing import Any
+
+import grpc
+import pytest
+from support import Outcome, error, fake_node, soon
+
+from slotcast import AddManyError, InDoubtError, NewJob, ReplyError
+from slotcast._generated.work_pb2 import JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob
+from slotcast.aio import connect
+
+
+def entry(entry_id: bytes) -> Outcome:
+    return {"reply": {"bulk": entry_id}}
+
+
+@pytest.mark.parametrize("refusal", ["ERR not before all nodes are upgraded", "ERR Invalid stream ID specified"])
+async def test_an_old_cluster_gets_the_script_in_order(refusal: str) -> None:
+    async with fake_node() as node, connect(node.address) as client:
+        duplicate = {"reply": {"array": {"items": [{"bulk": b"1-0"}, {"integer": 1}]}}}
+        node.outcomes = [error(refusal), duplicate, entry(b"2-0"), error(refusal)]
+        assert await client.queue("q").add_many([NewJob(1, id="a"), NewJob(2)]) == [("1-0", True), ("2-0", False)]
+        assert b" ".join(node.calls[1].argv[2:]) == b"2 q {q}:id:a 86400000  * data 1 id a"
+        with pytest.raises(ReplyError, match="cluster version 11"):
+            await client.queue("q").run(1)
+
+
+async def test_a_batch_is_repeated_in_order_with_its_marks() -> None:
+    async with fake_node() as node, connect(node.address) as client:
+        node.outcomes = [entry(b"1-0"), grpc.StatusCode.UNAVAILABLE, error("TRYAGAIN later", passes=True)]
+        assert len(await client.queue("q").add_many(map(NewJob, range(1, 5)))) == 4
+        assert [(call.producer.sequence, int(call.argv[-1])) for call in node.calls] == [
+            (n, n) for n in (1, 2, 2, 2, 3, 4)
+        ]
+
+
+async def test_a_job_that_overtakes_one_of_its_order_is_reported() -> None:
+    async with fake_node() as node, connect(node.address) as client:
+        node.outcomes = [error("OOM full", passes=True), entry(b"1-9"), entry(b"1-10")]
+        with pytest.raises(AddManyError, match="1-9 has overtaken"):
+            await client.queue("q").add_many([NewJob(1, order="a"), NewJob(2, order="a")])
+
+
+async def test_old_nodes_are_passed_over_and_then_named() -> None:
+    async def get(request: bytes, context: Any) -> bytes:
+        return b""
+
+    async with (
+        fake_node() as old,
+        fake_node(Get=grpc.unary_unary_rpc_method_handler(get)) as new,
+        connect([old.address, new.address]) as client,
+    ):
+        client._link.cluster.slots.suspect(new.address)
+        assert await client.queue("q").get("a") is None
+        with pytest.raises(ReplyError, match="upgrade the nodes before"):
+            await client.queue("q").work(lambda job: asyncio.sleep(0)).wait()
+
+
+async def test_a_removal_is_repeated_only_if_it_was_refused() -> None:
+    trailers = [(("slotcast-code", "CLUSTERDOWN"),), (), ()]
+
+    async def remove(request: bytes, context: Any) -> None:
+        await context.abort(grpc.StatusCode.UNAVAILABLE, "CLUSTERDOWN", trailers.pop(0))
+
+    async with fake_node(Remove=grpc.unary_unary_rpc_method_handler(remove)) as node, connect(node.address) as client:
+        with pytest.raises(InDoubtError):
+            await client.queue("q").remove("a")
+    assert len(trailers) == 1
+
+
+async def test_a_worker_leaves_a_silent_call_with_its_unconfirmed_outcomes(caplog: pytest.LogCaptureFixture) -> None:
+    calls: list[list[JobServiceWorkRequest]] = []
+    confirmed: list[str] = []
+
+    async def work(frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+        calls.append(received := [])
+        if is_first := len(calls) == 1:
+            jobs = [LeasedJob(token=token, queue="q", data=b"1", keep_result=True) for token in "abcd"]
+            response = JobServiceWorkResponse(jobs=jobs, ready=True, warnings=["no memory"])
+            response.ping.FromMilliseconds(500)
+            yield response.SerializeToString()
+        async for frame in frames:
+            received.append(request := JobServiceWorkRequest.FromString(frame))
+            if request.drain:
+                return
+            if not is_first:
+                confirmed.extend(tokens := [outcome.token for outcome in request.outcomes])
+                yield JobServiceWorkResponse(confirmed=tokens).SerializeToString()
+
+    async with fake_node(Work=grpc.stream_stream_rpc_method_handler(work)) as node, connect(node.address) as client:
+        worker = client.queue("q").work(lambda job: asyncio.sleep(0, "x" * 900_000), concurrency=4)
+        await soon(lambda: len(confirmed) == 4)
+    opening = calls[1][0].open
+    assert (opening.worker, opening.resumes, opening.settings.ListFields()) == (worker.name, True, [])
+    assert list(opening.held) == confirmed == list("abcd")
+    assert max(request.ByteSize() for request in calls[1]) < 2**21
+    assert "no memory" in caplog.text
