@@ -4,6 +4,7 @@ import contextlib
 import os
 import sys
 import traceback
+from typing import Literal
 
 _owner: int | None = None
 
@@ -12,7 +13,7 @@ def claim() -> None:
     """Comes before each use of gRPC, which would otherwise hang."""
     global _owner
     if _owner is None:
-        _refuse_green_threads()
+        refuse_patched("thread")
         # With it, gRPC restarts its threads in each child, where they abort or take the parent's events.
         os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
         _owner = os.getpid()
@@ -33,14 +34,14 @@ def end_if_child(error: BaseException | None) -> None:
     os._exit(code & 0xFF if isinstance(code, int) else int(code is not None))
 
 
-def _refuse_green_threads() -> None:
+def refuse_patched(module: Literal["thread", "select"]) -> None:
     gevent, eventlet = sys.modules.get("gevent.monkey"), sys.modules.get("eventlet.patcher")
     for name, has_patched in (
-        ("gevent", gevent and gevent.is_module_patched("threading")),
-        ("eventlet", eventlet and eventlet.is_monkey_patched("thread")),
+        ("gevent", gevent and gevent.is_module_patched("threading" if module == "thread" else module)),
+        ("eventlet", eventlet and eventlet.is_monkey_patched(module)),
     ):
         if has_patched:
             raise RuntimeError(
-                f"{name} has patched threading, and gRPC needs real threads:"
+                f"{name} has patched {module!r}, with which this client would hang:"
                 " connect in a process without that patch, or add jobs with a Redis client"
             )

@@ -21,6 +21,7 @@ _lock = threading.Lock()
 
 @functools.cache
 def _start() -> tuple[asyncio.AbstractEventLoop, threading.Thread]:
+    _process.refuse_patched("select")  # a green selector belongs to one thread
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
     thread.start()
