@@ -98,3 +98,11 @@ async def test_a_worker_leaves_a_silent_call_with_its_unconfirmed_outcomes(caplo
     assert list(opening.held) == confirmed == list("abcd")
     assert max(request.ByteSize() for request in calls[1]) < 2**21
     assert "no memory" in caplog.text
+
+
+async def test_large_dead_letters_are_read_in_smaller_pages() -> None:
+    async with fake_node() as node, connect(node.address) as client:
+        node.outcomes = [error("NOGROUP no"), *[error("ERR the reply is too large")] * 4]
+        with pytest.raises(ReplyError, match="too large"):
+            await client.queue("q").dead_letters()
+        assert [int(call.argv[-1]) for call in node.calls[1:]] == [100, 13, 2, 1]

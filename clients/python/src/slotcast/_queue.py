@@ -204,7 +204,17 @@ class Queue(Generic[Data]):
         start = b"-" if after is None else b"(" + name_of(after, "after")
         key = (await self._group_settings()).get("deadletter") or self._prefix + b":dead:" + GROUP.encode()
         letters: list[DeadLetter] = []
-        while len(letters) < count and (rows := await self._link.ask("XRANGE", key, start, "+", "COUNT", count)):
+        page = count
+        while len(letters) < count:
+            try:
+                rows = await self._link.ask("XRANGE", key, start, "+", "COUNT", page)
+            except ReplyError as error:
+                if page == 1 or "too large" not in str(error):
+                    raise
+                page = math.ceil(page / 8)
+                continue
+            if not rows:
+                break
             for notes, letter in (read_dead_letter(*row) for row in rows):
                 if (notes.get("@key"), notes.get("@group")) == (self.name, GROUP):  # groups may share the stream
                     letters.append(letter)
