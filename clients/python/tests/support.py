@@ -40,6 +40,7 @@ class FakeNode:
 
     def __init__(self) -> None:
         self.address = ""
+        self.topology_delay = 0
         self.outcomes: list[Outcome | grpc.StatusCode | None] = []
         self.calls: list[Call] = []
         self.requests: list[ConsumeRequest] = []
@@ -62,6 +63,7 @@ class FakeNode:
         return items()
 
     async def topology(self, request: bytes, context: Any) -> bytes:
+        await asyncio.sleep(self.topology_delay)
         return b""
 
     async def session(self, frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:

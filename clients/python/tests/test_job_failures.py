@@ -106,3 +106,23 @@ async def test_large_dead_letters_are_read_in_smaller_pages() -> None:
         with pytest.raises(ReplyError, match="too large"):
             await client.queue("q").dead_letters()
         assert [int(call.argv[-1]) for call in node.calls[1:]] == [100, 13, 2, 1]
+
+
+@pytest.mark.parametrize(("topology_delay", "attempts"), [(0, 1), (9, 2)])
+async def test_a_call_leaves_a_hung_node_but_not_a_slow_one(
+    monkeypatch: pytest.MonkeyPatch, topology_delay: int, attempts: int
+) -> None:
+    monkeypatch.setattr("slotcast._job_service.PATIENCE", 0.75)
+    monkeypatch.setattr("slotcast._job_service._PROBE_AFTER", 0.1)
+    requests: list[bytes] = []
+
+    async def configure(request: bytes, context: Any) -> bytes:
+        requests.append(request)
+        await asyncio.sleep(1.2 + topology_delay if len(requests) == 1 else 0)
+        return b""
+
+    handler = grpc.unary_unary_rpc_method_handler(configure)
+    async with fake_node(Configure=handler) as node, connect(node.address) as client:
+        node.topology_delay = topology_delay
+        await client.queue("q").configure(paused=True)
+    assert len(requests) == attempts

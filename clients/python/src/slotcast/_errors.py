@@ -41,10 +41,10 @@ class ClosedError(SlotcastError):
 class JobError(SlotcastError):
     """`wait` or `run` has no result for the job with this `id`. After `timeout`, the job may still run."""
 
-    def __init__(self, id: str, code: Literal["dead", "unknown", "dropped", "timeout"], text: str) -> None:
-        super().__init__(id, code, text)
+    def __init__(self, id: str, why: Literal["dead", "unknown", "dropped", "timeout"], text: str) -> None:
+        super().__init__(id, why, text)
         self.id = id
-        self.code = code
+        self.why = why
 
     def __str__(self) -> str:
         return f"job {self.id!r} {self.args[2]}"

@@ -1,6 +1,8 @@
 """Reaches JobService. Any node serves it, so a call goes to the queue's leader first and then to the others."""
 
 import asyncio
+import contextlib
+from collections.abc import AsyncIterator
 
 import grpc
 from google.protobuf.message import Message
@@ -8,9 +10,11 @@ from google.protobuf.message import Message
 from ._cluster import Cluster, Response
 from ._duplex import PATIENCE
 from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
+from ._generated.cluster_service_pb2 import GetTopologyRequest, GetTopologyResponse
 from ._retry import ELSEWHERE, Backoff, Retry, Silence, failure_of_status
 from ._slots import slot_of
 
+_PROBE_AFTER = 0.75
 _TOO_OLD = "upgrade the nodes before the libraries"
 
 
@@ -82,7 +86,7 @@ async def ask(
                     continue
                 is_sent = True
                 try:
-                    async with asyncio.timeout(patience * (3 if is_once else 1) + blocks):
+                    async with _while_alive(cluster, address, blocks, patience):
                         return await cluster.ask(address, f"JobService/{method}", request, response)
                 except TimeoutError:
                     retry = Silence(route.unreachable(address, f"{address} does not answer"), in_doubt=True)
@@ -102,3 +106,25 @@ async def ask(
     if (in_doubt or is_sent) and (is_once or method == "Configure"):
         raise InDoubtError(f"the write may or may not have happened: {end}")
     raise end
+
+
+@contextlib.asynccontextmanager
+async def _while_alive(cluster: Cluster, address: str, blocks: float, patience: float) -> AsyncIterator[None]:
+    """Raises TimeoutError if the node hangs. One that answers other calls is only slow, and may finish its work."""
+
+    async def probe() -> None:
+        await asyncio.sleep(blocks + _PROBE_AFTER)
+        while not silence.expired():
+            silence.reschedule(asyncio.get_running_loop().time() + patience)
+            with contextlib.suppress(grpc.aio.AioRpcError, ClosedError):
+                await cluster.ask(address, "ClusterService/GetTopology", GetTopologyRequest(), GetTopologyResponse)
+            if not silence.expired():
+                silence.reschedule(None)
+            await asyncio.sleep(_PROBE_AFTER)
+
+    async with asyncio.timeout(None) as silence:
+        probing = asyncio.create_task(probe())
+        try:
+            yield
+        finally:
+            probing.cancel()

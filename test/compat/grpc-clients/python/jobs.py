@@ -65,7 +65,7 @@ def answering(order: Order) -> Iterator[Callable[[object], None]]:
     try:
         yield lambda value: tell("answered", tag=tag, value=plain(value))
     except Exception as error:
-        tell("refused", tag=tag, text=str(error), why=error.code if isinstance(error, slotcast.JobError) else None)
+        tell("refused", tag=tag, text=str(error), why=error.why if isinstance(error, slotcast.JobError) else None)
 
 
 def plain(value: object) -> object:
