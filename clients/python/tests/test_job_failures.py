@@ -121,7 +121,7 @@ async def test_a_call_leaves_a_hung_node_but_not_a_slow_one(
         await asyncio.sleep(1.2 + topology_delay if len(requests) == 1 else 0)
         return b""
 
-    handler = grpc.unary_unary_rpc_method_handler(configure)
+    handler: Any = grpc.unary_unary_rpc_method_handler(configure)
     async with fake_node(Configure=handler) as node, connect(node.address) as client:
         node.topology_delay = topology_delay
         await client.queue("q").configure(paused=True)
