@@ -60,8 +60,8 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 // AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
 // failure. Even then it returns an outcome for each job.
 //
-// The jobs keep their order, except that one which a node refuses for a while, as at a quota, can be overtaken.
-// Without a deadline, each batch of some hundred jobs may take 10 seconds.
+// The jobs keep their order, except that one which a node refuses for a while, as at a quota, can be overtaken by
+// those of another Order. Without a deadline, each batch of some hundred jobs may take 10 seconds.
 func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, error) {
 	all, added := make([]*addition, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
 	err := q.err

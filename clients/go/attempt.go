@@ -26,7 +26,14 @@ type attempt struct {
 	outcome  *pb.JobOutcome
 }
 
-func (a *attempt) id() string { return cmp.Or(a.Id, a.Entry) }
+func (a *attempt) id() string {
+	for _, field := range a.Fields {
+		if string(field.Name) == "id" { // it is not UTF-8
+			return string(field.Value)
+		}
+	}
+	return cmp.Or(a.Id, a.Entry)
+}
 
 // run ends in deferred calls, because the user's functions may end the goroutine.
 func (a *attempt) run() {

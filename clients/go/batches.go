@@ -69,11 +69,16 @@ func (q *Queue[T]) prepare(ctx context.Context, data T, o AddOptions) (*addition
 func (c *Client) addAll(ctx context.Context, rest []*addition) {
 	for byScript := false; len(rest) > 0; {
 		var batch []*request
-		size := 0
+		size, orders := 0, map[string]bool{}
 		for _, a := range rest[:min(window, len(rest))] {
 			if size += sizeOf(a.argv); size > frameBytes && batch != nil {
 				break
 			}
+			// A node at a limit may put off one job and take the next.
+			if orders[a.options.Order] {
+				break
+			}
+			orders[a.options.Order] = a.options.Order != ""
 			batch = append(batch, &a.request)
 			// If this one is refused, no later job may have overtaken it.
 			if a.options.ID != "" && !byScript && !c.hasRecords.Load() {

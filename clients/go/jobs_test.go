@@ -56,6 +56,23 @@ func TestABatchRepeatsOnlyWhatHasNoOutcome(t *testing.T) {
 	is(t, added[window].Err, ErrNotSent)
 }
 
+func TestNoJobOvertakesOneOfItsOrder(t *testing.T) {
+	f := newFake(t, fails("INDOUBT", ""))
+	job := NewJob[int]{Options: AddOptions{Order: "a"}}
+	_, err := NewQueue[int](f.connect(t), "q", nil).AddMany(t.Context(), []NewJob[int]{job, job})
+	check(t, err)
+	equal(t, f.marks(), []uint64{1, 1, 2})
+}
+
+func TestNamesNeedNotBeUTF8(t *testing.T) {
+	t.Parallel()
+	c, name := live(t, nil)
+	q := NewQueue[int](c, name+"\xff", nil)
+	add(t, q, 1, &AddOptions{ID: "\xfe"})
+	job := <-collect(t, q, nil)
+	equal(t, job.Queue+job.ID, name+"\xff\xfe")
+}
+
 func TestBeforeAnUpgradeJobsKeepTheirOrder(t *testing.T) {
 	refusal, ok := fails("ERR", "not before all nodes are upgraded"), replies(1)
 	f := newFake(t, refusal, ok, ok, ok, refusal)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"slotcast/internal/pb"
 )
@@ -107,18 +109,23 @@ func Work[T any](
 			return invalid("a queue is nil, or has another client")
 		}
 		err = cmp.Or(err, q.err)
-		byName[q.name], open.Queues = q, append(open.Queues, q.name)
+		label := q.name
+		if !utf8.ValidString(label) {
+			label = strconv.Quote(label)
+		}
+		byName[label], open.Queues, open.Keys = q, append(open.Queues, label), append(open.Keys, []byte(q.name))
 	}
 	if err := cmp.Or(err, checkNames(open)); err != nil {
 		return err
 	}
 	w := &worker{client: queues[0].client, options: o, open: open}
 	w.bind = func(a *attempt) (func(context.Context) error, error) {
-		job := Job[T]{ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Queue: a.Queue, attempt: a}
+		q := byName[a.Queue]
+		job := Job[T]{ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Queue: q.name, attempt: a}
 		if err := unmarshal(a.Data, &job.Data); err != nil {
 			return nil, fmt.Errorf("the data is %w", err)
 		}
-		if err := byName[a.Queue].validate(job.Data); err != nil {
+		if err := q.validate(job.Data); err != nil {
 			return nil, fmt.Errorf("the data is not valid: %w", err)
 		}
 		return func(ctx context.Context) error { return handler(ctx, job) }, nil

@@ -57,7 +57,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	defer hangUp()
 	calls.Go(func() {
 		defer stopTaking()
-		err = w.client.cluster.follow(calling, slotOf(w.open.Queues[0]), func(n *node) error {
+		err = w.client.cluster.follow(calling, slotOf(string(w.open.Keys[0])), func(n *node) error {
 			err := w.call(calling, n)
 			if w.taking.Err() != nil && len(w.attempts()) == 0 && !isPermanent(err) {
 				hangUp()

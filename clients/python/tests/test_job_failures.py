@@ -8,7 +8,7 @@ import grpc
 import pytest
 from support import Outcome, error, fake_node, soon
 
-from slotcast import AddManyError, InDoubtError, NewJob, ReplyError
+from slotcast import InDoubtError, NewJob, ReplyError
 from slotcast._generated.work_pb2 import JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob
 from slotcast.aio import connect
 
@@ -37,11 +37,11 @@ async def test_a_batch_is_repeated_in_order_with_its_marks() -> None:
         ]
 
 
-async def test_a_job_that_overtakes_one_of_its_order_is_reported() -> None:
+async def test_no_job_overtakes_one_of_its_order() -> None:
     async with fake_node() as node, connect(node.address) as client:
         node.outcomes = [error("OOM full", passes=True), entry(b"1-9"), entry(b"1-10")]
-        with pytest.raises(AddManyError, match="1-9 has overtaken"):
-            await client.queue("q").add_many([NewJob(1, order="a"), NewJob(2, order="a")])
+        await client.queue("q").add_many([NewJob(1, order="a"), NewJob(2, order="a")])
+        assert [call.argv[4] for call in node.calls] == [b"1", b"1", b"2"]
 
 
 async def test_old_nodes_are_passed_over_and_then_named() -> None:

@@ -40,6 +40,15 @@ def test_data_goes_through_the_validator(client: Client, name: str) -> None:
     assert client.command("XLEN", name) == 0
 
 
+def test_names_need_not_be_utf_8(client: Client, name: str) -> None:
+    queue = client.queue(name.encode() + b"\xff")
+    queue.add(1, id="\udcfe")
+    jobs: SimpleQueue[Job[int]] = SimpleQueue()
+    with queue.work(jobs.put):
+        job = jobs.get(timeout=10)
+    assert (job.queue, job.id) == (f"{name}\udcff", "\udcfe")
+
+
 def test_functions_that_a_call_would_not_run_are_refused(client: Client, name: str) -> None:
     with pytest.raises(TypeError, match="async"):
         client.queue(name, validator=asyncio.sleep)

@@ -101,7 +101,9 @@ class Adder:
         while batch:
             outcomes = await self._send(batch)
             self._outcomes += outcomes
-            _check(batch, outcomes)
+            for outcome in outcomes:
+                if isinstance(outcome, SlotcastError):
+                    raise outcome
             del batch[: len(outcomes)]
 
     @contextlib.contextmanager
@@ -144,7 +146,12 @@ class Adder:
     async def _send(self, batch: list[_Prepared]) -> list[Added | SlotcastError]:
         """Sends the first jobs. One that the cluster may be too old for comes last, so that none overtakes it."""
         link, commands = self._link, []
+        orders: set[str | None] = set()
         for each in batch:
+            # A node at a limit may put off one job and take the next.
+            if each.job.order is not None and each.job.order in orders:
+                break
+            orders.add(each.job.order)
             script = self._script(each) if self._uses_script else None
             commands.append(script or each.command)
             if each.needs_upgrade and not script and not link.is_upgraded:
@@ -177,16 +184,3 @@ class Adder:
 
 def _is_too_old(error: SlotcastError) -> bool:
     return isinstance(error, ReplyError) and (_NOT_UPGRADED in str(error) or "Invalid stream ID" in str(error))
-
-
-def _check(batch: list[_Prepared], outcomes: list[Added | SlotcastError]) -> None:
-    """A node at a limit may put off one job and take the next, which must not pass unnoticed within an `order`."""
-    last: dict[str, list[int]] = {}
-    for (job, _, prefix), outcome in zip(batch, outcomes, strict=False):
-        if isinstance(outcome, SlotcastError):
-            raise outcome
-        if job.order is not None and not prefix and not outcome.duplicate:
-            place = [int(part) for part in outcome.entry_id.split("-")]
-            if place < last.get(job.order, place):
-                raise SlotcastError(f"{outcome.entry_id} has overtaken a job of its order that the node put off")
-            last[job.order] = place

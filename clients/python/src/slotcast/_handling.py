@@ -29,7 +29,7 @@ def in_tasks(formats: Formats, handler: Callable[[Any], object], on_failure: OnF
         if attempt.lost.is_set():
             return released()  # while it waited for its turn
         try:
-            job = formats[attempt.job.queue].read(attempt, Job, attempt.lost)
+            job = formats[attempt.queue].read(attempt, Job, attempt.lost)
         except UnrecoverableError as error:
             return unreadable(attempt, error)
         try:

@@ -110,7 +110,7 @@ class Format(Generic[Data]):
         except (Exception, SystemExit) as error:
             raise UnrecoverableError(f"the data is not valid: {text_of(error)}") from None
         context = self._read_context(attempt)
-        job = make(data, leased.id or leased.entry, leased.entry, leased.delivery, context, lost, queue=leased.queue)
+        job = make(data, attempt.id, leased.entry, leased.delivery, context, lost, queue=attempt.queue)
         vars(job)["_attempt"] = attempt
         return job
 

@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 import grpc
 
+from ._arguments import decode
 from ._cluster import Cluster
 from ._duplex import PATIENCE, Duplex
 from ._errors import log
@@ -31,11 +32,15 @@ class Attempt:
         self.call = call
         self.job = job
         self.token = job.token
+        self.queue = call.names[job.queue]
+        self.id = job.id or job.entry
+        if "\ufffd" in self.id:
+            self.id = next((decode(field.value) for field in job.fields if field.name == b"id"), self.id)
         self.lost = asyncio.Event()
         self.lost_for_threads = threading.Event()
 
     def __str__(self) -> str:
-        return f"job {self.job.id or self.job.entry!r} of {self.job.queue!r}"
+        return f"job {self.id!r} of {self.queue!r}"
 
     def lose(self) -> None:
         self.lost.set()
@@ -54,7 +59,8 @@ class WorkCall:
     ) -> None:
         self.title = f"the worker of {', '.join(map(repr, opening.queues))}"
         self._cluster = cluster
-        self._route = Route(cluster, opening.queues[0].encode())
+        self.names = dict(zip(opening.queues, map(decode, opening.keys), strict=True))
+        self._route = Route(cluster, opening.keys[0])
         self._opening = opening
         self._begin = begin
         self._time_out = time_out

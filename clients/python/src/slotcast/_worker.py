@@ -5,7 +5,7 @@ import math
 from collections.abc import Iterable, Sequence
 from typing import Self
 
-from ._arguments import Duration, seconds, text_name, whole
+from ._arguments import Duration, encode, seconds, whole
 from ._consumer import unique_name
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, WorkOpen
@@ -34,8 +34,10 @@ class Worker:
         can_cancel: bool = True,
     ) -> None:
         self.name = unique_name()
+        keys = [encode(queue) for queue in queues]
         opening = WorkOpen(
-            queues=[text_name(queue, "the name of a queue") for queue in queues],
+            queues=[key.decode(errors="backslashreplace") for key in keys],
+            keys=keys,
             worker=self.name,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),

@@ -1,5 +1,6 @@
 // What a worker and its node tell each other. work.proto explains the fields.
 
+import { limits } from '../../../base/limits.ts'
 import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
@@ -25,7 +26,7 @@ export type WorkOpen = {
   readonly settings: QueueSettings
   readonly held: readonly string[]
   readonly resumes: boolean
-  readonly latin1Names?: boolean
+  readonly keys?: readonly Uint8Array[]
 }
 
 export type Outcome =
@@ -71,11 +72,13 @@ export interface WorkClient {
 }
 
 export function openFault(
-  { queues, group, worker, concurrency, settings, held }: WorkOpen,
+  { queues, keys = [], group, worker, concurrency, settings, held }: WorkOpen,
   level: Level,
 ): ErrorReply | null {
   if (queues.length === 0 || queues.length > QUEUES_MAX || new Set(queues).size < queues.length)
     return fail(`ERR a worker needs 1 to ${QUEUES_MAX} different queues`)
+  if (keys.length > 0 && (keys.length !== queues.length || keys.some(({ length }) => length > limits.keyBytesMax)))
+    return fail('ERR keys needs a key of at most 64 KiB for each queue')
   if ([group, worker].some(name => Buffer.byteLength(name) > ATTEMPT_TEXT_MAX))
     return fail(`ERR the name of a worker or its group has at most ${ATTEMPT_TEXT_MAX} bytes`)
   if (

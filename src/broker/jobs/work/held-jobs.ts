@@ -92,7 +92,9 @@ export class HeldJobs {
     attempt.renewedAt = clock.monotonic()
     this.#hold(attempt, timeoutMs)
     const { token, entry } = attempt
-    const id = known.get(JOB_FIELDS.id)?.toString() ?? ''
+    const value = known.get(JOB_FIELDS.id) ?? NO_BYTES
+    const id = value.toString()
+    if (id.includes('\ufffd')) fields.push({ name: Buffer.from(JOB_FIELDS.id), value })
     const delivery = Math.min(Number(read.delivery), DELIVERY_MAX)
     this.#out().jobs.push({
       token,

@@ -43,10 +43,10 @@ export class QueueLink {
   #failingSince: Ms | null = null
   #warned = ''
 
-  constructor(host: LinkHost, name: string) {
+  constructor(host: LinkHost, name: string, key: Uint8Array | string = name) {
     this.host = host
     this.name = name
-    this.key = Buffer.from(name, host.open.latin1Names === true ? 'latin1' : 'utf8')
+    this.key = Buffer.from(key)
     this.leaseMs = host.open.settings.leaseMs ?? LEASE_MS_DEFAULT
   }
 

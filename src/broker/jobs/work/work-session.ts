@@ -64,12 +64,12 @@ export class WorkSession implements LinkHost {
   ) {
     const worker =
       open.worker || `${caller.address}-${Buffer.from(ports.random.bytes(4)).toString('hex')}`
-    this.open = { ...open, group: open.group || WORKERS, worker, held: [] }
+    this.open = { ...open, group: open.group || WORKERS, worker, held: [], keys: [] }
     this.commands = new JobCommands(ports, caller, error => this.#end(error))
     this.#client = client
     this.#all = all.add(this)
     this.#queues = open.queues.map((name, i) => {
-      const link = new QueueLink(this, name)
+      const link = new QueueLink(this, name, open.keys?.[i])
       const feed = new Feed(link, entries => this.#deliver(i, entries))
       const renewals = new Renewals(link, (attempt, reason) => this.#held.cancel(attempt, reason))
       return { link, feed, renewals, outbox: new Outbox(link) }

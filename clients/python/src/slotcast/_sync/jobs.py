@@ -120,7 +120,7 @@ def start_worker(
 
     def in_thread(attempt: Attempt) -> JobOutcome:
         try:
-            job: Job[Any] = formats[attempt.job.queue].read(attempt, Job, attempt.lost_for_threads)
+            job: Job[Any] = formats[attempt.queue].read(attempt, Job, attempt.lost_for_threads)
         except UnrecoverableError as error:
             return unreadable(attempt, error)
         try:
