@@ -50,7 +50,7 @@ import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { ChannelOwners } from './pubsub/channel-owners.ts'
 import { KeyspaceEvents } from './pubsub/keyspace-events.ts'
 import { PubSub } from './pubsub/pubsub.ts'
-import { Queues } from './queue-monitor/queues.ts'
+import { Queues, type QueuesPorts } from './queue-monitor/queues.ts'
 import { RuntimeSettings } from './runtime-settings.ts'
 import { Scripts } from './scripts/scripts.ts'
 import type { ByteBudget } from './sessions/byte-budget.ts'
@@ -168,7 +168,7 @@ export class Broker {
     const rights = new Rights(clock, metrics, users, aclLog, this.#describe)
     this.access = new RequestAuth(users, logins, rights, throttle, index)
     const counts = { tally: newServerStats(), writeTimes: new ReplyTimeMetrics(ports, 'write') }
-    this.queues = new Queues({ ...counts, ports, settings, faults, ledShards: this.#ledShards })
+    this.queues = new Queues({ ...counts, ...this.#monitored(), ports, settings, faults })
     const parts = {
       ...counts,
       ports,
@@ -224,6 +224,10 @@ export class Broker {
       aclLog.lengthMax = this.settings.aclLogLengthMax
     })
     return aclLog
+  }
+
+  #monitored(): Pick<QueuesPorts, 'ledShards' | 'overruns'> {
+    return { ledShards: this.#ledShards, overruns: () => this.jobs.overruns() }
   }
 
   #makeJobs(ports: BrokerPorts): JobService {

@@ -22,6 +22,9 @@ export const Finding = z
       'dead-letters',
       'paused',
       'growing-lag',
+      'hung-handler',
+      'long-job',
+      'no-worker',
     ]),
     text: z.string().describe('What is wrong.'),
     advice: z.string().describe('What to do.'),
@@ -97,5 +100,6 @@ export const QueuesQuery = z.object({
   sort: z.enum(['name', 'length', 'rate', 'bytes', 'lag']).optional(),
   count: pageSize(50, 500),
   after: z.string().optional(),
+  job: Bytes.optional().describe('Only the streams of queues that know a job with this `id`.'),
   key: z.array(Bytes).max(500).optional().describe('Only these keys.'),
 })

@@ -7,6 +7,7 @@ import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 import { findingOf } from './wording.ts'
+import { findOverruns, findUnworked } from './worker-problems.ts'
 
 const COUNT_DEFAULT = 100
 const COUNT_MAX = 1_000
@@ -16,6 +17,10 @@ type Case = {
   readonly row: Pick<TrackedGroup, 'key' | 'name'>
   readonly problem: Pick<GroupProblem, 'rank' | 'count'>
 }
+
+type Candidate =
+  | { readonly row: TrackedGroup; readonly problem: GroupProblem }
+  | (Case & { readonly finding: Finding })
 
 function worstFirst(a: Case, b: Case): number {
   return (
@@ -30,12 +35,12 @@ function caseOf({ key, group, cause, count }: Finding): Case {
   return { row: { key, name: group }, problem: { rank: CAUSES.indexOf(cause), count } }
 }
 
-function* partOf(
-  count: number,
-  { trackers, visibility, slicer, now }: PartContext,
-): Sliced<Findings> {
-  const top = new Top<{ row: TrackedGroup; problem: GroupProblem }>(count, worstFirst)
-  const groups = { stuck: 0, warnings: 0 }
+function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
+  const { trackers, visibility, slicer, now } = partContext
+  const top = new Top<Candidate>(count, worstFirst)
+  const offer = (finding: Finding): boolean => top.offer({ ...caseOf(finding), finding }, slicer)
+  const groups = { stuck: 0, warnings: yield* findUnworked(partContext, offer) }
+  yield* findOverruns(partContext, offer)
   for (const tracker of trackers)
     for (const { key, withProblems } of tracker.withProblems.values()) {
       if (slicer.spend(visibility.cost(key))) yield
@@ -46,12 +51,22 @@ function* partOf(
     }
   const findings: Finding[] = []
   const room = new NameRoom()
-  for (const { row, problem } of top.first()) {
-    if (!room.take(row.key, row.name, problem.consumer)) break
-    findings.push(findingOf(row, problem, now))
+  for (const each of top.first()) {
+    const finding = 'finding' in each ? each.finding : findingOf(each.row, each.problem, now)
+    if (!room.take(finding.key, finding.group, finding.consumer)) break
+    findings.push(finding)
     if (slicer.spend(FINDING_UNITS)) yield
   }
   return { findings, ...groups, missing: [] }
+}
+
+/** The groups whose only findings are hung handlers. No part counts them, since several nodes may report one group. */
+function onlyHung(parts: readonly Findings[]): number {
+  const all = parts.flatMap(({ findings }) => findings)
+  const byGroup = Map.groupBy(all, ({ key, group }) => `${key.length} ${key}${group}`)
+  return sumOf([...byGroup.values()], own =>
+    Number(own.every(({ cause }) => cause === 'hung-handler')),
+  )
 }
 
 export const FINDINGS_REPORT: Report<Findings> = {
@@ -69,7 +84,7 @@ export const FINDINGS_REPORT: Report<Findings> = {
           .sort((a, b) => worstFirst(caseOf(a), caseOf(b)))
           .slice(0, count),
         stuck: sumOf(parts, ({ stuck }) => stuck),
-        warnings: sumOf(parts, ({ warnings }) => warnings),
+        warnings: sumOf(parts, ({ warnings }) => warnings) + onlyHung(parts),
         missing,
       }),
     }

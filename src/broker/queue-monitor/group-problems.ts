@@ -10,8 +10,11 @@ import { type GroupSurvey, lastSeen, NEVER } from './survey.ts'
 /** Steps of the history in a row in which the lag must have risen. */
 export const GROWTH_STEPS = 3
 
+/** The others are in worker-problems.ts. */
+export type GroupCause = Exclude<Cause, 'hung-handler' | 'no-worker'>
+
 export type GroupProblem = {
-  readonly cause: Cause
+  readonly cause: GroupCause
   /** The place of `cause` among all causes. */
   readonly rank: number
   /** Entries concerned. */
@@ -24,7 +27,7 @@ export type GroupProblem = {
   readonly seenAt?: Ms
 }
 
-const FIRST_WARNING = CAUSES.indexOf('growing-lag')
+const FIRST_WARNING = CAUSES.indexOf('hung-handler')
 
 export function isStuck({ rank }: Pick<GroupProblem, 'rank'>): boolean {
   return rank < FIRST_WARNING
@@ -85,11 +88,12 @@ export class GroupVerdict {
       if (rises >= GROWTH_STEPS && this.isBehind && !this.problems.some(isStuck))
         this.#add('growing-lag', lag, { since: unreadSince })
     }
+    this.#longJobs()
     if (dead > 0) this.#add('dead-letters', dead)
     this.problems.sort((a, b) => a.rank - b.rank || b.count - a.count)
   }
 
-  #add(cause: Cause, count: number, details: Partial<GroupProblem> = {}): void {
+  #add(cause: GroupCause, count: number, details: Partial<GroupProblem> = {}): void {
     this.problems.push({ cause, rank: CAUSES.indexOf(cause), count, ...details })
   }
 
@@ -120,6 +124,15 @@ export class GroupVerdict {
         this.#add('silent-consumer', pendingCount, details)
       else this.#add('unacknowledged', Math.min(count, pendingCount), details)
     }
+  }
+
+  #longJobs(): void {
+    const { group, survey, lag } = this.#observation
+    if (survey.longJobs === null) return
+    const { count, longest, dueAt } = survey.longJobs
+    this.holdsUntil = Math.min(this.holdsUntil, dueAt)
+    // With nothing to compare it to, a job is suspect only if others wait.
+    if (longest !== null && (group.slowJobMs >= 0 || lag > 0)) this.#add('long-job', count, longest)
   }
 
   /** @returns whether entries wait and nobody reads */

@@ -6,6 +6,7 @@
 import { isError } from '../../machine/command.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
 import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
+import { decodeRecord, recordKeyOf } from '../../machine/stream/jobs/record.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
 import { matchCost } from './key-visibility.ts'
@@ -40,6 +41,8 @@ type Query = {
   readonly sort: Sort
   readonly count: number
   readonly after: Place | null
+  /** The `id` of a job that the queues must know. */
+  readonly job: string | null
   readonly keys: readonly string[] | undefined
 }
 
@@ -114,6 +117,15 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
   }
 }
 
+/** A queue that has only delayed jobs has no stream yet, so the stream where they wait stands for it. */
+function knowsJob({ keyspace }: ShardTracker, key: string, id: string | null): boolean {
+  if (id === null) return true
+  const queues = new Set([key, key.replace(/^\{([^}]+)\}:later$|:later$/, '$1')])
+  return [...queues].some(
+    queue => decodeRecord(queue, keyspace.inspect(recordKeyOf(queue, id) ?? '')) !== null,
+  )
+}
+
 function* eachNamed(
   { keyspace }: ShardTracker,
   keys: readonly string[],
@@ -127,18 +139,20 @@ function* eachNamed(
 }
 
 function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
-  const { glob, type, sort, after, keys } = query
+  const { glob, type, sort, after, job, keys } = query
   const { visibility, slicer, now } = partContext
   // One more tells whether there is another page.
   const top = new Top<Candidate>(query.count + 1, byPlace)
   const figureOf = VALUES[sort]
+  const jobCost = job === null ? 0 : matchCost(job, ROW_UNITS)
   let total = 0
   for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
       const { key, expiry } = record
-      const cost = visibility.cost(key) + matchCost(key, query.globWeight)
+      const cost = visibility.cost(key) + matchCost(key, query.globWeight) + jobCost
       if ((type !== null && record.value.type !== type) || (expiry !== 0 && expiry <= now)) return 1
       if (glob?.matches(key) === false || !visibility.sees(key)) return cost
+      if (!knowsJob(tracker, key, job)) return cost
       total += 1
       const candidate = { key, value: figureOf(record, tracker, now), record, tracker }
       if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
@@ -185,7 +199,7 @@ function merge(
 export const QUEUES_REPORT: Report<QueuePage> = {
   name: 'queues',
   first: 2,
-  optionNames: ['MATCH', 'TYPE', 'SORT', 'COUNT', 'AFTER', 'KEYS'],
+  optionNames: ['MATCH', 'TYPE', 'SORT', 'COUNT', 'AFTER', 'JOB', 'KEYS'],
   shape: QUEUE_PAGE,
   parse(options) {
     const pattern = options.text('MATCH') ?? '*'
@@ -200,6 +214,7 @@ export const QUEUES_REPORT: Report<QueuePage> = {
       type: options.choice('TYPE', ['stream', 'list'] as const),
       count: options.number('COUNT', keys?.length || COUNT_DEFAULT, 1, COUNT_MAX),
       after: readCursor(options, sort),
+      job: options.text('JOB'),
     }
     return {
       keys,

@@ -1,7 +1,9 @@
 // The streams, lists and groups of the shards that this node leads (docs/stuck-groups.md).
 
 import type { Timer } from '../../base/clock.ts'
+import type { Database } from '../../base/database.ts'
 import type { Faults } from '../../base/faults.ts'
+import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { Shard } from '../ports.ts'
 import { type MeterPorts, NodeMeter } from './node-meter.ts'
@@ -11,10 +13,16 @@ import { ShardTracker, type TrackerPorts } from './shard-tracker.ts'
 import { ReportSlicer, type Sliced, Slices } from './slices.ts'
 import { STEP_MS } from './timeline.ts'
 
+/** A handler that still runs `overMs` after it was cancelled. */
+export type HungHandler = Readonly<
+  Record<'queue' | 'group' | 'worker' | 'entry' | 'reason', string>
+> & { readonly database: Database; readonly overMs: Ms }
+
 export type QueuesPorts = MeterPorts & {
   readonly settings: TrackerPorts['settings']
   readonly faults: Faults
   ledShards(): readonly Shard[]
+  overruns(): Iterable<HungHandler>
 }
 
 export class Queues {
@@ -65,6 +73,11 @@ export class Queues {
         if (!this.#trackers.has(keyspace))
           this.#trackers.set(keyspace, new ShardTracker(shard, keyspace, this.#trackerPorts))
     return [...this.#trackers.values()]
+  }
+
+  /** See `JobService.overruns`. */
+  overruns(): Iterable<HungHandler> {
+    return this.#context.overruns()
   }
 
   /** Runs `work` in slices, for no client. `done` is called also after a bug in it. */

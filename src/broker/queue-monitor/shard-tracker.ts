@@ -18,6 +18,7 @@ import { NEVER } from './survey.ts'
 import { Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 import { type RefreshContext, streamLength, TrackedStream } from './tracked-stream.ts'
+import { LOOK_UNITS, UnworkedQueues } from './unworked-queues.ts'
 
 const LOOKUP_UNITS = 3
 
@@ -34,6 +35,7 @@ export class ShardTracker implements KeyCounter {
   readonly changes: QueueChanges
   readonly census: Census
   readonly notable: Notable
+  readonly unworked: UnworkedQueues
   /** The streams with groups, by key. */
   readonly streams = new Map<string, TrackedStream>()
   /** The streams whose groups have findings, by key. */
@@ -62,6 +64,7 @@ export class ShardTracker implements KeyCounter {
     this.census = new Census(this.keyspace)
     this.changes = new QueueChanges(this, Math.floor(ports.clock.now()))
     this.notable = new Notable(this.keyspace, this.changes)
+    this.unworked = new UnworkedQueues(keyspace)
     this.keyspace.queues = this.changes
   }
 
@@ -79,6 +82,8 @@ export class ShardTracker implements KeyCounter {
     value.writes = null
     if (change === 1 && value.length > 0) this.changes.follow(key)
     if (value.type !== 'stream') return
+    if (change === 1) this.unworked.note(key)
+    else this.unworked.forget(key)
     if (this.streams.has(key) || (change === 1 && value.groups.size > 0)) this.changes.change(key)
     else if (change === -1) this.changes.forget(key)
   }
@@ -123,6 +128,7 @@ export class ShardTracker implements KeyCounter {
       yield* this.#refreshStream(key, context)
       if (slicer.spend(LOOKUP_UNITS)) yield
     }
+    yield* this.unworked.settle(slicer)
   }
 
   *#walk(): Sliced {
@@ -131,13 +137,16 @@ export class ShardTracker implements KeyCounter {
       this.changes.change(key)
       if (slicer.spend(LOOKUP_UNITS)) yield
     }
+    this.unworked.keys.clear()
     const longest = new Top(Math.max(settings.seriesMax, CHOSEN_EACH), byActivity)
     yield* this.census.walk(slicer, ({ key, value }) => {
       // After SWAPDB it still has the flow of its key in the other database.
       value.writes = null
       if (value.type === 'stream' && value.groups.size > 0) this.changes.change(key)
       longest.offer({ database: this.keyspace.number, key, rate: 0, length: value.length })
-      return LOOKUP_UNITS
+      if (value.type !== 'stream') return LOOKUP_UNITS
+      this.unworked.look(key)
+      return LOOK_UNITS
     })
     this.notable.chosen = longest.first()
   }
@@ -162,6 +171,7 @@ export class ShardTracker implements KeyCounter {
     const stream = queueAt(this.keyspace, key)
     this.revision += 1
     if (stream?.type !== 'stream' || stream.groups.size === 0) {
+      this.unworked.note(key)
       this.streams.delete(key)
       this.withProblems.delete(key)
       this.#withDead.delete(key)
@@ -171,6 +181,7 @@ export class ShardTracker implements KeyCounter {
     if (tracked?.stream !== stream) {
       tracked = new TrackedStream(key, stream)
       this.streams.set(key, tracked)
+      this.unworked.forget(key)
     }
     yield* tracked.refresh(context)
     // Sums that were made meanwhile are outdated too.

@@ -7,6 +7,7 @@ import { ELECTION_GRACE_MS } from '../../machine/stream/delivery/leases.ts'
 import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../machine/stream/groups/pending.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
+import type { LongJobs } from './long-jobs.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { Top } from './top.ts'
 
@@ -43,6 +44,8 @@ export class GroupSurvey {
   released: { readonly id: StreamId; readonly place: number; readonly retryAt: Ms } | null = null
   /** The last sign of life of any consumer. */
   seenAt: Ms = -NEVER
+  /** Null: its entries are no jobs. */
+  longJobs: LongJobs | null = null
 }
 
 const NO_OWNERS: readonly Owner[] = []
@@ -121,8 +124,10 @@ export function* surveyOf(
   group: Group,
   { now, stuckAfter, slicer }: { now: Ms; stuckAfter: Ms; slicer: ReportSlicer },
   bystanders: Bystanders | null,
+  longJobs: LongJobs | null,
 ): Sliced<GroupSurvey> {
   const survey = new GroupSurvey()
+  survey.longJobs = longJobs
   const { pending } = group
   const overdueAfterMs = overdueAfter(group, stuckAfter)
   let owners: Map<Consumer, Owner> | null = null
@@ -133,6 +138,7 @@ export function* surveyOf(
     const consumer = group.ownerHere()
     if (consumer === null) noteReleased(survey, group)
     else {
+      longJobs?.note(consumer)
       const time = group.timeHere()
       survey.oldestAt = Math.min(survey.oldestAt, time)
       const overdueAt = waitsSince(time, consumer, stuckAfter) + overdueAfterMs

@@ -9,11 +9,13 @@ import { readerOf } from '../../machine/stream/commands/xreadgroup.ts'
 import { deadLetterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { type Lag, lagCounter } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { bystandersOf } from './bystanders.ts'
 import { GroupVerdict } from './group-problems.ts'
+import { LongJobs } from './long-jobs.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
-import { NEVER, surveyOf } from './survey.ts'
+import { type GroupSurvey, NEVER, surveyOf } from './survey.ts'
 import { TrackedGroup } from './tracked-group.ts'
 
 /** A group with more pending entries and consumers is not surveyed at every refresh. */
@@ -92,7 +94,7 @@ export class TrackedStream {
       const { group, name } = row
       const allowedAt = surveyAt(row, now)
       if (allowedAt > now) dueAt = Math.min(dueAt, allowedAt)
-      else row.noteSurvey(yield* surveyOf(group, context, bystandersOf(row, context)), now)
+      else row.noteSurvey(yield* this.#survey(row, context), now)
       // A counter holds only until the stream changes, which it may between two slices.
       if (lagOf === null || lagSlice !== slicer.slice) {
         lagOf = lagCounter(this.stream)
@@ -116,6 +118,12 @@ export class TrackedStream {
     this.groups = rows
     this.withProblems = rows.filter(({ problems }) => problems.length > 0)
     this.dueAt = dueAt
+  }
+
+  #survey(row: TrackedGroup, context: RefreshContext): Sliced<GroupSurvey> {
+    const { now, stuckAfter } = context
+    const jobs = row.name === WORKERS ? new LongJobs(this.stream, row.group, now, stuckAfter) : null
+    return surveyOf(row.group, context, bystandersOf(row, context), jobs)
   }
 
   /** One row for each group. A group keeps its row. */

@@ -5,8 +5,9 @@ import type { Ms } from '../../base/types.ts'
 import { FOR_EVER } from '../../machine/stream/delivery/management.ts'
 import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
-import { type GroupProblem, isStuck } from './group-problems.ts'
-import type { Cause, Finding } from './reports.ts'
+import { type GroupCause, type GroupProblem, isStuck } from './group-problems.ts'
+import type { HungHandler } from './queues.ts'
+import type { Finding } from './reports.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 
 /** Characters of a name in a sentence. */
@@ -51,7 +52,7 @@ function limitAdvice({ group }: TrackedGroup): string {
     : 'A lease and a delivery limit on the group do this automatically, provided that the lease expires before a consumer takes the entry again.'
 }
 
-const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice: string]>> = {
+const WORDS: Readonly<Record<GroupCause, (of: Case) => readonly [text: string, advice: string]>> = {
   'silent-consumer': ({ row, count, who, id, waited, silent }) => [
     silent === null
       ? `${waiting(count)} for ${who}, which has not answered for ${waited}`
@@ -81,6 +82,12 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
       ? `${waiting(count)}, and ${row.group.consumerCount === 0 ? 'the group has no consumer' : 'no consumer is reading'}`
       : `${waiting(count)}, and no consumer has read for ${silent}`,
     'Start a consumer for this group, or delete the group if nobody needs it.',
+  ],
+  'long-job': ({ count, who, id, waited }) => [
+    `Job ${id} has been running for ${waited} at ${who}${
+      count === 1 ? ', which is' : `; it and ${count - 1} more take`
+    } unusually long`,
+    `If its handler hangs, restart ${who} or remove the job. With a time limit on the queue, such a job fails automatically, and jobs within the limit are not reported.`,
   ],
   'growing-lag': ({ count, waited }) => [
     `The lag keeps growing: ${waiting(count)}, the oldest for ${waited}`,
@@ -114,4 +121,23 @@ export function findingOf(row: TrackedGroup, problem: GroupProblem, now: Ms): Fi
   })
   const severity = isStuck(problem) ? 'stuck' : 'warning'
   return { key: row.key, group: row.name, severity, cause, text, advice, consumer, entryId, count }
+}
+
+type Words = Pick<Finding, 'text' | 'advice'>
+
+export function noWorkerWords(count: number, waited: Ms): Words {
+  return {
+    text: `The queue has no worker: ${counted(count, 'job is', 'jobs are')} waiting, the oldest for ${spellAge(waited)}`,
+    advice: 'Start a worker, and check that it uses the same name for the queue.',
+  }
+}
+
+export function overrunWords({ worker, entry, reason, overMs }: HungHandler, count: number): Words {
+  const who = spellName(Buffer.from(worker), NAME_MAX)
+  return {
+    text: `${who} still runs job ${entry}, which was cancelled ${spellAge(overMs)} ago (${reason})${
+      count === 1 ? '' : `, and ${count - 1} more`
+    }`,
+    advice: `Restart ${who}, and make its handler stop when the job's signal fires. Until it stops, it counts towards the worker's concurrency.`,
+  }
 }

@@ -102,6 +102,8 @@ export class Stream implements Value {
   /** Both belong to machine/queue-monitor/queue-changes.ts. Not part of the state. */
   writes: RateMeter | null = null
   notedIn = 0
+  /** When XREAD last asked this node for it. Not part of the state. */
+  readAt = 0
   readonly groups = new Groups()
   /** Others may read them, and move blocks between memory and extents. */
   runs = new Runs()

@@ -67,8 +67,8 @@ export interface Finding {
   /** `stuck` or `warning`. */
   severity: string;
   /**
-   * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `growing-lag`,
-   * `dead-letters` and `paused`.
+   * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`,
+   * `long-job`, `no-worker`, `growing-lag`, `dead-letters` and `paused`.
    */
   cause: string;
   /** What is wrong. */

@@ -66,13 +66,14 @@ function isServable(state: Keyspace, args: XreadArgs): boolean {
   })
 }
 
-function queryXread(state: Keyspace, args: XreadArgs, { room }: ApplyContext): Reply | Wait {
+function queryXread(state: Keyspace, args: XreadArgs, { room, now }: ApplyContext): Reply | Wait {
   if (args.waited && !isServable(state, args)) return new Wait(args.keys, args.timeout ?? 0)
   const items: Reply[] = []
   const budget = new ReadBudget(args)
   for (const [i, key] of args.keys.entries()) {
     const stream = state.stream(key)
     if (isError(stream)) return stream
+    if (stream !== null) stream.readAt = now
     const bound = args.after[i] as After | ErrorReply
     if (typeof bound === 'object' && 'kind' in bound) return bound
     const after = freeze(stream, bound)

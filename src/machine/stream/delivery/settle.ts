@@ -14,6 +14,9 @@ import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
 
+/** A slow job counts half after some 700 faster ones. */
+const SLOW_JOB_DECAY = 0.999
+
 /** @param outcome what HISTORY remembers of a pending entry; null: nothing */
 export function settle(
   step: DeliveryStep,
@@ -47,8 +50,18 @@ export function acknowledge(
   result: JobResult | null = null,
 ): boolean {
   if (!group.pending.seek(id)) return false
-  if (hasJobs(step, group)) noteDone(step, group, id, result)
+  if (hasJobs(step, group)) {
+    noteDuration(step, group, id)
+    noteDone(step, group, id, result)
+  }
   group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
   settle(step, group, id, 'acknowledged')
   return true
+}
+
+/** For the queue monitor. The job is under the cursor. */
+function noteDuration({ stream, at }: DeliveryStep, group: Group, id: StreamId): void {
+  if (group.ownerHere() === null) return
+  const took = at.now - (stream.queue?.startedAt(group, id) ?? group.timeHere())
+  group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * SLOW_JOB_DECAY))
 }

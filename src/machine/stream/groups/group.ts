@@ -87,6 +87,8 @@ export class Group implements Referring {
   isAwaited = false
   /** The entries that it has delivered while this node led; null: none. Not part of the state. */
   deliveries: RateMeter | null = null
+  /** How long the slower of its recent jobs took; -1: unknown. Not part of the state. */
+  slowJobMs: Ms = -1
   /** The group's number in the stream's references (references.ts); 0: the stream keeps none. */
   number = 0
   references: References | null = null
