@@ -32,3 +32,21 @@ export function stateText<State extends string>(
 ): State | 'waiting' {
   return state === 'flowing' && deliveryRate === 0 ? 'waiting' : state
 }
+
+/** How long the running or the final attempt of a job has taken; null: unknown. */
+export function runningMsOf(startedAt: number | null, endedAt: number | null): number | null {
+  return startedAt ? Math.max(0, (endedAt || Date.now()) - startedAt) : null
+}
+
+export const ENDINGS = {
+  acknowledged: 'acknowledged',
+  'dead-letter': 'dead letter',
+  unknown: 'not pending, outcome unknown',
+} as const
+export type Ending = keyof typeof ENDINGS
+
+/** The `done` of XINFO ENTRY only says that the group is past an entry. Its history may tell how it ended. */
+export function endingOf(history: readonly { readonly reason: string }[]): Ending {
+  const reason = history.at(-1)?.reason
+  return reason === 'acknowledged' || reason === 'dead-letter' ? reason : 'unknown'
+}

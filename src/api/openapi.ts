@@ -95,6 +95,7 @@ function operationOf(components: Components, id: OperationId): Json {
 }
 
 function tagOf(path: string): string {
+  if (/\/(jobs|queue)\b/.test(path)) return 'jobs'
   return /^\/v1\/(streams|lists|clients|slowlog|cluster)\b/.exec(path)?.[1] ?? 'general'
 }
 

@@ -7,6 +7,7 @@ import type { OperationId } from './routes.ts'
 import * as cluster from './schemas/cluster.ts'
 import { Bytes, Count, EntryId, Failure, Missing, NodeName, pageSize } from './schemas/common.ts'
 import * as groups from './schemas/groups.ts'
+import * as jobs from './schemas/jobs.ts'
 import * as nodes from './schemas/nodes.ts'
 import * as overview from './schemas/overview.ts'
 import * as queues from './schemas/queues.ts'
@@ -28,6 +29,7 @@ export type Operation = {
 const key = z.object({ key: Bytes })
 const entry = key.extend({ id: EntryId })
 const group = key.extend({ group: Bytes })
+const job = key.extend({ job: Bytes })
 const node = z.object({ node: NodeName })
 const Empty = z.object({})
 const entryEvents = { message: streams.EntryEvent, moved: Failure, failed: Failure }
@@ -87,6 +89,15 @@ export const OPERATIONS = {
     query: groups.ConsumerQuery,
     response: Outcome,
   },
+
+  getJobQueue: { params: key, response: jobs.JobQueue },
+  configureJobQueue: { params: key, body: jobs.QueueSettings.partial(), response: Empty },
+  listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },
+  addJobs: { params: key, body: jobs.NewJobs, response: jobs.AddedJobs },
+  getJob: { params: job, query: jobs.JobQuery, response: jobs.Job },
+  removeJob: { params: job, query: jobs.JobQuery, response: z.object({ removed: z.boolean() }) },
+  waitForJob: { params: job, query: jobs.WaitQuery, response: jobs.Job },
+  retryJob: { params: job, query: jobs.JobQuery, response: z.object({ retried: z.boolean() }) },
 
   getList: { params: key, query: streams.ListQuery, response: streams.List },
   deleteList: { params: key, response: Deleted },

@@ -12,6 +12,7 @@ function route<M extends Method, P extends string>(method: M, path: P, summary: 
 
 const STREAM = '/v1/streams/{key}'
 const GROUP = `${STREAM}/groups/{group}` as const
+const JOB = `${STREAM}/jobs/{job}` as const
 const NODE = '/v1/cluster/nodes/{node}'
 
 // biome-ignore format: a table
@@ -46,6 +47,15 @@ export const ROUTES = {
   setPosition: route('POST', `${GROUP}/position`, 'Seeks: sets the ID after which the group continues reading'),
   setGroupSettings: route('PATCH', `${GROUP}/settings`, 'Changes settings of a group'),
   deleteConsumer: route('DELETE', `${GROUP}/consumers/{consumer}`, 'Deletes a consumer'),
+
+  getJobQueue: route('GET', `${STREAM}/queue`, 'Returns the counts of jobs by state, and the settings of their queue'),
+  configureJobQueue: route('PATCH', `${STREAM}/queue`, 'Stores settings that the defaults of workers leave alone'),
+  listJobs: route('GET', `${STREAM}/jobs`, 'Lists jobs by state, or schedules, with long values truncated'),
+  addJobs: route('POST', `${STREAM}/jobs`, 'Adds jobs in their order'),
+  getJob: route('GET', JOB, 'Returns a job with its data, progress, result and error'),
+  removeJob: route('DELETE', JOB, 'Deletes a job or a schedule, and frees its id'),
+  waitForJob: route('GET', `${JOB}/wait`, 'Returns a job once it is done or dead, or after the timeout'),
+  retryJob: route('POST', `${JOB}/retry`, 'Lets a dead or delayed job run now'),
 
   getList: route('GET', '/v1/lists/{key}', 'Returns a list and some of its items'),
   deleteList: route('DELETE', '/v1/lists/{key}', 'Deletes a list'),

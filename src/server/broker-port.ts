@@ -5,6 +5,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { Database } from '../base/database.ts'
 import type { Faults } from '../base/faults.ts'
+import type { Level } from '../base/level.ts'
 import type { ListenerName } from '../base/listener.ts'
 import type { Mode } from '../base/mode.ts'
 import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
@@ -24,6 +25,7 @@ type Address = { readonly host: string; readonly port: number }
 /** The part of the slot map that gRPC clients see. */
 export type MapView = {
   readonly epoch: Epoch
+  readonly level: Level
   readonly clusterId: string
   readonly nodes: ReadonlyMap<
     NodeId,

@@ -55,7 +55,11 @@ export type Attempt = z.infer<typeof Attempt>
 
 export const EntryInGroup = z.object({
   group: Bytes,
-  state: z.enum(['new', 'held', 'ready', 'waiting', 'leased', 'done']),
+  state: z
+    .enum(['new', 'held', 'ready', 'waiting', 'leased', 'done'])
+    .describe(
+      '`done`: the group is past it, whether it was acknowledged, skipped or made a dead letter.',
+    ),
   consumer: Bytes.nullable(),
   deliveries: z.number(),
   since: UnixMs.nullable(),

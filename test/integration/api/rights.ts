@@ -15,6 +15,8 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
   const absent = { params: { key: `${key}:absent` } }
   const group = { params: { key, group: 'g' } }
   const node = { params: { node: 'n9' } }
+  const job = { params: { key, job: 'j' } }
+  const noJob = { params: { key, job: 'absent' } }
   const ids = ['9-9']
   const query = { forward: true }
   return {
@@ -25,6 +27,11 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
     ...{ getGroup: group, listPending: group, listDeadLetters: group, redriveDeadLetters: group },
     ...{ canStopNode: node, activateNode: node, maintainNode: node, drainNode: node },
     ...{ removeNode: node, readmitNode: node, saveSnapshots: node },
+    ...{ getJobQueue: stream, getJob: job, retryJob: noJob, removeJob: noJob },
+    waitForJob: { ...job, query: { timeoutMs: 0 } },
+    listJobs: { ...stream, query: { state: 'waiting' } },
+    addJobs: { ...stream, body: { jobs: [{ data: '1' }] } },
+    configureJobQueue: { params: { key: `${key}:queue` }, body: { paused: false } },
     getList: { params: { key: `${key}:list` } },
     appendEntry: { ...stream, query, body: { a: 1 } },
     getEntry: { params: { key, id: '1-0' } },
@@ -74,6 +81,7 @@ test('a console of a user with few rights causes no refusal', async () => {
   for (const [name, rules] of Object.entries(USERS)) await stage.setUser(name, ...rules)
   for (const key of KEYS) {
     await stage.redis('XADD', key, '1-0', 'a', 1)
+    await stage.redis('XADD', key, 'JOB', 3_600_000, '*', 'data', 1, 'id', 'j')
     await stage.redis('XGROUP', 'CREATE', key, 'g', 0)
     await stage.redis('RPUSH', `${key}:list`, 'a')
   }

@@ -22,6 +22,7 @@ import { HttpFault, httpErrorFor } from './faults.ts'
 import { groupHandlers } from './groups.ts'
 import type { HandledId, Handlers } from './handler.ts'
 import { bodyOf, paramsOf, queryOf } from './input.ts'
+import { jobHandlers } from './jobs.ts'
 import { overviewHandlers } from './overview.ts'
 import { queueHandlers } from './queues.ts'
 import { demandRights } from './rights.ts'
@@ -46,6 +47,7 @@ const HANDLERS: Handlers = {
   ...queueHandlers,
   ...entryHandlers,
   ...groupHandlers,
+  ...jobHandlers,
   ...channelHandlers,
   ...clientHandlers,
   ...clusterHandlers,

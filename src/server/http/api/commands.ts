@@ -2,11 +2,15 @@
 
 import type { Arg, Value } from '../../../api/value.ts'
 import { Argv } from '../../../base/argv.ts'
+import { JOBS_LEVEL } from '../../../base/level.ts'
 import type { Ms, NodeId } from '../../../base/types.ts'
-import type { ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
+import type { Cancel, ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
 import { unanswered } from '../../../broker/forwarding/refusals.ts'
+import type { JobCaller } from '../../../broker/jobs/commands.ts'
+import type { Done, JobService } from '../../../broker/jobs/job-service.ts'
+import { isError } from '../../../machine/command.ts'
 import { commandTooLarge } from '../../../machine/replies/refusals.ts'
-import type { Reply } from '../../../machine/replies/reply.ts'
+import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { isTooLarge } from '../http-session.ts'
 import { CommandFault, HttpFault, isUnavailable } from './faults.ts'
@@ -23,6 +27,8 @@ const PART: CommandTimeout = { ms: 1_500, onlyReads: true }
 const REPORT: CommandTimeout = { ms: 10_000, onlyReads: true }
 /** Longer than the search for a leader, so that a change that has found none is known to have had no effect. */
 const CHANGE: CommandTimeout = { ms: 10_000, onlyReads: false }
+
+type JobCall<T> = (jobs: JobService, caller: JobCaller, done: Done<T>) => Cancel
 
 export type NamedNode = { readonly id: NodeId; readonly name: string }
 
@@ -68,6 +74,20 @@ export class Commands {
     return plainOf(await this.#run(args, node, CHANGE))
   }
 
+  /** Whether the cluster's version has the calls on jobs. */
+  get hasJobs(): boolean {
+    return this.broker.map().level >= JOBS_LEVEL
+  }
+
+  /** @param waitMs how long the call blocks on purpose */
+  readJobs<T>(call: JobCall<T>, waitMs: Ms = 0): Promise<T> {
+    return this.#onJobs(call, { ...READ, ms: READ.ms + waitMs })
+  }
+
+  changeJobs<T>(call: JobCall<T>): Promise<T> {
+    return this.#onJobs(call, CHANGE)
+  }
+
   /** The nodes of the cluster. */
   get nodes(): NamedNode[] {
     return [...this.broker.map().nodes.values()]
@@ -107,21 +127,33 @@ export class Commands {
 
   #run(args: readonly Arg[], node: NamedNode | undefined, timeout: CommandTimeout): Promise<Reply> {
     const target: ForwardTarget = node === undefined ? 'leader' : { node: node.id }
-    const silence = (): Reply =>
+    if (isTooLarge(args)) return Promise.reject(new CommandFault(commandTooLarge))
+    return this.#within<Reply>(timeout, node, done =>
+      this.broker.forwarder.execute(this.caller, target, Argv.from(args), done),
+    )
+  }
+
+  #onJobs<T>(call: JobCall<T>, timeout: CommandTimeout): Promise<T> {
+    const caller = { ...this.caller, database: 0 }
+    return this.#within<T>(timeout, undefined, done => call(this.broker.jobs, caller, done))
+  }
+
+  #within<T>(
+    timeout: CommandTimeout,
+    node: NamedNode | undefined,
+    begin: (done: Done<T>) => Cancel,
+  ): Promise<T> {
+    const silence = (): ErrorReply =>
       unanswered(`${node?.name ?? 'the leader'} has not answered in time`, timeout.onlyReads)
+    if (this.#isCancelled) return Promise.reject(new CommandFault(silence()))
     return new Promise((resolve, reject) => {
-      const settle = (reply: Reply): void =>
-        reply.kind === 'error' ? reject(new CommandFault(reply)) : resolve(reply)
-      if (this.#isCancelled || isTooLarge(args)) {
-        settle(this.#isCancelled ? silence() : commandTooLarge)
-        return
-      }
-      const finish = (reply: Reply): void => {
+      const finish: Done<T> = outcome => {
         clearTimeout(timer)
         this.#open.delete(end)
-        settle(reply)
+        if (isError(outcome)) reject(new CommandFault(outcome))
+        else resolve(outcome)
       }
-      const cancel = this.broker.forwarder.execute(this.caller, target, Argv.from(args), finish)
+      const cancel = begin(finish)
       const end = (): void => {
         cancel()
         finish(silence())

@@ -4,6 +4,7 @@ import { Remedies } from '../../../api/remedies.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Consumer, GroupSettings, PendingEntry } from '../../../api/schemas/groups.ts'
 import { type Arg, fieldsOf, listOf, numberOf, textOf, type Value } from '../../../api/value.ts'
+import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Commands } from './commands.ts'
 import { HttpFault, isTooLarge } from './faults.ts'
 import type { ApiCall, Handlers } from './handler.ts'
@@ -72,11 +73,10 @@ async function settingsOf(commands: Commands, names: Names): Promise<GroupSettin
   }
 }
 
-/** The options of XGROUP CFGSET. */
+/** The options of XGROUP CFGSET after RESET. */
 function optionsOf(change: ApiCall<'setGroupSettings'>['body']): Arg[] {
   const { backoff, filter, rate, deadLetterKey, orderBy } = change
   return [
-    change.reset === true ? ['RESET'] : [],
     option('LEASE', change.leaseMs),
     option('MAXDELIVERIES', change.maxDeliveries),
     backoff === undefined ? [] : ['BACKOFF', String(backoff.minMs), String(backoff.maxMs)],
@@ -167,6 +167,9 @@ export const groupHandlers = {
 
   async setGroupSettings({ commands, params, body }) {
     const options = optionsOf(body)
+    // Otherwise the next worker that starts would put its defaults back.
+    if (options.length > 0 && params.group === WORKERS && commands.hasJobs) options.unshift('PIN')
+    if (body.reset === true) options.unshift('RESET')
     if (options.length === 0) throw new HttpFault(400, 'the body names no setting')
     await commands.change(['XGROUP', 'CFGSET', ...namesOf(params), ...options])
     return {}

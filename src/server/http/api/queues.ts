@@ -71,13 +71,14 @@ async function remove(commands: Commands, name: Bytes, lengthCommand: string) {
 }
 
 export const queueHandlers = {
-  async listQueues({ commands, query: { match, type, sort, count, after, key } }) {
+  async listQueues({ commands, query: { match, type, sort, count, after, key, job } }) {
     const args = [
       ...option('MATCH', match),
       ...option('TYPE', type),
       ...option('SORT', sort),
       ...option('COUNT', count),
       ...option('AFTER', after),
+      ...option('JOB', job),
       ...(key === undefined ? [] : ['KEYS', String(key.length), ...key.map(argOf)]),
     ]
     return decode(QueuePage, await commands.report(['QUEUES', ...args]))

@@ -25,6 +25,17 @@ const XNACK = 'XNACK KEY g FAIL IDS 1 0'
 const XADD = 'XADD KEY * f v'
 const OVERVIEW = any('SLOTCAST FINDINGS', 'SLOTCAST OVERVIEW', 'SLOTCAST HEALTH')
 
+const JOB_NEEDS = {
+  getJobQueue: all('XJOB DESCRIBE KEY'),
+  configureJobQueue: all('XJOB DESCRIBE KEY', 'XGROUP CREATE KEY g 0', CFGSET, 'XCFGSET KEY PIN'),
+  listJobs: all('XJOB LIST KEY dead 0 1'),
+  addJobs: all(XADD),
+  getJob: all('XJOB GET KEY ID j'),
+  removeJob: all('XJOB REMOVE KEY ID j'),
+  waitForJob: all('XJOB WAIT KEY j 1', 'XJOB GET KEY ID j'),
+  retryJob: all('XJOB RETRY KEY ID j'),
+}
+
 const NEEDS: Readonly<Record<OperationId, Needs>> = {
   getOpenApi: all(),
   getSession: all(),
@@ -56,6 +67,8 @@ const NEEDS: Readonly<Record<OperationId, Needs>> = {
   setPosition: all('XGROUP SETID KEY g 0'),
   setGroupSettings: all(CFGSET),
   deleteConsumer: all('XGROUP DELCONSUMER KEY g c', XNACK, CFGSET, XPENDING, SETTINGS),
+
+  ...JOB_NEEDS,
 
   getList: all('LRANGE KEY 0 0', QUEUES),
   deleteList: all('DEL KEY', 'LLEN KEY'),
@@ -122,6 +135,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   const { mode } = commands.broker.self
   if (mode === 'standalone' && ONLY_IN_CLUSTER.has(id)) return false
   if (mode !== 'cluster' && ONLY_WITH_SLOTS.has(id)) return false
+  if (id in JOB_NEEDS && !commands.hasJobs) return false
   return lacking(commands, id, key) === null
 }
 

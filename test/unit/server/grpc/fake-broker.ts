@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import type { Argv } from '../../../../src/base/argv.ts'
+import { LEVELS } from '../../../../src/base/level.ts'
 import type { ProducerMark } from '../../../../src/broker/ports.ts'
 import { ByteBudget } from '../../../../src/broker/sessions/byte-budget.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from '../../../../src/broker/sessions/output-limits.ts'
@@ -62,6 +63,7 @@ export class FakeBroker implements BrokerPort<FakeSession> {
   problem: string | null = null
   leader = 2
   view: MapView = {
+    level: LEVELS.max,
     epoch: 7,
     clusterId: 'c0ffee',
     nodes: new Map([1, 2, 3].map(id => [id, node(id)])),

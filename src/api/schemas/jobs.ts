@@ -1,0 +1,118 @@
+// Schemas of jobs and their queues. The broker checks the ranges of values.
+
+import * as z from 'zod'
+import { Bytes, Count, May, pageSize, UnixMs } from './common.ts'
+
+const JobState = z.enum(['delayed', 'waiting', 'running', 'done', 'dead'])
+const Listed = z.enum([...JobState.options, 'schedules'])
+export type Listed = z.infer<typeof Listed>
+
+export const Job = z
+  .object({
+    id: z.string().nullable(),
+    entry: z
+      .string()
+      .describe('An ID, perhaps after `later:` or `dead:`. It changes when the job moves.'),
+    state: JobState,
+    data: Bytes.nullable().describe('JSON text. Null once its entry is deleted, and after a wait.'),
+    progress: Bytes.nullable().describe('JSON text.'),
+    result: Bytes.nullable().describe('JSON text.'),
+    truncated: z.boolean().describe('Its data or result is cut.'),
+    error: z
+      .string()
+      .nullable()
+      .describe('Its last failure. If it is done: why its result was not kept.'),
+    order: z.string().nullable(),
+    deliveries: Count,
+    worker: z.string().nullable(),
+    addedAt: UnixMs.nullable(),
+    dueAt: UnixMs.nullable(),
+    startedAt: UnixMs.nullable(),
+    endedAt: UnixMs.nullable(),
+    runningMs: z.number().nullable().describe('Of the running or the final attempt.'),
+    schedule: z.string().nullable().describe('The name of a schedule.'),
+    rule: z.string().nullable(),
+  })
+  .meta({ id: 'Job' })
+export type Job = z.infer<typeof Job>
+
+export const QueueSettings = z.strictObject({
+  leaseMs: Count,
+  maxDeliveries: Count.describe('0: no limit.'),
+  backoff: z.strictObject({ minMs: Count, maxMs: Count }),
+  rate: z.strictObject({ count: Count, perMs: Count }).nullable(),
+  keepFinished: z.int().min(-1).describe('-1 keeps all finished entries.'),
+  timeoutMs: Count.describe('The time limit of an attempt; 0: none.'),
+  paused: z.boolean(),
+})
+
+export const JobQueue = z.object({
+  counts: z.record(Listed, Count).describe('`done` includes jobs that are forgotten.'),
+  settings: QueueSettings.nullable().describe('Null until the queue has had a worker or settings.'),
+  may: May,
+})
+export type JobQueue = z.infer<typeof JobQueue>
+
+export const JobsQuery = z.object({
+  state: Listed.describe('Of those that are done, only jobs with an `id` are known.'),
+  count: pageSize(50, 500),
+  after: z.string().optional(),
+})
+
+export const JobPage = z.object({
+  jobs: z.array(Job).describe('It may be empty although more pages follow.'),
+  next: z.string().nullable().describe('The value of `after` for the next page.'),
+})
+
+export const JobQuery = z.object({
+  by: z.enum(['id', 'entry', 'schedule']).default('id').describe('What the path names.'),
+})
+
+export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000) })
+
+const AS_TEXT = 'expected JSON in a string, such as "{\\"n\\": 1}"'
+
+function parses(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return text.isWellFormed()
+  } catch {
+    return false
+  }
+}
+
+const Name = z
+  .string()
+  .min(1)
+  .refine(text => text.isWellFormed(), 'expected valid Unicode')
+
+const NewJob = z.strictObject({
+  data: z.string(AS_TEXT).refine(parses, AS_TEXT).describe('JSON text, which is stored as it is.'),
+  id: Name.optional(),
+  order: Name.optional(),
+  delayMs: Count.optional(),
+  at: UnixMs.optional(),
+  every: z
+    .strictObject({ name: Name, rule: Name.describe('Milliseconds, or cron fields.') })
+    .optional(),
+  skipIfWaiting: z.boolean().optional(),
+  timeoutMs: Count.optional(),
+  keepResult: z.boolean().optional(),
+})
+
+export const NewJobs = z.strictObject({
+  jobs: z.array(NewJob).min(1).describe('At most 512. docs/jobs.md explains the options.'),
+  rememberMs: Count.optional().describe('How long an `id` is remembered; one day by default.'),
+})
+
+export const AddedJobs = z.object({
+  jobs: z
+    .array(
+      z.object({
+        entry: z.string().nullable(),
+        duplicate: z.boolean(),
+        error: z.string().nullable(),
+      }),
+    )
+    .describe('One for each job. If all have the same error, the request fails with it.'),
+})

@@ -1,0 +1,138 @@
+// The jobs of a queue, as calls of the broker's JobService.
+
+import { runningMsOf } from '../../../api/display.ts'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import type { Job, JobQueue } from '../../../api/schemas/jobs.ts'
+import type { AddedJob } from '../../../broker/jobs/adding.ts'
+import type { JobList, OfJob, QueueDescription } from '../../../broker/jobs/job-service.ts'
+import type { JobInfo } from '../../../broker/jobs/replies.ts'
+import type { QueueSettings } from '../../../broker/jobs/settings.ts'
+import { isError } from '../../../machine/command.ts'
+import { VALUE_BYTES_SHOWN } from './batches.ts'
+import { CommandFault, HttpFault } from './faults.ts'
+import type { ApiCall, Handlers } from './handler.ts'
+import { bytesOf, cut } from './replies.ts'
+import { mayUnder } from './rights.ts'
+
+function utf8(name: Bytes): string {
+  if (typeof name === 'string') return name
+  throw new HttpFault(400, 'the names of queues and jobs must be UTF-8')
+}
+
+function namedJob({ params, query }: Pick<ApiCall<'getJob'>, 'params' | 'query'>): OfJob {
+  return { queue: utf8(params.key), by: query.by, name: utf8(params.job) }
+}
+
+function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
+  if (job === null) throw new HttpFault(404, 'the queue knows no such job')
+  const json = (value?: Buffer): Bytes | null =>
+    value?.length ? bytesOf(cut(value, bytesMax)) : null
+  return {
+    id: job.id || null,
+    entry: job.entry,
+    state: job.state,
+    data: json(job.data),
+    progress: json(job.progress),
+    result: json(job.result),
+    truncated: Math.max(job.data?.length ?? 0, job.result.length) > bytesMax,
+    error: job.error || null,
+    order: job.order || null,
+    deliveries: job.deliveries,
+    worker: job.worker || null,
+    addedAt: job.addedAt || null,
+    dueAt: job.dueAt || null,
+    startedAt: job.startedAt || null,
+    endedAt: job.endedAt || null,
+    runningMs: runningMsOf(job.startedAt, job.endedAt),
+    schedule: job.schedule || null,
+    rule: job.rule || null,
+  }
+}
+
+function settingsIn({ settings }: QueueDescription): JobQueue['settings'] {
+  if (settings === null) return null
+  const { backoffMs, rate, ...same } = settings
+  return {
+    ...same,
+    backoff: { minMs: backoffMs[0], maxMs: backoffMs[1] },
+    rate: rate[0] === 0 ? null : { count: rate[0], perMs: rate[1] },
+  }
+}
+
+export const jobHandlers = {
+  async getJobQueue({ commands, params }) {
+    const queue = utf8(params.key)
+    const found = await commands.readJobs<QueueDescription>((jobs, caller, done) =>
+      jobs.describe(caller, { queue }, done),
+    )
+    const may = mayUnder(commands, '/v1/streams/', queue)
+    return { counts: found.counts, settings: settingsIn(found), may }
+  },
+
+  async configureJobQueue({ commands, params, body }) {
+    if (Object.keys(body).length === 0) throw new HttpFault(400, 'the body names no setting')
+    const { backoff, rate, ...same } = body
+    const settings: QueueSettings = {
+      ...same,
+      backoffMs: backoff && [backoff.minMs, backoff.maxMs],
+      rate: rate === null ? [0, 0] : rate && [rate.count, rate.perMs],
+    }
+    const request = { queue: utf8(params.key), settings }
+    await commands.changeJobs<null>((jobs, caller, done) => jobs.configure(caller, request, done))
+    return {}
+  },
+
+  async listJobs({ commands, params, query: { state, count, after } }) {
+    const listed = state === 'schedules' ? 'recurring' : state
+    const request = { queue: utf8(params.key), listed, pageSize: count, pageToken: after } as const
+    const page = await commands.readJobs<JobList>((jobs, caller, done) =>
+      jobs.list(caller, request, done),
+    )
+    return {
+      jobs: page.jobs.map(job => jobOf(job, VALUE_BYTES_SHOWN)),
+      next: page.nextPageToken || null,
+    }
+  },
+
+  async addJobs({ commands, params, body }) {
+    const given = body.jobs.map(job => ({ ...job, data: Buffer.from(job.data) }))
+    const request = { ...body, queue: utf8(params.key), jobs: given }
+    const added = await commands.changeJobs<AddedJob[]>((jobs, caller, done) =>
+      jobs.add(caller, request, done),
+    )
+    const [first] = added
+    if (isError(first) && added.every(each => isError(each) && each.text === first.text))
+      throw new CommandFault(first)
+    return {
+      jobs: added.map(each =>
+        isError(each)
+          ? { entry: null, duplicate: false, error: each.text }
+          : { ...each, error: null },
+      ),
+    }
+  },
+
+  getJob: call =>
+    call.commands
+      .readJobs<JobInfo | null>((jobs, caller, done) => jobs.get(caller, namedJob(call), done))
+      .then(jobOf),
+
+  async waitForJob({ commands, params, query: { timeoutMs } }) {
+    const request = { queue: utf8(params.key), id: utf8(params.job), timeoutMs }
+    return commands
+      .readJobs<JobInfo | null>((jobs, caller, done) => jobs.wait(caller, request, done), timeoutMs)
+      .then(jobOf)
+  },
+
+  retryJob: async call => ({
+    retried: await call.commands.changeJobs<boolean>((jobs, caller, done) =>
+      jobs.retry(caller, namedJob(call), done),
+    ),
+  }),
+
+  removeJob: async call => ({
+    removed: await call.commands.changeJobs<boolean>((jobs, caller, done) =>
+      jobs.remove(caller, namedJob(call), done),
+    ),
+  }),
+} satisfies Partial<Handlers>

@@ -1,0 +1,61 @@
+// Jobs, through a node that does not lead their queue.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { idsIn, stage } from './stage.ts'
+
+const redis = (line: string) => stage.redis(...line.split(' '))
+
+test('a job is added, dies, is retried, awaited and removed', async () => {
+  const api = await stage.apiBesides('pdf')
+  const params = { key: 'pdf' }
+  const job = { params: { ...params, job: 'a/é' } }
+  const take = async () => idsIn(await redis('XREADGROUP GROUP workers w STREAMS pdf >'))[0]
+  const data = `[12345678901234567890, "${'x'.repeat(3000)}"]`
+  await api.ask('configureJobQueue', { params, body: { maxDeliveries: 3 } })
+  const first = { id: 'a/é', data, keepResult: true }
+  const every = { name: 'daily', rule: '86400000' }
+  const jobs = [first, first, { data: '1', keepResult: true }, { data: '2', every }]
+  const added = await api.ask('addJobs', { params, body: { jobs } })
+  assert.deepEqual(
+    added.jobs.map(({ duplicate, error }) => error ?? duplicate),
+    [false, true, 'ERR only a job with an id can keep its result', false],
+  )
+  assert.equal((await api.ask('waitForJob', { ...job, query: { timeoutMs: 1 } })).state, 'waiting')
+  await redis(`XNACK pdf workers FATAL IDS 1 ${await take()} REASON broken`)
+  const [dead] = (await api.ask('listJobs', { params, query: { state: 'dead' } })).jobs
+  assert.deepEqual([dead?.id, dead?.error, dead?.truncated], ['a/é', 'broken', true])
+  const byEntry = { params: { ...params, job: `${dead?.entry}` }, query: { by: 'entry' } } as const
+  assert.equal((await api.ask('getJob', byEntry)).data, data)
+  assert.deepEqual(await api.ask('retryJob', job), { retried: true })
+  const waited = api.ask('waitForJob', job)
+  await redis(`XACK pdf workers RESULTS ${await take()} VALUE 42`)
+  const { state, result } = await waited
+  assert.deepEqual([state, result], ['done', '42'])
+  const { counts } = await api.ask('getJobQueue', { params })
+  assert.deepEqual(counts, { delayed: 0, waiting: 0, running: 0, done: 1, dead: 0, schedules: 1 })
+  assert.deepEqual(await api.ask('removeJob', job), { removed: true })
+  assert.match(await api.refusal('getJob', job), /^404 /)
+  assert.match(
+    await api.refusal('addJobs', { params, body: { jobs: [{ data: '{' }] } }),
+    /^400 jobs.0.data: expected JSON/,
+  )
+  assert.match(
+    await api.refusal('getJob', { params: { ...params, job: { base64: '/w==' } } }),
+    /^400 .*UTF-8/,
+  )
+})
+
+test("an operator's settings outlast the defaults of a worker, until a reset", async () => {
+  const api = await stage.apiBesides('pdf')
+  const params = { key: 'pdf', group: 'workers' }
+  for (const [body, expected] of [
+    [{ leaseMs: 7_000 }, [7_000, 3]],
+    [{ reset: true }, [30_000, 5]],
+  ] as const) {
+    await api.ask('setGroupSettings', { params, body })
+    await redis('XGROUP CFGSET pdf workers DEFAULTS LEASE 30000 MAXDELIVERIES 5')
+    const { settings } = await api.ask('getJobQueue', { params })
+    assert.deepEqual([settings?.leaseMs, settings?.maxDeliveries], expected)
+  }
+})
