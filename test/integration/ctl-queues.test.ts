@@ -334,6 +334,35 @@ async function bundle({ cluster, ctl }: Bench, secrets: readonly string[]): Prom
   assert.match(file('findings.json'), /dead-letters/)
 }
 
+async function jobs({ ctl, json, command }: Bench): Promise<void> {
+  const words = (line: string, ...more: string[]) =>
+    command(...(line.split(' ') as [string]), ...more)
+  const take = () => words('XREADGROUP GROUP workers w1 STREAMS pdf >')
+  await ctl(
+    'configure-queue pdf --time-limit 5m --rate 10/s --backoff 2s,1m --keep-finished all',
+    /2s to 1m\n +rate +10 per 1s\n +keep finished +all\n +time limit +5m/,
+  )
+  await ctl('configure pdf workers --max-deliveries 9')
+  await words('XGROUP CFGSET pdf workers DEFAULTS MAXDELIVERIES 5')
+  await ctl('add-job pdf {n}', /is not JSON/, 1)
+  const { entry } = await json('add-job pdf 12345678901234567890 --id a')
+  await take()
+  await ctl('pending pdf workers', /RUNNING\n\S+ +w1 +\d+s +1 +\d+s\n$/)
+  await ctl('wait-job pdf a --timeout 10ms', /state +running/, 10)
+  await words(`XNACK pdf workers FATAL IDS 1 ${entry} REASON`, HOSTILE)
+  await ctl(`entry pdf ${entry}`, /group workers: dead letter, deliveries 1.*\n.*evil/)
+  await ctl('entry pdf 5-5', /group workers: not pending, outcome unknown\n$/)
+  await ctl('jobs pdf dead', /\ndead:\S+ +a +1 +w1 .*evil.* 12345678901234567890\n$/)
+  await ctl('retry-job pdf a')
+  await take()
+  await words(`XACK pdf workers ${(await json('job pdf a')).entry}`)
+  await ctl('wait-job pdf a', /state +done/)
+  await ctl('jobs pdf', /done +1\n +dead +0\n.*max deliveries +9\n/s)
+  await ctl('remove-job pdf a')
+  await ctl('job pdf a', /knows no job with the id a/, 1)
+  await words('DEL pdf {pdf}:dead:workers')
+}
+
 test('ctl knows queues', { timeout: 300_000 }, async t => {
   const options = { settings: { join_token: JOIN_TOKEN }, peer: () => ({ secret: PEER_SECRET }) }
   await LocalCluster.run(options, async cluster => {
@@ -344,6 +373,7 @@ test('ctl knows queues', { timeout: 300_000 }, async t => {
     )
     await t.test('the commands that health prints get stuck groups going', () => stuckGroups(bench))
     await t.test('claim, ack, configure and seek', () => remedies(bench))
+    await t.test('jobs are added, shown, retried, awaited and removed', () => jobs(bench))
     await t.test('top draws in place, and restores the terminal', { skip: NO_TERMINAL }, own =>
       top(bench, own),
     )

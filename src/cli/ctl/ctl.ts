@@ -7,6 +7,7 @@ import { withChoices } from '../flag-values.ts'
 import { CLUSTER_SECTIONS } from './cluster-rows.ts'
 import { addContextCommands } from './commands/context-commands.ts'
 import type { ControlFlags } from './flags.ts'
+import { JOB_SECTION } from './job-rows.ts'
 import { endOnClosedPipe } from './output/output.ts'
 import { QUEUE_SECTIONS } from './queue-rows.ts'
 import type { Flag, Section } from './section.ts'
@@ -41,6 +42,8 @@ export function addControlCommands(program: Command): void {
     .addHelpText('afterAll', EXIT_CODES)
   ctl.commandsGroup('Queues:')
   for (const section of QUEUE_SECTIONS) addSection(ctl, section)
+  ctl.commandsGroup('Jobs:')
+  addSection(ctl, JOB_SECTION)
   ctl.commandsGroup('Cluster:')
   for (const section of CLUSTER_SECTIONS) addSection(ctl, section)
   ctl.commandsGroup('Setup:')

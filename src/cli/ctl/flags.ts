@@ -1,4 +1,4 @@
-// The flags of the commands of `slotcast ctl`. cluster-rows.ts and queue-rows.ts say which command takes which.
+// The flags of the commands of `slotcast ctl`. The *-rows.ts files say which command takes which.
 
 import type { AccessFlags } from '../access-flags.ts'
 
@@ -41,6 +41,15 @@ export type ControlFlags = AccessFlags & {
   readonly pause?: boolean
   readonly resume?: boolean
   readonly force?: boolean
+  readonly by?: 'id' | 'entry' | 'schedule'
+  readonly keepResult?: boolean
+  readonly id?: string
+  readonly order?: string
+  readonly delay?: string
+  readonly timeLimit?: string
+  readonly backoff?: string
+  readonly rate?: string
+  readonly keepFinished?: string
 }
 
 export type ControlCommand = (flags: ControlFlags, args: string[]) => Promise<void>

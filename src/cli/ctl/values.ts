@@ -33,7 +33,10 @@ export function parseMs(what: string, text: string, bare: 'ms' | null = null): M
 }
 
 export function parseDuration(what: string, text: string, bare: 'ms' | null = null): Duration {
-  const ms = parseMs(what, text, bare)
+  return asDuration(parseMs(what, text, bare))
+}
+
+export function asDuration(ms: Ms): Duration {
   return { seconds: BigInt(Math.floor(ms / 1000)), nanos: (ms % 1000) * 1e6 }
 }
 
@@ -44,6 +47,10 @@ export function parseBytes(what: string, text: string): bigint {
 
 export function parseBoolean(what: string, text: string): boolean {
   return orRefuse(what, readBoolean(text))
+}
+
+export function isOff(text: string): boolean {
+  return readBoolean(text) === false
 }
 
 /** The milliseconds of a Duration or a Timestamp. */

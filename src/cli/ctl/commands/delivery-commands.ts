@@ -3,11 +3,14 @@
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
 import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
 import type { AnyNode } from '../any-node.ts'
+import { isNotServed } from '../calls.ts'
 import { type DeadLetter, deadLetterOf } from '../dead-letter.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { isWorkers, runningTimes } from '../job-calls.ts'
 import { type Names, withNames } from '../keyed.ts'
 import { refuse, show } from '../output/output.ts'
 import {
+  type EntryFacts,
   entryFacts,
   groupFacts,
   printDeadLetter,
@@ -15,9 +18,10 @@ import {
   printGroup,
 } from '../output/print-delivery.ts'
 import { pendingFacts, printPending } from '../output/print-queues.ts'
-import { parseId } from '../positions.ts'
+import { shown } from '../output/untrusted.ts'
+import { idBefore, isId, parseId } from '../positions.ts'
 import { nextMark } from '../producer.ts'
-import { parseName, shownName } from '../shell-words.ts'
+import { nameWord, parseName, shownName } from '../shell-words.ts'
 import { parseCount, parseDuration } from '../values.ts'
 
 const PENDING_LISTED = '100'
@@ -28,6 +32,9 @@ const LISTED_MAX = 1000
 const PAGE = 1000
 /** A list ends early after so many bytes of payloads. */
 const LISTED_BYTES_MAX = 32 * 1024 * 1024
+/** `entry` looks through so many dead letters, in each of so many groups. */
+const SEARCHED_LETTERS_MAX = 5_000
+const SEARCHED_GROUPS_MAX = 20
 
 export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   group: ofGroup(group),
@@ -62,10 +69,12 @@ async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
   const entries = found.entries.slice(0, count)
   const next = found.entries.length > count ? (entries.at(-1)?.id ?? null) : null
   const isFiltered = after !== undefined || minIdle !== undefined || consumer !== ''
-  show(flags, { entries: entries.map(pendingFacts), next }, () =>
+  const running = await runningTimes(cluster, names.key, isWorkers(names.group) ? entries : [])
+  const facts = entries.map(each => ({ ...pendingFacts(each), runningMs: running.get(each.id) }))
+  show(flags, { entries: facts, next }, () =>
     [
       entries.length > 0
-        ? printPending(entries)
+        ? printPending(entries, running)
         : `No ${isFiltered ? 'such ' : ''}entry is pending.`,
       ...(next === null ? [] : [`There are more: add --after ${next}`]),
     ].join('\n'),
@@ -74,9 +83,42 @@ async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
 
 function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
   return withNames(flags, [stream], async (cluster, { key }) => {
+    const job = `${flags.invocation} job ${nameWord(key)} ${nameWord(Buffer.from(id))}`
+    if (!isId(id)) refuse(`${shown(id)} is not the ID of an entry. For a job's id, use \`${job}\``)
     const facts = entryFacts(await cluster.requestLeader(streams.entry, { key, id }))
+    const unknown = facts.groups.filter(({ outcome }) => outcome === 'unknown')
+    for (const inGroup of unknown.slice(0, SEARCHED_GROUPS_MAX))
+      await noteDeadLetter(cluster, key, facts.id, inGroup).catch((error: Error) => {
+        // The dead letters are in another key, with its own rights and type.
+        if (!isNotServed(error) && !error.message.includes('WRONGTYPE')) throw error
+      })
     show(flags, facts, () => printEntry(facts))
   })
+}
+
+/** Completes `inGroup` if the entry is among the group's dead letters. */
+async function noteDeadLetter(
+  cluster: AnyNode,
+  key: Buffer,
+  id: string,
+  inGroup: EntryFacts['groups'][number],
+): Promise<void> {
+  const { group } = inGroup
+  const { settings, dead } = await cluster.requestLeader(groups.describe, { key, group })
+  if (dead === 0n || settings?.deadLetterKey === undefined) return
+  // A letter is not older than its entry.
+  const after = dead > SEARCHED_LETTERS_MAX ? idBefore('the ID', id.replace(/-.*/, ''), 0) : ''
+  let [searched, bytes] = [0, 0]
+  for await (const letter of lettersIn(cluster, settings.deadLetterKey, after)) {
+    if (letter.originalId === id && letter.stream === `${key}` && letter.group === `${group}`) {
+      const { deliveries, time: since, history } = letter
+      Object.assign(inGroup, { outcome: 'dead-letter', deliveries, since, history })
+      return
+    }
+    searched += 1
+    for (const { value } of letter.fields) bytes += value.length
+    if (searched === SEARCHED_LETTERS_MAX || bytes > LISTED_BYTES_MAX) return
+  }
 }
 
 async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {

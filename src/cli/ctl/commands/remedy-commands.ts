@@ -2,10 +2,10 @@
 
 import { Remedies, RemedyRefused } from '../../../api/remedies.ts'
 import type { Outcome } from '../../../api/schemas/groups.ts'
-import { readBoolean } from '../../../config/quantities.ts'
-import { GroupSettings } from '../../../gen/slotcast/v1/delivery.ts'
+import { NOT_UPGRADED } from '../../../base/error-texts.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { isWorkers } from '../job-calls.ts'
 import { withNames } from '../keyed.ts'
 import { refuse, show } from '../output/output.ts'
 import { groupFacts, printGroup } from '../output/print-delivery.ts'
@@ -14,11 +14,7 @@ import { idBefore, isId, isWord, parseId } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { runner } from '../runner.ts'
 import { nameWord, parseName, shownName } from '../shell-words.ts'
-import { parseCount, parseDuration } from '../values.ts'
-
-/** More than 100 years means until the pause is ended. */
-const ENDLESS = { seconds: 315_576_000_000n, nanos: 0 }
-const NO_TIME = { seconds: 0n, nanos: 0 }
+import { isOff, parseCount, parseMs } from '../values.ts'
 
 export const REMEDY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   nack,
@@ -107,28 +103,29 @@ function ack(flags: ControlFlags, args: string[]): Promise<void> {
 function configure(flags: ControlFlags, args: string[]): Promise<void> {
   const { lease, maxDeliveries: limit, pause, resume } = flags
   if (pause && resume) refuse('--pause and --resume cannot be combined')
-  const settings = GroupSettings.create()
+  const options: string[] = []
   if (lease !== undefined)
-    settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease, 'ms')
+    options.push('LEASE', `${isOff(lease) ? 0 : Math.ceil(parseMs('--lease', lease, 'ms'))}`)
   if (limit !== undefined)
-    settings.maxDeliveries = isOff(limit) ? 0 : parseCount('--max-deliveries', limit)
-  if (pause || resume) settings.pause = pause ? ENDLESS : NO_TIME
-  if (Object.values(settings).every(value => value === undefined))
+    options.push('MAXDELIVERIES', `${isOff(limit) ? 0 : parseCount('--max-deliveries', limit)}`)
+  if (pause || resume) options.push('PAUSE', pause ? '-1' : '0')
+  if (options.length === 0)
     refuse('configure needs one of --lease, --max-deliveries, --pause and --resume')
   return withNames(flags, args, async (cluster, names) => {
-    await cluster.requestLeader(groups.configure, {
-      ...names,
-      settings,
-      reset: false,
-      producer: nextMark(),
-    })
+    const set = (...mark: string[]): Promise<unknown> =>
+      runner(cluster)(['XGROUP', 'CFGSET', names.key, names.group, ...mark, ...options])
+    // Without PIN the next worker that starts would put its defaults back.
+    if (isWorkers(names.group))
+      await set('PIN').catch(error => (lacksPins(error) ? set() : Promise.reject(error)))
+    else await set()
     const facts = groupFacts(await cluster.requestLeader(groups.describe, names))
     show(flags, facts, () => printGroup(facts))
   })
 }
 
-function isOff(text: string): boolean {
-  return readBoolean(text) === false
+/** Whether the cluster's version, or the node's build, is too old for PIN. */
+function lacksPins({ message }: Error): boolean {
+  return NOT_UPGRADED.matches(message) || message.includes("option 'PIN'")
 }
 
 function seek(flags: ControlFlags, args: string[]): Promise<void> {

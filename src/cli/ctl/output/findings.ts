@@ -23,6 +23,10 @@ function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[]
       ]
     case 'dead-letters':
       return [`dead-letters ${names}`, `redrive ${names}`]
+    case 'long-job':
+      return [`job ${nameWord(key)} ${entryId} --by entry`]
+    case 'no-worker':
+      return [`jobs ${nameWord(key)} waiting`]
     case 'paused':
       return [`configure ${names} --resume`]
     default:

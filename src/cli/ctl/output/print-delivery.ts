@@ -1,6 +1,7 @@
 // A group, an entry and a dead letter in the output of `slotcast ctl`. The facts are what `--json` prints.
 
-import { entryStateToJSON } from '../../../gen/slotcast/v1/delivery.ts'
+import { ENDINGS, endingOf } from '../../../api/display.ts'
+import { EntryState, entryStateToJSON } from '../../../gen/slotcast/v1/delivery.ts'
 import type { GroupServiceDescribeResponse } from '../../../gen/slotcast/v1/group_service.ts'
 import type { StreamServiceEntryResponse } from '../../../gen/slotcast/v1/stream_service.ts'
 import { type DeadLetter, type Failure, isoTime } from '../dead-letter.ts'
@@ -13,7 +14,7 @@ const ENDLESS_MS = 1e14
 const FIELDS_SHOWN = 32
 
 /** Exact below a minute. */
-function msText(ms: number | null): string {
+export function msText(ms: number | null): string {
   if (ms === null) return '-'
   if (ms < 60_000) return ms < 1000 ? `${ms}ms` : `${ms / 1000}s`
   return durationText({ seconds: BigInt(Math.ceil(ms / 1000)), nanos: 0 })
@@ -50,7 +51,7 @@ export function groupFacts({
 }
 
 type GroupFacts = ReturnType<typeof groupFacts>
-type Row = readonly [name: string, value: string | number | bigint | null | undefined]
+export type Row = readonly [name: string, value: string | number | bigint | null | undefined]
 
 export function printGroup(facts: GroupFacts): string {
   const state: Row[] = [
@@ -93,7 +94,7 @@ function settingsOf({ settings }: GroupFacts): Row[] {
   ]
 }
 
-function line([name, value]: Row): string {
+export function line([name, value]: Row): string {
   return `  ${name.padEnd(17)}${value}`
 }
 
@@ -106,6 +107,7 @@ export function entryFacts({ id, present, endsAt, groups }: StreamServiceEntryRe
     groups: groups.map(({ group, state, consumer, deliveries, since, until, history }) => ({
       group,
       state: entryStateToJSON(state).replace('ENTRY_STATE_', '').toLowerCase(),
+      outcome: state === EntryState.ENTRY_STATE_DONE ? endingOf(history) : null,
       consumer: consumer.length === 0 ? null : consumer,
       deliveries,
       since: isoTime(msOf(since)),
@@ -119,15 +121,17 @@ export function entryFacts({ id, present, endsAt, groups }: StreamServiceEntryRe
   }
 }
 
-export function printEntry({ id, present, endsAt, groups }: ReturnType<typeof entryFacts>): string {
+export type EntryFacts = ReturnType<typeof entryFacts>
+
+export function printEntry({ id, present, endsAt, groups }: EntryFacts): string {
   const lines = [
     `${id} is ${present ? '' : 'not '}in the stream${endsAt ? ` until ${endsAt}` : ''}`,
   ]
-  for (const { group, state, consumer, deliveries, since, until, history } of groups) {
+  for (const { group, state, outcome, consumer, deliveries, since, until, history } of groups) {
     const parts = [
-      state,
+      outcome === null ? state : ENDINGS[outcome],
       consumer && `consumer ${shownName(consumer)}`,
-      `deliveries ${deliveries}`,
+      outcome !== 'unknown' && `deliveries ${deliveries}`,
       since && `since ${since}`,
       until && `until ${until}`,
     ]

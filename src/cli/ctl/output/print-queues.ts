@@ -85,12 +85,21 @@ export function pendingFacts({ id, consumer, idle, deliveryCount }: PendingDeliv
   return { id, consumer: owner, idleMs: msOf(idle), deliveries: deliveryCount }
 }
 
-export function printPending(entries: readonly PendingDelivery[]): string {
+/** @param running the running times of jobs, by their entries */
+export function printPending(
+  entries: readonly PendingDelivery[],
+  running: ReadonlyMap<string, number | null>,
+): string {
   const rows = entries.map(({ id, consumer, idle, deliveryCount }) => [
     id,
     idle === undefined ? '-' : shownName(consumer),
     ageText(msOf(idle)),
     `${deliveryCount}`,
+    ageText(running.get(id) ?? null),
   ])
-  return columns(['ID', 'CONSUMER', 'IDLE>', 'DELIVERIES>'], rows)
+  const head = ['ID', 'CONSUMER', 'IDLE>', 'DELIVERIES>', ...(running.size > 0 ? ['RUNNING>'] : [])]
+  return columns(
+    head,
+    rows.map(row => row.slice(0, head.length)),
+  )
 }

@@ -1,0 +1,226 @@
+// The commands of `slotcast ctl` for jobs. Any node serves them, by JobService.
+
+import { isUtf8 } from 'node:buffer'
+import { EXIT_REFUSED } from '../../../base/errors.ts'
+import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
+import {
+  type JobServiceGetRequest,
+  type JobServiceListRequest,
+  JobServiceService as service,
+} from '../../../gen/slotcast/v1/job_service.ts'
+import { AnyNode, isTransient } from '../any-node.ts'
+import { asOperational, CALL_MS, call, type Method } from '../calls.ts'
+import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { refuse, show } from '../output/output.ts'
+import {
+  jobFacts,
+  jobQueueFacts,
+  printJob,
+  printJobQueue,
+  printJobs,
+} from '../output/print-jobs.ts'
+import { safeText, shown } from '../output/untrusted.ts'
+import { isWord } from '../positions.ts'
+import { nextMark } from '../producer.ts'
+import { parseName, shownName } from '../shell-words.ts'
+import { asDuration, isOff, parseCount, parseDuration } from '../values.ts'
+
+const LISTED = '100'
+const PAGE_MAX = 1_000
+/** A wait asks again after this time, so that a node that hangs is noticed. */
+const WAIT_SLICE_MS = 4_000
+
+const LISTS = new Map<string, JobServiceListRequest['which']>([
+  ['delayed', { $case: 'state', value: JobState.JOB_STATE_DELAYED }],
+  ['waiting', { $case: 'state', value: JobState.JOB_STATE_WAITING }],
+  ['running', { $case: 'state', value: JobState.JOB_STATE_RUNNING }],
+  ['done', { $case: 'state', value: JobState.JOB_STATE_DONE }],
+  ['dead', { $case: 'state', value: JobState.JOB_STATE_DEAD }],
+  ['schedules', { $case: 'schedules', value: true }],
+])
+
+type OnQueue = { readonly flags: ControlFlags; readonly cluster: AnyNode; readonly queue: string }
+
+export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
+  jobs: onQueue((on, state) => (state === '' ? describeQueue(on) : listJobs(on, state))),
+  job: onQueue(showJob),
+  'add-job': onQueue(addJob),
+  'wait-job': onQueue(waitForJob),
+  'retry-job': onQueue(retryJob),
+  'remove-job': onQueue(removeJob),
+  'configure-queue': onQueue(configureQueue),
+}
+
+function onQueue(work: (on: OnQueue, argument: string) => Promise<void>): ControlCommand {
+  return async (flags, [queue = '', argument = '']) =>
+    work({ flags, queue: parseText(queue), cluster: await AnyNode.at(flags.address) }, argument)
+}
+
+function parseText(word: string): string {
+  const name = parseName(word)
+  return isUtf8(name) ? name.toString() : refuse('the names of queues and jobs must be UTF-8')
+}
+
+function named({ flags, queue }: OnQueue, name: string): JobServiceGetRequest {
+  return { queue, job: { by: { $case: flags.by ?? 'id', value: parseText(name) } } }
+}
+
+function refuseUnknown({ flags: { by = 'id' }, queue }: OnQueue, name: string): never {
+  const hint = by === 'id' && /\d{13}-\d+$/.test(name) ? '. `job --by entry` takes an entry' : ''
+  return refuse(
+    `${shownName(queue)} knows no job with the ${by} ${shownName(name)}: it was never added, was removed, or is forgotten${hint}`,
+  )
+}
+
+async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> {
+  const facts = jobQueueFacts(await cluster.request(service.describe, { queue }))
+  show(flags, facts, () => printJobQueue(facts))
+}
+
+async function listJobs({ flags, cluster, queue }: OnQueue, state: string): Promise<void> {
+  const which =
+    LISTS.get(state.toLowerCase()) ??
+    refuse(`${shown(state)} is not one of ${[...LISTS.keys()].join(', ')}`)
+  const pageSize = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
+  const request = { queue, which, pageSize, pageToken: flags.after ?? '' }
+  const { jobs, nextPageToken: next } = await cluster.request(service.list, request)
+  const none = isWord(state, 'done')
+    ? 'None found. Only jobs with an id are remembered.'
+    : 'None found.'
+  show(flags, { jobs: jobs.map(jobFacts), next: next || null }, () =>
+    [
+      jobs.length > 0 ? printJobs(jobs) : none,
+      ...(next === '' ? [] : [`There may be more: add --after ${next}`]),
+    ].join('\n'),
+  )
+}
+
+function report({ flags }: OnQueue, job: Job): void {
+  show(flags, jobFacts(job), () => printJob(job))
+}
+
+async function showJob(on: OnQueue, name: string): Promise<void> {
+  const { job } = await on.cluster.request(service.get, named(on, name))
+  report(on, job ?? refuseUnknown(on, name))
+}
+
+async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise<void> {
+  try {
+    JSON.parse(json)
+  } catch {
+    refuse(`${shown(json)} is not JSON, such as '{"to": "ann"}' or '"text"'`)
+  }
+  const { id, order = '', delay, timeLimit, keepResult = false } = flags
+  if (id === '') refuse('--id must not be empty')
+  const job = NewJob.create({ data: Buffer.from(json), id: parseText(id ?? ''), order, keepResult })
+  if (delay !== undefined) job.when = { $case: 'delay', value: parseDuration('--delay', delay) }
+  if (timeLimit !== undefined) job.timeout = parseDuration('--time-limit', timeLimit)
+  const request = { queue, jobs: [job], remember: undefined, producer: nextMark() }
+  const { entry, duplicate, error } = (await cluster.request(service.add, request)).jobs[0] ?? {}
+  if (error !== undefined) refuse(safeText(error.text.replace(/^ERR /, '')))
+  show(flags, { entry, duplicate }, () =>
+    duplicate ? `Not added: the queue remembers this id, from ${entry}.` : `${entry}`,
+  )
+}
+
+async function waitForJob(on: OnQueue, name: string): Promise<void> {
+  const { flags, cluster, queue } = on
+  const endsAt = performance.now() + (flags.timeout ?? Number.POSITIVE_INFINITY)
+  for (;;) {
+    const left = Math.max(1, Math.ceil(endsAt - performance.now()))
+    const request = {
+      queue,
+      id: parseText(name),
+      timeout: asDuration(Math.min(left, WAIT_SLICE_MS)),
+    }
+    const job = (await cluster.request(service.wait, request)).job ?? refuseUnknown(on, name)
+    if (job.state === JobState.JOB_STATE_DEAD) process.exitCode = 1
+    else if (job.state !== JobState.JOB_STATE_DONE) {
+      if (left > WAIT_SLICE_MS) continue
+      process.exitCode = EXIT_REFUSED
+    }
+    return report(on, job)
+  }
+}
+
+/** It is not repeated, since the job may have died again, or a new one may have its `id`. */
+function changeOnce<R>(
+  on: OnQueue,
+  method: Method<JobServiceGetRequest, R>,
+  name: string,
+): Promise<R> {
+  const { address } = on.cluster
+  return call(address, method, named(on, name), CALL_MS).catch(error => {
+    const failure = asOperational(address, error)
+    if (isTransient(error)) refuse(`${failure.message}. Look at the job before you try again`)
+    throw failure
+  })
+}
+
+async function retryJob(on: OnQueue, name: string): Promise<void> {
+  const outcome = await changeOnce(on, service.retry, name)
+  if (!outcome.retried)
+    refuse(`no dead or delayed job has the ${on.flags.by ?? 'id'} ${shownName(name)}`)
+  show(on.flags, outcome, () => 'The job is waiting for a worker.')
+}
+
+async function removeJob(on: OnQueue, name: string): Promise<void> {
+  const outcome = await changeOnce(on, service.remove, name)
+  if (!outcome.removed) refuseUnknown(on, name)
+  show(on.flags, outcome, () => 'Removed.')
+}
+
+function parsePair(what: string, text: string, mark: string, example: string): [string, string] {
+  const [first, second, more] = text.split(mark)
+  if (!first || !second || more !== undefined)
+    refuse(`${what} needs a value such as ${example}, not ${shown(text)}`)
+  return [first, second]
+}
+
+function parseRate(text: string): QueueSettings['rate'] {
+  if (isOff(text)) return { count: 0, period: undefined }
+  const [count, period] = parsePair('--rate', text, '/', '10/1s')
+  return {
+    count: parseCount('--rate', count),
+    period: parseDuration('--rate', period.replace(/^[a-z]/, '1$&')),
+  }
+}
+
+function parseKept(text: string): bigint {
+  if (isWord(text, 'all')) return -1n
+  return isWord(text, '0') ? 0n : BigInt(parseCount('--keep-finished', text))
+}
+
+async function configureQueue(on: OnQueue): Promise<void> {
+  const {
+    lease,
+    maxDeliveries: most,
+    backoff,
+    rate,
+    keepFinished,
+    timeLimit,
+    pause,
+    resume,
+  } = on.flags
+  if (pause && resume) refuse('--pause and --resume cannot be combined')
+  const settings = QueueSettings.create()
+  if (lease !== undefined) settings.lease = parseDuration('--lease', lease, 'ms')
+  if (most !== undefined)
+    settings.maxDeliveries = isOff(most) ? 0 : parseCount('--max-deliveries', most)
+  if (backoff !== undefined) {
+    const [min, max] = parsePair('--backoff', backoff, ',', '1s,1m')
+    settings.backoff = {
+      min: parseDuration('--backoff', min),
+      max: parseDuration('--backoff', max),
+    }
+  }
+  if (rate !== undefined) settings.rate = parseRate(rate)
+  if (keepFinished !== undefined) settings.keepFinished = parseKept(keepFinished)
+  if (timeLimit !== undefined)
+    settings.timeout = isOff(timeLimit) ? asDuration(0) : parseDuration('--time-limit', timeLimit)
+  if (pause || resume) settings.paused = pause === true
+  if (Object.values(settings).every(value => value === undefined))
+    refuse('configure-queue needs a setting: --help lists them')
+  await on.cluster.request(service.configure, { queue: on.queue, settings })
+  await describeQueue(on)
+}

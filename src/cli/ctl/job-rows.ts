@@ -1,0 +1,55 @@
+// The arguments and flags of the commands of `slotcast ctl` for jobs.
+
+import type { Flag, Section } from './section.ts'
+import { parseMs } from './values.ts'
+
+const BY: Flag = ['--by <kind>', 'what <job> is (default: id)', ['id', 'entry', 'schedule']]
+
+export const JOB_SECTION: Section = {
+  load: async () => (await import('./commands/job-commands.ts')).JOB_COMMANDS,
+  rows: [
+    [
+      'jobs <queue> [state]',
+      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules.',
+      ['--count <n>', 'how many (default: 100)'],
+      ['--after <cursor>', 'the cursor that the previous page printed'],
+    ],
+    ['job <queue> <job>', 'one job: state, data, progress, result, error and times', BY],
+    [
+      'add-job <queue> <json>',
+      `add a job\n\nExample: slotcast ctl add-job mail '{"to": "ann"}' --id welcome-ann`,
+      ['--id <id>', 'a job with an id that the queue remembers is not added again'],
+      ['--order <value>', 'jobs with the same value run one at a time'],
+      ['--delay <time>', 'the job arrives after this time'],
+      ['--time-limit <time>', 'an attempt fails after this time'],
+      ['--keep-result', "store the handler's result; needs --id"],
+    ],
+    [
+      'wait-job <queue> <id>',
+      'wait until a job has ended, and show it\n\nExits with 1 if it is dead or unknown, and with 10 after the timeout.',
+      [
+        '--timeout <time>',
+        'give up after this time (default: never)',
+        text => parseMs('--timeout', text),
+      ],
+    ],
+    ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY],
+    [
+      'remove-job <queue> <job>',
+      'delete a job or a schedule, cancel its handler, and free its id',
+      BY,
+    ],
+    [
+      'configure-queue <queue>',
+      'store settings that the defaults of workers leave alone; creates the queue',
+      ['--lease <time>', "how long a dead worker's jobs wait for another"],
+      ['--max-deliveries <n>', 'failures before a job is dead; off: no limit'],
+      ['--backoff <min,max>', 'the first and the longest wait after a failure, such as 1s,1m'],
+      ['--rate <n/time>', 'how many jobs begin, such as 10/1s; off: no limit'],
+      ['--keep-finished <n>', 'delete finished entries while the stream is longer; all: never'],
+      ['--time-limit <time>', 'an attempt fails after this time; off: no limit'],
+      ['--pause', 'begin no jobs until --resume'],
+      ['--resume', 'resume a paused queue'],
+    ],
+  ],
+}
