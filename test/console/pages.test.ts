@@ -11,6 +11,7 @@ import {
   goTo,
   loaded,
   needsChromium,
+  overflow,
   press,
   section,
   settles,
@@ -341,6 +342,82 @@ test(
       await goTo(page, 'streams/slow')
       const groups = () => cells(section(page, 'Groups'), 'State', 'Oldest pending')
       await settles(async () => /^waiting,(\d+ s|[2-9] min)$/.test(`${await groups()}`), true)
+    })
+  },
+)
+
+test(
+  'jobs are counted, found, retried and removed, and their texts stay text',
+  needsChromium,
+  async () => {
+    const { client } = stage()
+    const markup = '<img src=x onerror=alert(1)>'
+    const [id, data] = ['<b>a/b?c#d</b>', JSON.stringify(markup)]
+    await client.command(
+      'XADD',
+      'pdf',
+      'JOB',
+      600_000,
+      'DELAY',
+      600_000,
+      '*',
+      'data',
+      data,
+      'id',
+      id,
+    )
+    await run('pdf', 'XADD pdf EVERY nightly 86400000 * data 1')
+    await stage().visit(`search?${new URLSearchParams({ match: id })}`, async page => {
+      const jobs = section(page, 'Jobs')
+      const list = (name: string) => jobs.getByRole('button', { name, exact: true }).click()
+      await jobs.getByRole('link', { name: id }).click()
+      await settles(() => figure(page, 'State'), 'delayed')
+      await list('Schedules 1')
+      await settles(() => cells(jobs, 'Job', 'Rule'), [['nightly', 'every 1 d']])
+      await press(jobs, 'Remove')
+      assert.equal(await confirm(page), 'Removed nightly.')
+      await list('Delayed 1')
+      await press(jobs, 'Retry')
+      await confirm(page)
+      await run('pdf', 'XGROUP CREATE pdf workers 0')
+      await run('pdf', 'XGROUP CFGSET pdf workers MAXDELIVERIES 5')
+      const [entry] =
+        /\d+-\d+/.exec(`${await run('pdf', 'XREADGROUP GROUP workers w1 STREAMS pdf >')}`) ?? []
+      await list('Running 1')
+      await settles(
+        async () => /^w1,[\d.]+ m?s$/.test(`${await cells(jobs, 'Worker', 'Running time')}`),
+        true,
+      )
+      await client.command(
+        'XNACK',
+        'pdf',
+        'workers',
+        'FATAL',
+        'IDS',
+        1,
+        `${entry}`,
+        'REASON',
+        markup,
+      )
+      await list('Dead 1')
+      await settles(() => cells(jobs, 'Job', 'Data', 'Error'), [[id, data, markup]])
+      await section(page, 'Entries')
+        .getByRole('button', { name: `${entry}` })
+        .click()
+      await settles(
+        () => cells(page.getByRole('dialog'), 'State'),
+        [['not pending, outcome unknown']],
+      )
+      await page.keyboard.press('Escape')
+      await jobs.getByRole('searchbox').fill(id)
+      await settles(() => jobs.locator('pre').allTextContents(), [markup, data])
+      await page.setViewportSize({ width: 375, height: 800 })
+      await settles(() => overflow(page), 0)
+      assert.equal(await jobs.locator('img').count(), 0)
+      await press(jobs, 'Remove')
+      await confirm(page)
+      await jobs.getByText('The queue knows no such job').waitFor()
+      assert.equal(await run('pdf', 'XLEN {pdf}:dead:workers'), 0)
     })
   },
 )

@@ -11,6 +11,7 @@ import { route, setParameters } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import { count } from '../text/format.ts'
 import { patternOf } from '../text/pattern.ts'
+import { FoundJobs } from './jobs/links.tsx'
 import { NoQueues, QueueTable, SORTED_COLUMNS, type Sort } from './queue-table.tsx'
 import { addEntry } from './stream/actions.tsx'
 
@@ -44,6 +45,7 @@ export function QueuesPage({ type, may }: Props) {
       <Heading title={title} tools={tools}>
         {title} {page.data && <small>{count(page.data.total)}</small>}
       </Heading>
+      {type === null && search !== '' && <FoundJobs id={search} />}
       <section>
         <Loaded of={page}>
           {({ queues, next, missing }) => (

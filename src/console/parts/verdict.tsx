@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import { segmentOf } from '../../api/address.ts'
 import type { Finding } from '../../api/schemas/queues.ts'
-import { groupPath } from '../state/route.ts'
+import { groupPath, streamPath } from '../state/route.ts'
 import { visible } from '../text/bytes.ts'
 import { Tag } from './layout.tsx'
 import { Name } from './name.tsx'
@@ -44,8 +44,19 @@ export function byGroup(findings: readonly Finding[]): Finding[][] {
   return [...Map.groupBy(findings, ({ key, group }) => groupPath(key, group)).values()]
 }
 
+/** Whether only the findings of the cluster have it, and not those of its group, which may not exist. */
+export function isOfWorkers({ cause }: Finding): boolean {
+  return cause === 'no-worker' || cause === 'hung-handler'
+}
+
 /** A row for each group, with its worst findings and a link to it. */
-export function GroupRows({ groups }: { groups: readonly (readonly Finding[])[] }) {
+export function GroupRows({
+  groups,
+  isOnQueue = false,
+}: {
+  groups: readonly (readonly Finding[])[]
+  isOnQueue?: boolean
+}) {
   return groups.map(([worst, ...others], i) => {
     if (worst === undefined) return null
     const { key, group, severity, text } = worst
@@ -56,12 +67,24 @@ export function GroupRows({ groups }: { groups: readonly (readonly Finding[])[] 
         {severity === 'stuck' && <Tag tone="bad">stuck</Tag>}
       </b>
     )
-    const second = others.find(other => other.severity === 'stuck')
+    const second = others.find(isOfWorkers) ?? others.find(other => other.severity === 'stuck')
+    const advice = [worst, ...others].find(isOfWorkers)?.advice ?? ''
+    const toQueue = isOfWorkers(worst)
     return (
-      <Cause key={path} subject={subject} text={second ? `${text}. ${second.text}` : text}>
-        <a class={i === 0 ? 'button primary' : 'button'} href={`#/${path}`}>
-          Show the group
-        </a>
+      <Cause
+        key={path}
+        subject={subject}
+        text={second ? `${text}. ${second.text}` : text}
+        advice={advice}
+      >
+        {!(toQueue && isOnQueue) && (
+          <a
+            class={i === 0 ? 'button primary' : 'button'}
+            href={`#/${toQueue ? streamPath(key) : path}`}
+          >
+            {toQueue ? 'Show the queue' : 'Show the group'}
+          </a>
+        )}
       </Cause>
     )
   })

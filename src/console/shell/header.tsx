@@ -79,7 +79,7 @@ function Search() {
         <input
           name="match"
           aria-label="Find a key"
-          placeholder="Find a key  ( / )"
+          placeholder="Find a key or job  ( / )"
           autocomplete="off"
         />
       </form>

@@ -4,6 +4,7 @@ import type { Group } from '../../../api/schemas/groups.ts'
 import type { Finding } from '../../../api/schemas/queues.ts'
 import { ActionButton } from '../../parts/action.tsx'
 import { Cause, keyOfFinding } from '../../parts/verdict.tsx'
+import { showJob } from '../jobs/job.tsx'
 import { showEntry } from '../stream/entry.tsx'
 import { giveBack, handOver, redrive, setAside } from './actions.tsx'
 import { EntryTools } from './pending.tsx'
@@ -31,7 +32,11 @@ export function Diagnosis({ group }: { group: Group }) {
       <ul>
         {findings.map(finding => (
           <Cause key={keyOfFinding(finding)} text={finding.text} advice={finding.advice}>
-            <Remedies group={group} finding={finding} />
+            {finding.cause === 'long-job' ? (
+              <JobButton group={group} entry={finding.entryId} />
+            ) : (
+              <Remedies group={group} finding={finding} />
+            )}
           </Cause>
         ))}
         {isPreventable && may.includes('setGroupSettings') && (
@@ -46,6 +51,15 @@ export function Diagnosis({ group }: { group: Group }) {
         )}
       </ul>
     </div>
+  )
+}
+
+function JobButton({ group: { key, may }, entry }: { group: Group; entry: string | null }) {
+  if (entry === null || !may.includes('getJob')) return null
+  return (
+    <button type="button" onClick={() => showJob({ queue: key, may }, entry, { entry, id: null })}>
+      View the job
+    </button>
   )
 }
 

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { segmentOf } from '../../../api/address.ts'
+import { ENDINGS, endingOf } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { DeadLetter } from '../../../api/schemas/groups.ts'
 import type { Attempt, Entry, EntryInGroup } from '../../../api/schemas/streams.ts'
@@ -21,13 +22,12 @@ const PREVIEW_FIELDS = 8
 const SHOWN_FIELDS = 100
 const SHOWN_GROUPS = 20
 
-const STATES: Readonly<Record<EntryInGroup['state'], string>> = {
+const STATES: Readonly<Record<Exclude<EntryInGroup['state'], 'done'>, string>> = {
   new: 'not delivered yet',
   held: 'waiting for an earlier entry',
   ready: 'ready for redelivery',
   waiting: 'waiting for a retry',
   leased: 'with a consumer',
-  done: 'done',
 }
 
 type Props = {
@@ -124,7 +124,11 @@ function InGroups({ stream, groups }: { stream: Bytes; groups: readonly EntryInG
           title: 'In group',
           cell: ({ group }) => <Name of={group} path={groupPath(stream, group)} />,
         },
-        { title: 'State', cell: ({ state }) => STATES[state] },
+        {
+          title: 'State',
+          cell: ({ state, history }) =>
+            state === 'done' ? ENDINGS[endingOf(history)] : STATES[state],
+        },
         {
           title: 'Consumer',
           isMinor: true,

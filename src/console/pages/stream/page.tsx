@@ -12,11 +12,15 @@ import { Name } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { Amount, LAG_HINT, PENDING_HINT, State } from '../../parts/state.tsx'
 import { figure, Table } from '../../parts/table.tsx'
-import { GroupRows } from '../../parts/verdict.tsx'
+import { byGroup, GroupRows, isOfWorkers } from '../../parts/verdict.tsx'
+import { overview } from '../../state/live.ts'
 import { useResource } from '../../state/resource.ts'
 import { groupPath } from '../../state/route.ts'
-import { shortName } from '../../text/bytes.ts'
+import { useStore } from '../../state/store.ts'
+import { isSame, shortName } from '../../text/bytes.ts'
 import { ago, count, entries, exactDuration, rate, size } from '../../text/format.ts'
+import { LaterNote } from '../jobs/links.tsx'
+import { Jobs } from '../jobs/section.tsx'
 import { addEntry, deleteStream, trim } from './actions.tsx'
 import { Entries } from './entries.tsx'
 
@@ -35,10 +39,11 @@ export function StreamPage({ name: key }: { name: Bytes }) {
       <Heading title={shortName(key)} tools={stream.data && <Tools stream={stream.data} />}>
         <a href="#/streams">Streams /</a> <Name of={key} />
       </Heading>
-      <Loaded of={stream} absent={absent}>
+      <Loaded of={stream} absent={<Jobs queue={key} otherwise={absent} />}>
         {data => (
           <>
-            <Findings groups={data.groups} />
+            <Findings stream={data} />
+            <LaterNote stream={key} />
             <Facts
               of={{
                 Size: size(data.bytes),
@@ -54,6 +59,7 @@ export function StreamPage({ name: key }: { name: Bytes }) {
                 Leader: data.node,
               }}
             />
+            {mayHaveJobs(data) && <Jobs queue={key} />}
             <Charts of={{ key }} now={{ writeRate: data.writeRate, length: data.length }} />
             <Groups stream={data} />
             <Entries stream={data} />
@@ -62,6 +68,12 @@ export function StreamPage({ name: key }: { name: Bytes }) {
       </Loaded>
     </>
   )
+}
+
+function mayHaveJobs({ key, may, groups }: Stream): boolean {
+  const fits =
+    groups.length === 0 || groups.some(({ group, managed }) => managed && group === 'workers')
+  return fits && typeof key === 'string' && may.includes('getJobQueue') && may.includes('listJobs')
 }
 
 function Tools({ stream }: { stream: Stream }) {
@@ -96,14 +108,18 @@ function retentionOf({ maxLength, maxAgeMs, maxBytes, references }: StreamSettin
   return `at most ${limits.join(', ')}${references === 'ACKED' ? ', plus entries that a group still needs' : ''}`
 }
 
-function Findings({ groups }: Pick<Stream, 'groups'>) {
-  const troubled = groups.filter(({ findings }) => findings.length > 0).slice(0, TROUBLED_SHOWN)
+function Findings({ stream }: { stream: Stream }) {
+  const ofWorkers = (useStore(overview).data?.findings ?? []).filter(
+    finding => isOfWorkers(finding) && isSame(finding.key, stream.key),
+  )
+  const ofGroups = stream.groups.flatMap(({ findings }) => findings)
+  const troubled = byGroup([...ofGroups, ...ofWorkers]).slice(0, TROUBLED_SHOWN)
   if (troubled.length === 0) return null
-  const isStuck = troubled.some(({ state }) => state === 'stuck')
+  const isStuck = ofGroups.some(({ severity }) => severity === 'stuck')
   return (
     <div class={`verdict ${isStuck ? 'bad' : 'warning'}`}>
       <ul>
-        <GroupRows groups={troubled.map(({ findings }) => findings)} />
+        <GroupRows groups={troubled} isOnQueue />
       </ul>
     </div>
   )

@@ -1,0 +1,44 @@
+// The ways to a queue's page: from the search for a job's id, and from the stream of its delayed jobs.
+
+import type { Bytes } from '../../../api/schemas/common.ts'
+import { Section } from '../../parts/layout.tsx'
+import { Name } from '../../parts/name.tsx'
+import { Table } from '../../parts/table.tsx'
+import { useResource } from '../../state/resource.ts'
+import { streamPath } from '../../state/route.ts'
+
+/** The stream whose delayed entries wait at `key`, if any. It need not exist yet. */
+function targetOfLater(key: Bytes): string | null {
+  const [, plain, tagged] =
+    (typeof key === 'string' && /^(?:\{([^}]+)\}|(.*\}.*)):later$/s.exec(key)) || []
+  return plain ?? tagged ?? null
+}
+
+export function LaterNote({ stream }: { stream: Bytes }) {
+  const target = targetOfLater(stream)
+  if (target === null) return null
+  return (
+    <p class="note">
+      The delayed and recurring entries of <Name of={target} path={streamPath(target)} /> wait here.
+    </p>
+  )
+}
+
+export function FoundJobs({ id }: { id: string }) {
+  const { data } = useResource('listQueues', {}, { query: { job: id }, everyMs: null })
+  const queues = [...new Set(data?.queues.map(({ key }) => targetOfLater(key) ?? key))]
+  if (queues.length === 0) return null
+  const search = new URLSearchParams({ match: id })
+  return (
+    <Section title="Jobs">
+      <Table<Bytes>
+        rows={queues}
+        keyOf={streamPath}
+        columns={[
+          { title: 'Job', cell: key => <Name of={id} path={`${streamPath(key)}?${search}`} /> },
+          { title: 'Queue', kind: 'fill', cell: key => <Name of={key} /> },
+        ]}
+      />
+    </Section>
+  )
+}
