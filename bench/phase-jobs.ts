@@ -22,9 +22,11 @@ import { medianOf, ratios } from './statistics.ts'
 const MILLION = 1_000_000
 const MIB = 2 ** 20
 const RECORDS = 10_000
-const REMEMBER_MS = 10_000
+const REMEMBER_MS = 15_000
 const EXPIRY_POLLS = 60
 const POLL_MS = 500
+/** MEMORY USAGE is an estimate. */
+const FREED_PART_MIN = 0.8
 
 /** The rows for adding and for working, each with the least ratio to BullMQ. */
 const RACES: Readonly<Record<JobKind, readonly (readonly [what: string, bound: number])[]>> = {
@@ -139,7 +141,7 @@ function tell(context: Context, what: string, unit: string, value: number, bound
   )
 }
 
-/** By the leader's own accounts, which its limit on memory applies to. */
+/** The leader also grows by its cache of the log, so this measures what it frees as the records expire. */
 async function weighRecords(context: Context, queue: Queue, { resp }: Leader): Promise<void> {
   const number = async (...args: string[]): Promise<number> =>
     Number(/^(?:used_memory)?:(\d+)/m.exec(await ask(resp, args))?.[1])
@@ -149,27 +151,36 @@ async function weighRecords(context: Context, queue: Queue, { resp }: Leader): P
     id: randomUUID(),
     keepResult: true,
   }))
-  // The replies that a shard keeps for this producer are no part of the records.
-  await queue.addMany(jobs.map(({ data }) => ({ data })))
-  await work(queue)
-  const before = await number('INFO', 'memory')
-  const grown = async (): Promise<number> => (await number('INFO', 'memory')) - before
+  const used = async (): Promise<number> => {
+    await ask(resp, ['MEMORY', 'PURGE'])
+    // Buffers are freed in the background.
+    await pause(POLL_MS)
+    await ask(resp, ['MEMORY', 'PURGE'])
+    return await number('INFO', 'memory')
+  }
+  const usage = (kind: string) => number('MEMORY', 'USAGE', `{${QUEUE}}:${kind}:${jobs[0]?.id}`)
   await queue.addMany(jobs)
   await work(queue)
-  const peak = await grown()
-  const record = await number('MEMORY', 'USAGE', `{${QUEUE}}:job:${jobs[0]?.id}`)
+  const [record, idKey, peak] = [await usage('job'), await usage('id'), await used()]
   if ((await number('DBSIZE')) <= 2 * count)
     throw new Error('ids have expired before they were weighed')
   const result = JSON.stringify(RESULT).length
-  tell(context, 'a record with a UUID, beside its result', 'B', record - result, most(300))
-  tell(context, 'used_memory for it and the key of its id', 'B', peak / count - result)
-  for (let i = 0; i < EXPIRY_POLLS && (await number('DBSIZE')) > 1; i += 1) await pause(POLL_MS)
   tell(
     context,
-    'of that, still used after they expire',
-    '%',
-    (100 * (await grown())) / peak,
-    most(10),
+    'MEMORY USAGE of a record with a UUID, beside its result',
+    'B',
+    record - result,
+    most(300),
+  )
+  tell(context, 'MEMORY USAGE of the key of its id', 'B', idKey)
+  for (let i = 0; i < EXPIRY_POLLS && (await number('DBSIZE')) > 1; i += 1) await pause(POLL_MS)
+  const freed = (peak - (await used())) / count
+  tell(
+    context,
+    'used_memory that returns as both expire',
+    'B',
+    freed,
+    least(FREED_PART_MIN * (record + idKey)),
   )
 }
 
