@@ -22,7 +22,7 @@ import { medianOf, ratios } from './statistics.ts'
 const MILLION = 1_000_000
 const MIB = 2 ** 20
 const RECORDS = 10_000
-const REMEMBER_MS = 15_000
+const REMEMBER_MS = 25_000
 const EXPIRY_POLLS = 60
 const POLL_MS = 500
 /** MEMORY USAGE is an estimate. */
