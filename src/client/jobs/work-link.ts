@@ -99,7 +99,7 @@ export class WorkLink {
       broke: reason => this.#broke(address, reason),
     })
     for (const attempt of this.#held.values()) this.#unsent.add(attempt)
-    this.#flush({ ...this.#open, held: [...this.#held.keys()], resumes: this.#wasReady })
+    this.#flush({ ...this.#open, keys: [], held: [...this.#held.keys()], resumes: this.#wasReady })
   }
 
   #received(address: string, frame: JobServiceWorkResponse): void {

@@ -545,7 +545,7 @@ func (*NewJob_Every) isNewJob_When() {}
 // The settings of a queue. In a request, each may be unset.
 type QueueSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long a dead worker's jobs wait for another; at least 100 ms. Default: 30 s.
+	// How long a dead worker's jobs wait for another. Default: 30 s.
 	Lease *durationpb.Duration `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	// A job that fails this often becomes a dead letter; 0: never. Default: 5.
 	MaxDeliveries *uint32 `protobuf:"varint,2,opt,name=max_deliveries,json=maxDeliveries,proto3,oneof" json:"max_deliveries,omitempty"`

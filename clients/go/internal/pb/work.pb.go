@@ -124,7 +124,9 @@ type WorkOpen struct {
 	// The tokens from earlier calls of this worker that are not confirmed yet. Repeat their outcomes right away.
 	Held []string `protobuf:"bytes,6,rep,name=held,proto3" json:"held,omitempty"`
 	// An earlier call was `ready`. The settings are then applied only to a queue that has been deleted.
-	Resumes       bool `protobuf:"varint,7,opt,name=resumes,proto3" json:"resumes,omitempty"`
+	Resumes bool `protobuf:"varint,7,opt,name=resumes,proto3" json:"resumes,omitempty"`
+	// For names that are not UTF-8: the key of each queue. `queues` then only labels them.
+	Keys          [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -206,6 +208,13 @@ func (x *WorkOpen) GetResumes() bool {
 		return x.Resumes
 	}
 	return false
+}
+
+func (x *WorkOpen) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // How far a job has come.
@@ -519,7 +528,8 @@ type LeasedJob struct {
 	Delivery uint32 `protobuf:"varint,6,opt,name=delivery,proto3" json:"delivery,omitempty"`
 	// Whether its result is wanted.
 	KeepResult bool `protobuf:"varint,7,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"`
-	// The other fields of its entry, such as `order` and a trace context; at most 64.
+	// The other fields of its entry, such as `order` and a trace context; at most 64. An `id` that is not UTF-8 is
+	// repeated here.
 	Fields        []*Field `protobuf:"bytes,8,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -676,7 +686,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
 	"\bprogress\x18\x03 \x03(\v2\x18.slotcast.v1.JobProgressR\bprogress\x123\n" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
-	"\x05drain\x18\x05 \x01(\bR\x05drain\"\xd8\x01\n" +
+	"\x05drain\x18\x05 \x01(\bR\x05drain\"\xec\x01\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -684,7 +694,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\vconcurrency\x18\x04 \x01(\rR\vconcurrency\x126\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12\x12\n" +
 	"\x04held\x18\x06 \x03(\tR\x04held\x12\x18\n" +
-	"\aresumes\x18\a \x01(\bR\aresumes\"9\n" +
+	"\aresumes\x18\a \x01(\bR\aresumes\x12\x12\n" +
+	"\x04keys\x18\b \x03(\fR\x04keys\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xe6\x01\n" +

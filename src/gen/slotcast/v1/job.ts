@@ -187,7 +187,7 @@ export interface NewJob {
 
 /** The settings of a queue. In a request, each may be unset. */
 export interface QueueSettings {
-  /** How long a dead worker's jobs wait for another; at least 100 ms. Default: 30 s. */
+  /** How long a dead worker's jobs wait for another. Default: 30 s. */
   lease:
     | Duration
     | undefined;

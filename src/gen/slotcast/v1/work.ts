@@ -54,6 +54,8 @@ export interface WorkOpen {
   held: string[];
   /** An earlier call was `ready`. The settings are then applied only to a queue that has been deleted. */
   resumes: boolean;
+  /** For names that are not UTF-8: the key of each queue. `queues` then only labels them. */
+  keys: Buffer[];
 }
 
 /** How far a job has come. */
@@ -125,7 +127,10 @@ export interface LeasedJob {
   delivery: number;
   /** Whether its result is wanted. */
   keepResult: boolean;
-  /** The other fields of its entry, such as `order` and a trace context; at most 64. */
+  /**
+   * The other fields of its entry, such as `order` and a trace context; at most 64. An `id` that is not UTF-8 is
+   * repeated here.
+   */
   fields: Field[];
 }
 
@@ -275,7 +280,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
 };
 
 function createBaseWorkOpen(): WorkOpen {
-  return { queues: [], group: "", worker: "", concurrency: 0, settings: undefined, held: [], resumes: false };
+  return { queues: [], group: "", worker: "", concurrency: 0, settings: undefined, held: [], resumes: false, keys: [] };
 }
 
 export const WorkOpen: MessageFns<WorkOpen> = {
@@ -300,6 +305,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.resumes !== false) {
       writer.uint32(56).bool(message.resumes);
+    }
+    for (const v of message.keys) {
+      writer.uint32(66).bytes(v!);
     }
     return writer;
   },
@@ -373,6 +381,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.resumes = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.keys.push(Buffer.from(reader.bytes()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -394,6 +410,7 @@ export const WorkOpen: MessageFns<WorkOpen> = {
       settings: isSet(object.settings) ? QueueSettings.fromJSON(object.settings) : undefined,
       held: globalThis.Array.isArray(object?.held) ? object.held.map((e: any) => globalThis.String(e)) : [],
       resumes: isSet(object.resumes) ? globalThis.Boolean(object.resumes) : false,
+      keys: globalThis.Array.isArray(object?.keys) ? object.keys.map((e: any) => Buffer.from(bytesFromBase64(e))) : [],
     };
   },
 
@@ -420,6 +437,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.resumes !== false) {
       obj.resumes = message.resumes;
     }
+    if (message.keys?.length) {
+      obj.keys = message.keys.map((e) => base64FromBytes(e));
+    }
     return obj;
   },
 
@@ -437,6 +457,7 @@ export const WorkOpen: MessageFns<WorkOpen> = {
       : undefined;
     message.held = object.held?.map((e) => e) || [];
     message.resumes = object.resumes ?? false;
+    message.keys = object.keys?.map((e) => e) || [];
     return message;
   },
 };

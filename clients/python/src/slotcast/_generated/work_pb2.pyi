@@ -23,7 +23,7 @@ class JobServiceWorkRequest(_message.Message):
     def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -31,6 +31,7 @@ class WorkOpen(_message.Message):
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     HELD_FIELD_NUMBER: _ClassVar[int]
     RESUMES_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -38,7 +39,8 @@ class WorkOpen(_message.Message):
     settings: _job_pb2.QueueSettings
     held: _containers.RepeatedScalarFieldContainer[str]
     resumes: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ...) -> None: ...
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class JobProgress(_message.Message):
     __slots__ = ("token", "value")
