@@ -19,6 +19,7 @@ import {
 } from '@grpc/grpc-js'
 import type { Argv } from '../src/base/argv.ts'
 import { Faults } from '../src/base/faults.ts'
+import { LEVELS } from '../src/base/level.ts'
 import { Metrics } from '../src/base/metrics.ts'
 import { ByteBudget } from '../src/broker/sessions/byte-budget.ts'
 import { OUTPUT_LIMITS } from '../src/broker/sessions/output-limits.ts'
@@ -59,7 +60,13 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   readonly received = new ByteBudget('too much was sent', Number.POSITIVE_INFINITY)
   readonly settings = { outputLimits: OUTPUT_LIMITS, unreadMax: Number.POSITIVE_INFINITY }
   readonly faults = new Faults({ clock: systemClock, logger: quiet, metrics: new Metrics() })
-  readonly #view = { epoch: 1, clusterId: '', nodes: new Map(), shards: new Map() }
+  readonly #view = {
+    epoch: 1,
+    level: LEVELS.max,
+    clusterId: '',
+    nodes: new Map(),
+    shards: new Map(),
+  }
 
   readonly self = { id: 1, mode: 'cluster' } as const
   readonly access = openAccess
