@@ -40,6 +40,7 @@ class FakeNode:
 
     def __init__(self) -> None:
         self.address = ""
+        self.topology_delay = 0
         self.outcomes: list[Outcome | grpc.StatusCode | None] = []
         self.calls: list[Call] = []
         self.requests: list[ConsumeRequest] = []
@@ -62,6 +63,7 @@ class FakeNode:
         return items()
 
     async def topology(self, request: bytes, context: Any) -> bytes:
+        await asyncio.sleep(self.topology_delay)
         return b""
 
     async def session(self, frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
@@ -92,12 +94,13 @@ class FakeNode:
 
 
 @contextlib.asynccontextmanager
-async def fake_node(host: str = "127.0.0.1", port: int = 0) -> AsyncIterator[FakeNode]:
+async def fake_node(host: str = "127.0.0.1", port: int = 0, **job_service: Any) -> AsyncIterator[FakeNode]:
     server, node = grpc.aio.server(), FakeNode()
     services: dict[str, Any] = {
         "ClusterService": {"GetTopology": grpc.unary_unary_rpc_method_handler(node.topology)},
         "CommandService": {"Session": grpc.stream_stream_rpc_method_handler(node.session)},
         "GroupService": {"Consume": grpc.stream_stream_rpc_method_handler(node.consume)},
+        "JobService": job_service,
     }
     server.add_generic_rpc_handlers(
         [grpc.method_handlers_generic_handler(f"slotcast.v1.{name}", methods) for name, methods in services.items()]
