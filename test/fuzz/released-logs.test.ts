@@ -141,9 +141,11 @@ describe('a log of 0.1', { skip: first === null && NO_EARLIER_BUILD }, () => {
 
 for (const release of releasesFrom(RELEASE_0_2)) {
   const build = await released(release)
-  describe(`a log of ${release.name}`, { skip: build === null && NO_EARLIER_BUILD }, () =>
-    testLogs(release, build as ReleasedBuild),
-  )
+  describe(`a log of ${release.name}`, { skip: build === null && NO_EARLIER_BUILD }, () => {
+    testLogs(release, build as ReleasedBuild)
+    test('with scripts that store the errors for the options of jobs', () =>
+      storeErrors(new ReleasedLog(build, release.level, 64 * MIB)))
+  })
 }
 
 function storeErrors(log: ReleasedLog): void {
@@ -191,8 +193,6 @@ function testLogs(release: Build, build: ReleasedBuild): void {
       if (IS_FULL || RELEASES.some(earlier => earlier.level === level))
         playRandom(level, newLog(level), level >= 5)
   })
-
-  test('with scripts that store the errors for the options of jobs', () => storeErrors(newLog()))
 
   test('with fractional and huge numbers that scripts pass to commands', () => {
     const log = newLog()

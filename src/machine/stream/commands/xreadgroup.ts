@@ -211,10 +211,19 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
   if ((args.peeks || args.withLease) && at.level < JOBS_LEVEL) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
-  return args.peeks ? peek(sources, args, at) : readAll(state, sources, args, at)
+  return args.peeks ? peek(state, sources, args, at) : readAll(state, sources, args, at)
 }
 
-function peek(sources: readonly Source[], args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
+function peek(
+  state: Keyspace,
+  sources: readonly Source[],
+  args: XreadgroupArgs,
+  at: ApplyContext,
+): Reply | Wait {
+  // The alarm that woke it may have gone by a clock that is ahead of this entry's time.
+  const tasks = new TaskBudget()
+  for (const { key, stream, group } of sources)
+    trimAndReschedule(stepOn(state, key, stream, at, tasks), group)
   const ready = sources.filter(source => mayDeliver(source, args.consumer, at))
   if (ready.length > 0)
     return { kind: 'pairs', items: ready.flatMap(({ key }) => [keyReply(key), array([])]) }
