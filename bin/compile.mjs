@@ -23,7 +23,7 @@ const KEPT_MS = 7 * 24 * 60 * 60 * 1000
 
 /**
  * @param isCtl only `slotcast ctl` is compiled
- * @returns paths from the root of the checkout: the compiled main file, what was read, and the written code
+ * @returns paths from the root of the checkout: the compiled main file, what was read, and what was written
  * @throws if a source does not compile, or `directory` cannot be written
  */
 export async function compile(directory, isCtl) {
@@ -67,8 +67,7 @@ export async function compile(directory, isCtl) {
   return {
     main: outputs.find(path => metafile.outputs[path].entryPoint === 'src/main.ts'),
     inputs: ['bin/compile.mjs', ...consoleInputs, ...files],
-    // Each start checks these, and runs without the source maps.
-    outputs: outputs.filter(path => !path.endsWith('.map')),
+    outputs,
   }
 }
 

@@ -6,7 +6,7 @@ import { parseMs } from './values.ts'
 const BY: Flag = ['--by <kind>', 'what <job> is (default: id)', ['id', 'entry', 'schedule']]
 
 export const JOB_SECTION: Section = {
-  load: async () => (await import('./commands/job-commands.ts')).JOB_COMMANDS,
+  load: async () => (await import('./commands/keyed-commands.ts')).KEYED_COMMANDS,
   rows: [
     [
       'jobs <queue> [state]',

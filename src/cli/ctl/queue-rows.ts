@@ -43,7 +43,7 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./commands/tail.ts')).TAIL_COMMANDS,
+    load: async () => (await import('./commands/keyed-commands.ts')).KEYED_COMMANDS,
     rows: [
       [
         'tail <stream>',
@@ -57,11 +57,6 @@ export const QUEUE_SECTIONS: readonly Section[] = [
         ['-f, --follow', 'wait for new entries until Ctrl-C (default)'],
         ['--no-follow', 'stop at the last entry'],
       ],
-    ],
-  },
-  {
-    load: async () => (await import('./commands/add.ts')).ADD_COMMANDS,
-    rows: [
       [
         'add <stream> [fields...]',
         `append an entry, or one for each line of standard input
@@ -74,11 +69,6 @@ Examples:
         ['--field <name>', 'each line is the value of this field, instead of a JSON object'],
         ['--no-create', 'fail if the stream does not exist'],
       ],
-    ],
-  },
-  {
-    load: async () => (await import('./commands/delivery-commands.ts')).DELIVERY_COMMANDS,
-    rows: [
       ['group <stream> <group>', 'the settings of a group, and how many entries are in each state'],
       [
         'pending <stream> <group>',
@@ -100,11 +90,6 @@ Examples:
         'redeliver dead letters to their group',
         ['--count <n>', 'only the oldest n (default: all)'],
       ],
-    ],
-  },
-  {
-    load: async () => (await import('./commands/remedy-commands.ts')).REMEDY_COMMANDS,
-    rows: [
       [
         'nack <stream> <group> [ids...]',
         'return pending entries to the group, so that other workers receive them\n\nThe last delivery does not count as a failure (XNACK SILENT).\n\nExample: slotcast ctl nack orders billing --consumer worker-7',
