@@ -30,8 +30,8 @@ const UNWRITTEN_BEYOND = 4
 
 /** Share of the pieces that may be read at once. */
 const UNFORESEEN_MAX = 1 / 1_000
-/** Scripts, transactions and the tasks of leases may read what no forecast sees. */
-const INEXACT: readonly Part[] = ['scripts', 'pairs', 'anyone', 'jobs']
+/** Scripts, transactions and the tasks of leases and work queues may read what no forecast sees. */
+const INEXACT: readonly Part[] = ['scripts', 'pairs', 'anyone', 'jobs', 'job-service']
 /** The checks cannot know the size of an extent before a state has named it. */
 const LARGEST_AT_FIRST = 1024
 

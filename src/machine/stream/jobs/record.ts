@@ -1,6 +1,7 @@
 // The record of a job with an `id`: its place, its progress and its outcome. It is the string `{queue}:job:ID`.
 //
-//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 5 (NUMBERS), text x 4 (TEXTS)
+//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 2 (NUMBERS), time x 3, text x 4
+//   time   := signed ms since the ID's time, plus 1 unless negative; 0: unknown
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
 
@@ -13,13 +14,15 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import type { AnyValue } from '../../keys/value-types.ts'
 import { contentFrom, Text } from '../../string/text.ts'
 import { companionOf } from '../delivery/companions.ts'
+import { TIME_MAX } from '../delivery/recurrence.ts'
 import type { StreamId } from '../stream-id.ts'
 import { RESULT_BYTES_MAX } from './format.ts'
 
 const MARK = 0x4a
 /** By their numbers in records. The first three are streams. */
 const PLACES = ['queue', 'later', 'dead', 'done'] as const
-const NUMBERS = ['rememberMs', 'addedAt', 'startedAt', 'endedAt', 'deliveries'] as const
+const NUMBERS = ['rememberMs', 'deliveries'] as const
+const TIMES = ['addedAt', 'startedAt', 'endedAt'] as const
 const TEXTS = ['worker', 'progress', 'result', 'error'] as const
 const RECORD_BYTES_MAX = RESULT_BYTES_MAX + 4096
 
@@ -27,7 +30,9 @@ export type JobPlace = { readonly place: (typeof PLACES)[number]; readonly entry
 
 /** Texts are latin1. What is not known is 0 or empty. The `error` of a finished job says why it has no result. */
 export type JobRecord = JobPlace &
-  Readonly<Record<(typeof NUMBERS)[number], number> & Record<(typeof TEXTS)[number], string>>
+  Readonly<
+    Record<(typeof NUMBERS | typeof TIMES)[number], number> & Record<(typeof TEXTS)[number], string>
+  >
 
 export const UNSTARTED = {
   ...{ startedAt: 0, endedAt: 0, deliveries: 0 },
@@ -51,14 +56,15 @@ export function decodeRecord(queue: string, value: AnyValue | null): JobRecord |
   if (reader.u8() !== MARK || reader.count() !== queue.length) return null
   const place = PLACES[reader.u8()]
   if (place === undefined) return null
+  const entryId = readId(reader)
   const record: JobRecord = {
     place,
-    entryId: readId(reader),
+    entryId,
     rememberMs: reader.count(),
-    addedAt: reader.count(),
-    startedAt: reader.count(),
-    endedAt: reader.count(),
     deliveries: reader.count(),
+    addedAt: readTime(reader, entryId),
+    startedAt: readTime(reader, entryId),
+    endedAt: readTime(reader, entryId),
     worker: reader.latin1(),
     progress: reader.latin1(),
     result: reader.latin1(),
@@ -66,6 +72,15 @@ export function decodeRecord(queue: string, value: AnyValue | null): JobRecord |
   }
   const fits = record.rememberMs > 0 && record.rememberMs <= limits.durationMsMax
   return reader.flaw === null && fits ? record : null
+}
+
+function readTime(reader: Reader, { ms }: StreamId): Ms {
+  const since = Number(reader.signed())
+  return since === 0 ? 0 : clamped(clamped(ms) + since - Number(since > 0))
+}
+
+function clamped(time: number | bigint): Ms {
+  return Math.max(0, Math.min(Number(time), TIME_MAX))
 }
 
 export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
@@ -89,6 +104,10 @@ export function writeRecord(
   writer.u8(PLACES.indexOf(record.place))
   writeId(writer, record.entryId)
   for (const name of NUMBERS) writer.varint(record[name])
+  for (const name of TIMES) {
+    const since = clamped(record[name]) - clamped(record.entryId.ms)
+    writer.signed(record[name] === 0 ? 0 : since + Number(since >= 0))
+  }
   for (const name of TEXTS) writer.latin1(record[name])
   const key = recordKeyOf(queue, id) as string
   const content = contentFrom(writer.view(0, writer.length), 0, writer.length)
