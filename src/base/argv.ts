@@ -58,18 +58,24 @@ export class Argv {
 
   /** Replaces the arguments by `args`. */
   assign(args: readonly (string | Uint8Array)[]): void {
-    const parts: Uint8Array[] = [Buffer.from(`*${args.length}\r\n`, 'latin1')]
-    let position = (parts[0] as Uint8Array).length
+    const head = `*${args.length}\r\n`
+    let position = head.length
     this.reset(args.length)
     for (const word of args) {
-      const bytes = typeof word === 'string' ? Buffer.from(word, 'utf8') : word
-      const head = Buffer.from(`$${bytes.length}\r\n`, 'latin1')
-      parts.push(head, bytes, CRLF)
-      position += head.length
-      this.push(position, position + bytes.length)
-      position += bytes.length + CRLF.length
+      const length = typeof word === 'string' ? Buffer.byteLength(word) : word.length
+      position += String(length).length + 3
+      this.push(position, position + length)
+      position += length + 2
     }
-    this.buffer = Buffer.concat(parts, position)
+    const buffer = Buffer.allocUnsafe(position)
+    let at = writeAscii(buffer, 0, head)
+    for (const [i, word] of args.entries()) {
+      at = writeAscii(buffer, at, `$${this.length(i)}\r\n`)
+      if (typeof word === 'string') buffer.write(word, at)
+      else buffer.set(word, at)
+      at = writeAscii(buffer, this.to(i), '\r\n')
+    }
+    this.buffer = buffer
     this.start = 0
     this.end = position
   }
@@ -171,7 +177,11 @@ export class Argv {
 }
 
 const EMPTY = Buffer.alloc(0)
-const CRLF = Buffer.from('\r\n', 'latin1')
+/** @returns the position after it */
+function writeAscii(buffer: Buffer, at: number, text: string): number {
+  for (let i = 0; i < text.length; i += 1) buffer[at + i] = text.charCodeAt(i)
+  return at + text.length
+}
 
 /** Converts an ASCII capital to lower case. */
 export function lowerByte(byte: number): number {

@@ -167,6 +167,7 @@ export class Writer {
   /** Length and bytes of a text with one character per byte, such as a key. */
   latin1(value: string): void {
     this.varint(value.length)
+    if (value === '') return
     this.#reserve(value.length)
     this.#length += this.#buffer.write(value, this.#length, 'latin1')
   }
@@ -341,6 +342,6 @@ export class Reader {
   latin1(): string {
     const count = this.count()
     const from = this.#take(count)
-    return from < 0 ? '' : this.#bytes.latin1Slice(from, from + count)
+    return from < 0 || count === 0 ? '' : this.#bytes.latin1Slice(from, from + count)
   }
 }

@@ -23,7 +23,10 @@ function bufferOf(bytes: Uint8Array): Buffer {
 
 /** The words of `argv` from `first` on. */
 export function fieldsOf({ buffer, bounds, count }: Argv, first: number): EntryFields {
-  return { bytes: buffer, bounds: Array.from(bounds.subarray(first * 2, count * 2)) }
+  // `Array.from` is slow on a typed array.
+  const own: number[] = []
+  for (let i = first * 2; i < count * 2; i += 1) own.push(bounds[i] as number)
+  return { bytes: buffer, bounds: own }
 }
 
 /** The position in `bounds` of the value of the first field called `name` (latin1), or -1. */

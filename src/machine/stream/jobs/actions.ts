@@ -30,10 +30,10 @@ import {
   decodeRecord,
   idKeyOf,
   type JobPlace,
+  newRecord,
   readRecord,
   recordKeyOf,
   setText,
-  UNSTARTED,
   writeRecord,
 } from './record.ts'
 
@@ -66,8 +66,8 @@ export function addOnce(state: Keyspace, job: NewJob, now: Ms, append: () => Rep
   // Programs were free to use this name before there were records. Their key stays, and the job gets none.
   const before = state.peek(recordKey)
   if (before === null || decodeRecord(key, before) !== null) {
-    const record = { ...UNSTARTED, ...place, rememberMs, addedAt: now }
-    writeRecord(state, key, id, record, Math.max(now, dueAt ?? now))
+    const record = newRecord(place, rememberMs, now)
+    writeRecord(state, key, recordKey, record, Math.max(now, dueAt ?? now))
   }
   return array([text(name), ZERO])
 }

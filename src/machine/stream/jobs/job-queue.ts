@@ -14,7 +14,7 @@ import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
 import { type JobState, jobIdOf, WORKERS } from './format.ts'
-import { type JobPlace, type JobRecord, readRecord, UNSTARTED } from './record.ts'
+import { type JobPlace, type JobRecord, newRecord, readRecord } from './record.ts'
 
 /** An `id` as latin1 text, or the place of an entry. */
 export type JobSelector = string | JobPlace
@@ -92,7 +92,7 @@ export class JobQueue {
     const record = named?.place === wanted && equalIds(named.entryId, entryId) ? named : null
     if (standing === null && record?.place !== 'done') return null
     const addedAt = place === 'dead' || entryId.ms > TIME_MAX ? 0 : Number(entryId.ms)
-    const known = record ?? { ...UNSTARTED, place, entryId, addedAt }
+    const known = record ?? newRecord({ place, entryId }, 0, addedAt)
     return {
       ...known,
       id,

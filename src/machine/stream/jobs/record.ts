@@ -1,6 +1,6 @@
 // The record of a job with an `id`: its place, its progress and its outcome. It is the string `{queue}:job:ID`.
 //
-//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 2 (NUMBERS), time x 3, text x 4
+//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 2, time x 3, text x 4    (as in `JobRecord`)
 //   time   := signed ms since the ID's time, plus 1 unless negative; 0: unknown
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
@@ -21,23 +21,41 @@ import { RESULT_BYTES_MAX } from './format.ts'
 const MARK = 0x4a
 /** By their numbers in records. The first three are streams. */
 const PLACES = ['queue', 'later', 'dead', 'done'] as const
-const NUMBERS = ['rememberMs', 'deliveries'] as const
-const TIMES = ['addedAt', 'startedAt', 'endedAt'] as const
-const TEXTS = ['worker', 'progress', 'result', 'error'] as const
 const RECORD_BYTES_MAX = RESULT_BYTES_MAX + 4096
 
 export type JobPlace = { readonly place: (typeof PLACES)[number]; readonly entryId: StreamId }
 
 /** Texts are latin1. What is not known is 0 or empty. The `error` of a finished job says why it has no result. */
-export type JobRecord = JobPlace &
-  Readonly<
-    Record<(typeof NUMBERS | typeof TIMES)[number], number> & Record<(typeof TEXTS)[number], string>
-  >
+export type JobRecord = {
+  place: JobPlace['place']
+  entryId: StreamId
+  readonly rememberMs: Ms
+  deliveries: number
+  readonly addedAt: Ms
+  startedAt: Ms
+  endedAt: Ms
+  worker: string
+  progress: string
+  result: string
+  error: string
+}
 
-export const UNSTARTED = {
-  ...{ startedAt: 0, endedAt: 0, deliveries: 0 },
-  ...{ worker: '', progress: '', result: '', error: '' },
-} as const
+/** That of a job which has not started. */
+export function newRecord({ place, entryId }: JobPlace, rememberMs: Ms, addedAt: Ms): JobRecord {
+  return {
+    place,
+    entryId,
+    rememberMs,
+    deliveries: 0,
+    addedAt,
+    startedAt: 0,
+    endedAt: 0,
+    worker: '',
+    progress: '',
+    result: '',
+    error: '',
+  }
+}
 
 export function recordKeyOf(queue: string, id: string): string | null {
   return companionOf(queue, `job:${id}`)
@@ -90,29 +108,37 @@ export function readRecord(state: Keyspace, queue: string, id: string): JobRecor
 
 const writer = new Writer()
 
-/** @param from when its time to live begins */
+/** @param key its own @param from when its time to live begins */
 export function writeRecord(
   state: Keyspace,
   queue: string,
-  id: string,
+  key: string,
   record: JobRecord,
   from: Ms,
 ): void {
+  const { entryId, place } = record
   writer.clear()
   writer.u8(MARK)
   writer.varint(queue.length)
-  writer.u8(PLACES.indexOf(record.place))
-  writeId(writer, record.entryId)
-  for (const name of NUMBERS) writer.varint(record[name])
-  for (const name of TIMES) {
-    const since = clamped(record[name]) - clamped(record.entryId.ms)
-    writer.signed(record[name] === 0 ? 0 : since + Number(since >= 0))
-  }
-  for (const name of TEXTS) writer.latin1(record[name])
-  const key = recordKeyOf(queue, id) as string
+  writer.u8(PLACES.indexOf(place))
+  writeId(writer, entryId)
+  writer.varint(record.rememberMs)
+  writer.varint(record.deliveries)
+  writeTime(record.addedAt, entryId)
+  writeTime(record.startedAt, entryId)
+  writeTime(record.endedAt, entryId)
+  writer.latin1(record.worker)
+  writer.latin1(record.progress)
+  writer.latin1(record.result)
+  writer.latin1(record.error)
   const content = contentFrom(writer.view(0, writer.length), 0, writer.length)
   setText(state, key, new Text(content), from + record.rememberMs)
-  state.wake(key)
+  if (place === 'done' || place === 'dead') state.wake(key)
+}
+
+function writeTime(time: Ms, { ms }: StreamId): void {
+  const since = clamped(time) - clamped(ms)
+  writer.signed(time === 0 ? 0 : since + Number(since >= 0))
 }
 
 export function setText(state: Keyspace, key: string, value: Text, expiry: Ms): void {

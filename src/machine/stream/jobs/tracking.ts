@@ -11,7 +11,14 @@ import { PENDING_COUNT } from '../groups/pending.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import { queueStateOf } from './queue-state.ts'
-import { type JobPlace, type JobRecord, readRecord, UNSTARTED, writeRecord } from './record.ts'
+import {
+  decodeRecord,
+  type JobPlace,
+  type JobRecord,
+  newRecord,
+  recordKeyOf,
+  writeRecord,
+} from './record.ts'
 
 /** Latin1 text. `error` says why there is no result. */
 export type JobResult = Pick<JobRecord, 'result' | 'error'>
@@ -32,13 +39,16 @@ function update(
   { state, key, at }: DeliveryStep,
   entry: EntryFields,
   { place, entryId }: JobPlace,
-  change: (record: JobRecord) => Partial<JobRecord>,
+  change: (record: JobRecord) => void,
   from: Ms = at.now,
 ): void {
   const id = jobIdOf(entry)
-  const record = readRecord(state, key, id)
-  if (record?.place === place && equalIds(record.entryId, entryId))
-    writeRecord(state, key, id, { ...record, ...change(record) }, Math.max(from, at.now))
+  const recordKey = id === '' ? null : recordKeyOf(key, id)
+  if (recordKey === null) return
+  const record = decodeRecord(key, state.peek(recordKey))
+  if (record?.place !== place || !equalIds(record.entryId, entryId)) return
+  change(record)
+  writeRecord(state, key, recordKey, record, Math.max(from, at.now))
 }
 
 /** A delayed job or a dead letter has become the entry `entryId` of the queue. */
@@ -49,7 +59,12 @@ export function noteArrival(
   entryId: StreamId,
 ): void {
   if (step.at.level >= JOBS_LEVEL)
-    update(step, entry, from, () => ({ ...UNSTARTED, place: 'queue', entryId }))
+    update(step, entry, from, record =>
+      Object.assign(
+        record,
+        newRecord({ place: 'queue', entryId }, record.rememberMs, record.addedAt),
+      ),
+    )
 }
 
 /** To be called before a renewal, with the cursor of `group` on the entry. */
@@ -66,8 +81,9 @@ export function noteProgress(
   from?: Ms,
 ): void {
   const entry = hasJobs(step, group) ? step.stream.get(entryId) : null
-  const change = (record: JobRecord): Partial<JobRecord> =>
-    spares(step, progress.length - record.progress.length) ? { progress } : {}
+  const change = (record: JobRecord): void => {
+    if (spares(step, progress.length - record.progress.length)) record.progress = progress
+  }
   if (entry !== null) update(step, entry, { place: 'queue', entryId }, change, from)
 }
 
@@ -80,11 +96,11 @@ export function noteDeath(
   attempt: DeliveryAttempt,
 ): void {
   if (!hasJobs(step, group) || !group.pending.seek(entry.id)) return
-  update(step, entry, { place: 'queue', entryId: entry.id }, () => ({
-    ...endOf(step, group, entry.id, attempt),
-    place: 'dead',
-    entryId: letterId,
-  }))
+  update(step, entry, { place: 'queue', entryId: entry.id }, record => {
+    noteEnd(step, group, record, attempt)
+    record.place = 'dead'
+    record.entryId = letterId
+  })
 }
 
 /** The job under the cursor of `group` is about to be acknowledged. */
@@ -96,29 +112,29 @@ export function noteDone(
 ): void {
   const entry = step.stream.get(entryId)
   if (entry !== null)
-    update(step, entry, { place: 'queue', entryId }, () => {
+    update(step, entry, { place: 'queue', entryId }, record => {
       const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
       const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
       const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, error)
-      return { ...endOf(step, group, entryId, attempt), place: 'done', result }
+      noteEnd(step, group, record, attempt)
+      record.place = 'done'
+      record.result = result
     })
   queueStateOf(step.stream).noteDone(entryId)
 }
 
-function endOf(
+function noteEnd(
   step: DeliveryStep,
   group: Group,
-  id: StreamId,
+  record: JobRecord,
   { consumer, reason }: DeliveryAttempt,
-): Partial<JobRecord> {
+): void {
   const hasRoom = spares(step, consumer.length + reason.length)
-  return {
-    startedAt: queueStateOf(step.stream).startedAt(group, id),
-    endedAt: step.at.now,
-    deliveries: Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER),
-    worker: hasRoom ? consumer : '',
-    error: hasRoom || reason === '' ? reason : NO_MEMORY.error,
-  }
+  record.startedAt = queueStateOf(step.stream).startedAt(group, record.entryId)
+  record.endedAt = step.at.now
+  record.deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
+  record.worker = hasRoom ? consumer : ''
+  record.error = hasRoom || reason === '' ? reason : NO_MEMORY.error
 }
 
 /** Takes memory for what a queue can drain without. */

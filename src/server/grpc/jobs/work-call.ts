@@ -1,14 +1,11 @@
 // One JobService.Work: carries frames between a worker and its session (broker/jobs/work).
 
 import { status as codes } from '@grpc/grpc-js'
+import { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { NodeFrame, Outcome, WorkClient } from '../../../broker/jobs/work/frames.ts'
 import type { WorkSession } from '../../../broker/jobs/work/work-session.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
-import {
-  type JobOutcome,
-  type JobServiceWorkRequest,
-  JobServiceWorkResponse,
-} from '../../../gen/slotcast/v1/work.ts'
+import type { JobOutcome, JobServiceWorkRequest } from '../../../gen/slotcast/v1/work.ts'
 import { prefixed } from '../../../grpc/grpc-message.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
@@ -16,10 +13,14 @@ import type { BrokerPort } from '../../broker-port.ts'
 import type { ServerCall } from '../call.ts'
 import type { ClientStream } from '../client-stream.ts'
 import { statusOf } from '../status.ts'
-import { durationOrNone, msOf, settingsOf } from './messages.ts'
+import { writeFrame } from './frame-writer.ts'
+import { msOf, settingsOf } from './messages.ts'
 
 /** The call is not read while so many bytes of outcomes are on their way. */
 const OUTCOME_BYTES_MAX = 2 * 1024 * 1024
+
+/** Each frame is copied at once. */
+const writer = new ProtobufWriter()
 
 export class WorkCall implements ClientStream, SessionClient, WorkClient {
   readonly #call: ServerCall<JobServiceWorkRequest, unknown>
@@ -83,8 +84,7 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
   }
 
   send(frame: NodeFrame): void {
-    const message = { ...frame, ping: durationOrNone(frame.pingMs) }
-    const bytes = prefixed(JobServiceWorkResponse.encode(message).finish())
+    const bytes = prefixed(writeFrame(writer, frame))
     if (!this.#call.writePrefixed(bytes)) this.#unreadBytes += bytes.length
     // Reading on would call the session.
     if (this.#isPaused) setImmediate(() => this.flush())
