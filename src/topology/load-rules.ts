@@ -26,7 +26,7 @@ export const beginLoad: Rule<'BEGIN-LOAD'> = (map, { name, isExclusive }, at) =>
     if (state !== 'open') return `load ${id} is still ${state}`
     if (flaw !== '') return `${BROKEN_LOAD.text(id)}, and must be aborted first: ${flaw}`
     if (running.name !== name || running.isExclusive !== isExclusive)
-      return `load ${id} (${running.name}) is open: end or abort it first`
+      return `load ${id} (${running.name}) is open: wait for it, or end or abort it`
     return { map: map.with({ load: { ...running, attempt: attempt + 1 } }), id }
   }
   if (map.moves.size > 0 || openRequests(map).length > 0 || map.rebalance?.movesSlots === true)

@@ -47,8 +47,6 @@ export type Forecast = {
   readonly sizes: Map<Slot, Size>
   /** Of the keys that stay as they are. */
   readonly keptNames: string[]
-  /** These are named last, or the `id` keys of one queue would hide all others. */
-  readonly keptCompanions: string[]
   /** How many of the restored keys are streams that have never had an entry, in the backup and in the target. */
   blanks: number
   /** How many streams come back under their own names, where no live one is overwritten. */
@@ -73,7 +71,6 @@ const newForecast = (): Forecast => ({
   counts: { ...NO_COUNTS },
   sizes: new Map(),
   keptNames: [],
-  keptCompanions: [],
   blanks: 0,
   lostStreams: 0,
   obstacles: [],
@@ -89,9 +86,11 @@ export async function forecastsOf(
   terms: ForecastTerms,
 ): Promise<Map<Slot, Forecast>> {
   const forecasts = new Map<Slot, Forecast>()
-  const named = { keptNames: 0, keptCompanions: 0 }
+  let named = 0
   for await (const key of keys) {
     const { record, name, fate } = key
+    // The ids and records of jobs outlive a deleted queue. Nothing is missing if they are still there.
+    if (fate === 'kept' && key.parent !== null && !(record.value instanceof Stream)) continue
     const forecast = getOrMake(forecasts, record.slot, newForecast)
     const note = (texts: string[], text: string | null | undefined): void => {
       if (text && texts.length < OBSTACLES_MAX) texts.push(`${spelled(record.key)}: ${text}`)
@@ -101,9 +100,8 @@ export async function forecastsOf(
     forecast.counts.mergedEntries += key.entries ?? 0
     forecast.counts[fate] += 1
     if (fate === 'kept') {
-      const list = key.parent === null ? 'keptNames' : 'keptCompanions'
-      named[list] += 1
-      if (named[list] <= KEPT_NAMED_MAX) forecast[list].push(spelled(name))
+      named += 1
+      if (named <= KEPT_NAMED_MAX) forecast.keptNames.push(spelled(name))
       continue
     }
     if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
@@ -127,13 +125,11 @@ export function totalOf(
         total.counts[name as keyof Counts] += count
       for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
       for (const name of each.keptNames) total.keptNames.push(name)
-      for (const name of each.keptCompanions) total.keptCompanions.push(name)
       total.blanks += each.blanks
       total.lostStreams += each.lostStreams
       for (const text of each.warnings) total.warnings.push(text)
       for (const text of each.obstacles) total.obstacles.push(text)
     }
-  for (const name of total.keptCompanions) total.keptNames.push(name)
   total.keptNames.splice(KEPT_NAMED_MAX)
   total.obstacles.splice(OBSTACLES_MAX)
   total.warnings.splice(OBSTACLES_MAX)

@@ -164,11 +164,11 @@ export const QUEUES: Cases = {
     assert.match((await rig.restore('--keys', 'q', '--at', time)).warnings[0], /loss stay out/)
   },
 
-  async 'the ids of a queue do not hide other keys that are left out'(rig) {
+  async 'the ids that a queue still has do not count as left out'(rig) {
     await rig.lines('XADD q * data 1', ...upTo(30).map(n => `SET {q}:id:${n} 1`), 'RPUSH {q}list a')
     await rig.backUp()
     const { stdout } = await command('restore', rig.store, ...rig.address, '--keys', '*')
-    assert.match(stdout, /32 keys \(q, \{q\}list, .*backup find/)
+    assert.match(stdout, / 2 keys \(q, \{q\}list\).*backup find/)
   },
 
   async 'a queue brings its ids, also if all its jobs are delayed'(rig) {
