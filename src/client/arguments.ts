@@ -7,6 +7,7 @@ import type { Word } from './session/call.ts'
 
 const UTF8_BYTES_A_UNIT = 3
 const NUMBER_BYTES_MAX = 24
+const LONE_SURROGATE = /\p{Surrogate}/u
 
 /**
  * For callers without a type checker: `undefined` would be stored as text, and an object has no bytes.
@@ -43,13 +44,18 @@ export function checkList(streams: readonly string[]): void {
 /** @throws UsageError unless `value` is absent, or a whole number from `least` on */
 export function checkWhole(name: string, value: number | undefined, least = 0): void {
   if (value !== undefined && !(Number.isSafeInteger(value) && value >= least))
-    throw new UsageError(`${name} must be a whole number of at least ${least}, not ${value}`)
+    throw new UsageError(
+      `${name} must be a whole number of at least ${least}, not ${typeof value === 'string' ? `the text '${value}'` : value}`,
+    )
 }
 
 /** @throws UsageError unless `value` is absent, or has some text */
 export function checkText(name: string, value: string | undefined): void {
   if (value !== undefined && (typeof value !== 'string' || value === ''))
     throw new UsageError(`${name} must be a string that is not empty`)
+  // UTF-8 would turn different names into the same one.
+  if (value !== undefined && LONE_SURROGATE.test(value))
+    throw new UsageError(`${name} has half of a surrogate pair, which is not valid Unicode`)
 }
 
 /** @throws UsageError unless `value` is absent, or a boolean */

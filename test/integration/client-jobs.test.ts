@@ -81,7 +81,16 @@ describe('many jobs, and their results', TOGETHER, () => {
     Array.from({ length }, (_, data) => ({ data, ...(data % 2 && { id: `${data}` }) }))
 
   test('addMany waits for room, and keeps the order for a user without scripts', async t => {
-    await client.command('ACL', 'SETUSER', 'adder', 'on', '>pw', '~bulk*', '+xadd', '+cluster|shards')
+    await client.command(
+      'ACL',
+      'SETUSER',
+      'adder',
+      'on',
+      '>pw',
+      '~bulk*',
+      '+xadd',
+      '+cluster|shards',
+    )
     const own = await connect(url.replace('//', '//adder:pw@'), {
       connectMs: 30_000,
       maxQueued: 20,
@@ -196,6 +205,8 @@ describe('wrong options', TOGETHER, () => {
       [1, { every: 1_000 }, /options of every/],
       [1, { id: 'a', every }, /cannot have an id/],
       [1, { id: '' }, /id must be a string/],
+      [1, { id: '\ud800' }, /id has half of a surrogate pair/],
+      [1, { timeoutMs: '5' }, /not the text '5'/],
       [undefined, {}, /undefined, not JSON/],
       [cycle, {}, /circular/],
       [1n, {}, /BigInt/],
