@@ -21,7 +21,7 @@ Any node answers commands without keys. Commands with keys go to the leader of t
 /** Commands that Redis does not have. `COMMAND DOCS` gives them a version all the same, because clients parse it. */
 const ORIGINS: readonly (readonly [RegExp, string])[] = [
   [
-    /^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings|storage)|acl\|quota|cluster\|(readmit|recovery))$/,
+    /^((slotcast|xjob)\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings|storage)|acl\|quota|cluster\|(readmit|recovery))$/,
     'Slotcast',
   ],
   [/^(script\|show|delifeq)$/, 'Valkey'],

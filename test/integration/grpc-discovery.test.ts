@@ -32,6 +32,7 @@ for (const name of [
   'Command',
   'Group',
   'Hash',
+  'Job',
   'Key',
   'List',
   'PubSub',

@@ -9,7 +9,10 @@ import { run, SLOTCAST } from './ctl-process.ts'
 test('a command at the wrong level points to the real one', async () => {
   for (const [typed, meant] of [
     ['status', '`slotcast ctl status` or `slotcast migrate status`'],
-    ['ctl pause orders billing', '`slotcast ctl configure <stream> <group> --pause`'],
+    [
+      'ctl pause orders billing',
+      '`slotcast ctl configure <stream> <group> --pause` or `slotcast ctl configure-queue <queue> --pause`',
+    ],
     ['backup --json restore backups --yes', '`slotcast restore`'],
     ['ctl backup now', '`slotcast backup now`'],
     ['ctl helth', 'health'],

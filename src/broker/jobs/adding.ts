@@ -31,9 +31,7 @@ export type NewJob = {
   readonly order?: string | undefined
   readonly delayMs?: Ms | undefined
   readonly at?: Ms | undefined
-  readonly every?:
-    | { readonly name: Word; readonly rule: string }
-    | undefined
+  readonly every?: { readonly name: Word; readonly rule: string } | undefined
   readonly skipIfWaiting?: boolean | undefined
   readonly timeoutMs?: Ms | undefined
   readonly keepResult?: boolean | undefined

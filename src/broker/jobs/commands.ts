@@ -38,7 +38,9 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
 
 /** Whether the same command may succeed later. */
 export function isTransient({ text }: ErrorReply): boolean {
-  return clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text) || OLDER_BUILD.test(text)
+  return (
+    clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text) || OLDER_BUILD.test(text)
+  )
 }
 
 /** Whether the error comes from a change of the leader, or from the way to it. */

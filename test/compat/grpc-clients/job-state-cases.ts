@@ -65,7 +65,10 @@ export const STATE_CASES = {
   },
 
   async 'addMany keeps the order, and tells duplicates'({ program, admin, queue }) {
-    const jobs = Array.from({ length: 1_100 }, (_, n) => ({ data: n, ...(n % 2 && { id: `${n}` }) }))
+    const jobs = Array.from({ length: 1_100 }, (_, n) => ({
+      data: n,
+      ...(n % 2 && { id: `${n}` }),
+    }))
     const added = await program.ask('addMany', queue, { jobs: [...jobs, { data: -1, id: '1' }] })
     assert.partialDeepStrictEqual(added.pop(), { entryId: added[1].entryId, duplicate: true })
     assert.deepEqual(

@@ -21,6 +21,7 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { Client, status as codes, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
+import { LEVELS } from '../../../src/base/level.ts'
 import { NODE_COMMANDS } from '../../../src/broker/commands/table.ts'
 import { CommandIndex } from '../../../src/broker/dispatch/command-index.ts'
 import { FILE_DESCRIPTORS } from '../../../src/gen/descriptors.ts'
@@ -33,7 +34,7 @@ import { until } from '../../support/until.ts'
 import { Rig } from '../broker/rig.ts'
 
 const LOCAL = '127.0.0.1'
-const rig = new Rig({ mode: 'standalone' })
+const rig = new Rig({ mode: 'standalone', level: LEVELS.max })
 const admin = rig.client()
 
 function setUser(name: string, ...rules: string[]): void {
@@ -68,7 +69,14 @@ await new Promise<void>((resolve, reject) => {
   http.open(error => (error === null ? resolve() : reject(error)))
 })
 
+// JobService runs its commands in later turns.
+const turns = setInterval(() => {
+  rig.clock.advance(0)
+  rig.broker.flush()
+}, 5)
+
 after(() => {
+  clearInterval(turns)
   client.close()
   grpc.kill()
   http.close(() => {})
@@ -98,6 +106,12 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
   idempotence: null,
   settings: { timeout: '1' },
   'GroupServiceConfigureRequest.settings': { lease: '1s' },
+  'JobServiceConfigureRequest.settings': { lease: '1s' },
+  held: null,
+  outcomes: null,
+  progress: null,
+  'WorkOpen.settings': { lease: '1s' },
+  'JobServiceAddRequest.jobs': [{ data: Buffer.from('1').toString('base64') }],
   'AdminServiceSetClusterRequest.settings': { replicas: 3 },
   'AdminServiceSetNodeStateRequest.state': 'active',
   'AdminServiceRequestSlotsRequest.nodeId': '',
@@ -159,6 +173,7 @@ for (const service of api) {
     rpcs.push({ path, request, kind: methodKind })
   }
 }
+const WORK = '/slotcast.v1.JobService/Work'
 const SELF = (bytes: Buffer): Buffer => bytes
 
 function basic(name: string, password: string): string {
@@ -182,7 +197,12 @@ function call(rpc: Rpc, authorization?: string): Promise<{ code: codes; text: st
       return
     }
     const stream = open(rpc, authorization)
-    stream.on('data', () => stream.cancel())
+    stream.on('data', bytes => {
+      // A worker is pinged before its first command, and only warned of a quota.
+      const isOverQuota = rpc.path === WORK && `${bytes}`.includes('TRYAGAIN the quota')
+      if (isOverQuota) resolve({ code: codes.RESOURCE_EXHAUSTED, text: '' })
+      if (isOverQuota || rpc.path !== WORK) stream.cancel()
+    })
     stream.on('error', ended as (error: Error) => void)
     if (rpc.kind === 'server_streaming') stream.end()
   })
@@ -226,6 +246,7 @@ test('every RPC needs a login, and a wrong one gets no farther', async () => {
 const IN_BAND = new Set([
   '/slotcast.v1.CommandService/Session',
   '/slotcast.v1.GroupService/Consume',
+  '/slotcast.v1.JobService/Add',
   '/slotcast.v1.PubSubService/Subscribe',
   '/slotcast.v1.PubSubService/PublishBatch',
 ])
@@ -260,7 +281,7 @@ test('streams of commands refuse each command without a right', async () => {
 
 test('calls that stand end when their user is removed', async () => {
   const standing = rpcs.filter(({ kind, path }) => kind !== 'unary' && !path.startsWith('/grpc.h'))
-  assert.equal(standing.length, 6)
+  assert.equal(standing.length, 7)
   for (const rpc of standing) {
     setUser('leaver', 'allkeys', 'allchannels', '+@all')
     const stream = open(rpc, basic('leaver', 'leaver'))

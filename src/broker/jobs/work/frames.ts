@@ -1,7 +1,7 @@
 // What a worker and its node tell each other. work.proto explains the fields.
 
-import { limits } from '../../../base/limits.ts'
 import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
@@ -77,7 +77,10 @@ export function openFault(
 ): ErrorReply | null {
   if (queues.length === 0 || queues.length > QUEUES_MAX || new Set(queues).size < queues.length)
     return fail(`ERR a worker needs 1 to ${QUEUES_MAX} different queues`)
-  if (keys.length > 0 && (keys.length !== queues.length || keys.some(({ length }) => length > limits.keyBytesMax)))
+  if (
+    keys.length > 0 &&
+    (keys.length !== queues.length || keys.some(({ length }) => length > limits.keyBytesMax))
+  )
     return fail('ERR keys needs a key of at most 64 KiB for each queue')
   if ([group, worker].some(name => Buffer.byteLength(name) > ATTEMPT_TEXT_MAX))
     return fail(`ERR the name of a worker or its group has at most ${ATTEMPT_TEXT_MAX} bytes`)
