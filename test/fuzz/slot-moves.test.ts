@@ -290,8 +290,9 @@ class World {
   #flush(shard: FollowedShard): void {
     const [outcome] = shard.apply([wire(['FLUSHALL'])], shard.machine.ownership.stamp)
     if (outcome !== OK) return
-    const companions = shard.visibleTags.flatMap(
-      tag => this.#model.run('KEYS', `{${tag}}*:*`) as string[],
+    // KEYS would leave out those that have expired.
+    const companions = shard.visibleTags.flatMap(tag =>
+      this.#model.machine.keyspace.keysInSlot(slotOfKey(tag), Number.MAX_SAFE_INTEGER),
     )
     this.#model.run('DEL', ...keysOfTags(shard.visibleTags), ...companions)
   }
