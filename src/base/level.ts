@@ -20,6 +20,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'old entries of long streams move from memory to disk',
   'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners, a restore joins streams',
   'jobs have states, results and time limits, and queues keep their settings',
+  'queues have partitions',
 ]
 
 /** The only level of builds that name none. */
@@ -62,6 +63,8 @@ export const JOIN_LEVEL: Level = 10
 export const LATE_ORDER_LEVEL: Level = 10
 /** From this level on jobs have records, and streams the state of a queue (machine/stream/jobs). */
 export const JOBS_LEVEL: Level = 11
+/** From this level on queues may have partitions (machine/stream/jobs/partition-list.ts). */
+export const PARTITIONS_LEVEL: Level = 12
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

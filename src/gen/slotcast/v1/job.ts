@@ -95,7 +95,10 @@ export function jobStateToJSON(object: JobState): string {
 export interface Job {
   /** The `id` that it was added with, if any. */
   id: string;
-  /** Its entry: an ID, after `later:` or `dead:` if it is in such a stream. It changes when the job moves. */
+  /**
+   * Its entry: an ID, after `later:` or `dead:` if it is in such a stream. It changes when the job moves.
+   * In a partitioned queue it ends with `@` and the partition's number.
+   */
   entry: string;
   /** Its state. A schedule is delayed. */
   state: JobState;
@@ -199,11 +202,11 @@ export interface QueueSettings {
   backoff:
     | Backoff
     | undefined;
-  /** How many jobs all workers together begin; empty: no limit, which is the default. */
+  /** How many jobs all workers together begin; empty: no limit, which is the default. Not with partitions. */
   rate:
     | Rate
     | undefined;
-  /** Finished entries are deleted while the stream is longer than this; -1 keeps all. Default: 0. */
+  /** Finished entries are deleted while the stream, or a partition, is longer than this; -1 keeps all. Default: 0. */
   keepFinished?:
     | bigint
     | undefined;
@@ -212,7 +215,21 @@ export interface QueueSettings {
     | Duration
     | undefined;
   /** Whether workers get no jobs. */
-  paused?: boolean | undefined;
+  paused?:
+    | boolean
+    | undefined;
+  /**
+   * Finished entries are kept until they are this old, for replays; zero: not by age. It replaces `keep_finished`,
+   * unless both are given. Only Configure sets it.
+   */
+  retention:
+    | Duration
+    | undefined;
+  /**
+   * Groups beside `workers`, each of which gets every job. Only Configure sets it: missing groups are created at the
+   * oldest entry, and others stay.
+   */
+  groups: string[];
 }
 
 /** The numbers of a queue's jobs. */
@@ -967,6 +984,8 @@ function createBaseQueueSettings(): QueueSettings {
     keepFinished: undefined,
     timeout: undefined,
     paused: undefined,
+    retention: undefined,
+    groups: [],
   };
 }
 
@@ -995,6 +1014,12 @@ export const QueueSettings: MessageFns<QueueSettings> = {
     }
     if (message.paused !== undefined) {
       writer.uint32(56).bool(message.paused);
+    }
+    if (message.retention !== undefined) {
+      Duration.encode(message.retention, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.groups) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -1068,6 +1093,22 @@ export const QueueSettings: MessageFns<QueueSettings> = {
             message.paused = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.retention = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.groups.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1097,6 +1138,8 @@ export const QueueSettings: MessageFns<QueueSettings> = {
         : undefined,
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
       paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : undefined,
+      retention: isSet(object.retention) ? Duration.fromJSON(object.retention) : undefined,
+      groups: globalThis.Array.isArray(object?.groups) ? object.groups.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -1123,6 +1166,12 @@ export const QueueSettings: MessageFns<QueueSettings> = {
     if (message.paused !== undefined) {
       obj.paused = message.paused;
     }
+    if (message.retention !== undefined) {
+      obj.retention = Duration.toJSON(message.retention);
+    }
+    if (message.groups?.length) {
+      obj.groups = message.groups;
+    }
     return obj;
   },
 
@@ -1146,6 +1195,10 @@ export const QueueSettings: MessageFns<QueueSettings> = {
       ? Duration.fromPartial(object.timeout)
       : undefined;
     message.paused = object.paused ?? undefined;
+    message.retention = (object.retention !== undefined && object.retention !== null)
+      ? Duration.fromPartial(object.retention)
+      : undefined;
+    message.groups = object.groups?.map((e) => e) || [];
     return message;
   },
 };

@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Duration } from "../../google/protobuf/duration.ts";
+import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import {
   Job,
   JobCounts,
@@ -162,7 +163,11 @@ export interface JobServiceConfigureRequest {
   /** The queue's name. */
   queue: string;
   /** Unset ones stay as they are. */
-  settings: QueueSettings | undefined;
+  settings:
+    | QueueSettings
+    | undefined;
+  /** Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue. */
+  partitions?: number | undefined;
 }
 
 /** Response message for JobService.Configure. */
@@ -173,6 +178,8 @@ export interface JobServiceConfigureResponse {
 export interface JobServiceDescribeRequest {
   /** The queue's name. */
   queue: string;
+  /** Succeed although some partitions do not answer. They then have an `error`, and are left out of the counts. */
+  allowPartial: boolean;
 }
 
 /** Response message for JobService.Describe. */
@@ -182,7 +189,88 @@ export interface JobServiceDescribeResponse {
     | QueueSettings
     | undefined;
   /** All zero for a queue that does not exist. */
-  counts: JobCounts | undefined;
+  counts:
+    | JobCounts
+    | undefined;
+  /** By their numbers; empty if the queue has none. */
+  partitions: QueuePartition[];
+}
+
+/** One partition of a queue. */
+export interface QueuePartition {
+  /** The key of its stream. */
+  key: string;
+  /** Its share of the queue's counts. */
+  counts:
+    | JobCounts
+    | undefined;
+  /** Why it has not answered, if so. */
+  error: string;
+}
+
+/** Request message for JobService.Locate. */
+export interface JobServiceLocateRequest {
+  /** The queue's name. */
+  queue: string;
+  /** As in Configure. */
+  partitions?:
+    | number
+    | undefined;
+  /**
+   * The key of a partition that XADD NOMKSTREAM did not find. It is made again if the queue still has it. If the queue
+   * was deleted and `partitions` is unset, the call fails.
+   */
+  missing: string;
+}
+
+/** Response message for JobService.Locate. */
+export interface JobServiceLocateResponse {
+  /** By their numbers; empty if the queue has no partitions. */
+  keys: string[];
+}
+
+/** Request message for JobService.Redrive. */
+export interface JobServiceRedriveRequest {
+  /** The queue's name. */
+  queue: string;
+  /** `workers` if empty. */
+  group: string;
+  /** At most 1,000; 100 if unset. */
+  count: number;
+}
+
+/** Response message for JobService.Redrive. */
+export interface JobServiceRedriveResponse {
+  /** How many have returned. */
+  count: number;
+}
+
+/** Request message for JobService.Seek. */
+export interface JobServiceSeekRequest {
+  /** The queue's name. */
+  queue: string;
+  /** Required. */
+  group: string;
+  /** The group gets the kept entries that have arrived at this time or later; required. */
+  time: Timestamp | undefined;
+}
+
+/** Response message for JobService.Seek. */
+export interface JobServiceSeekResponse {
+}
+
+/** Request message for JobService.Delete. */
+export interface JobServiceDeleteRequest {
+  /** The queue's name. */
+  queue: string;
+  /** Deletes only this group, which cannot be `workers`. */
+  group?: string | undefined;
+}
+
+/** Response message for JobService.Delete. */
+export interface JobServiceDeleteResponse {
+  /** False if there was nothing to delete. */
+  deleted: boolean;
 }
 
 function createBaseJobServiceAddRequest(): JobServiceAddRequest {
@@ -1347,7 +1435,7 @@ export const JobServiceRemoveResponse: MessageFns<JobServiceRemoveResponse> = {
 };
 
 function createBaseJobServiceConfigureRequest(): JobServiceConfigureRequest {
-  return { queue: "", settings: undefined };
+  return { queue: "", settings: undefined, partitions: undefined };
 }
 
 export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> = {
@@ -1357,6 +1445,9 @@ export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> 
     }
     if (message.settings !== undefined) {
       QueueSettings.encode(message.settings, writer.uint32(18).fork()).join();
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(24).uint32(message.partitions);
     }
     return writer;
   },
@@ -1390,6 +1481,14 @@ export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> 
             message.settings = QueueSettings.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1406,6 +1505,7 @@ export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> 
     return {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       settings: isSet(object.settings) ? QueueSettings.fromJSON(object.settings) : undefined,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
     };
   },
 
@@ -1416,6 +1516,9 @@ export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> 
     }
     if (message.settings !== undefined) {
       obj.settings = QueueSettings.toJSON(message.settings);
+    }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
     }
     return obj;
   },
@@ -1429,6 +1532,7 @@ export const JobServiceConfigureRequest: MessageFns<JobServiceConfigureRequest> 
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? QueueSettings.fromPartial(object.settings)
       : undefined;
+    message.partitions = object.partitions ?? undefined;
     return message;
   },
 };
@@ -1486,13 +1590,16 @@ export const JobServiceConfigureResponse: MessageFns<JobServiceConfigureResponse
 };
 
 function createBaseJobServiceDescribeRequest(): JobServiceDescribeRequest {
-  return { queue: "" };
+  return { queue: "", allowPartial: false };
 }
 
 export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = {
   encode(message: JobServiceDescribeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.queue !== "") {
       writer.uint32(10).string(message.queue);
+    }
+    if (message.allowPartial !== false) {
+      writer.uint32(16).bool(message.allowPartial);
     }
     return writer;
   },
@@ -1518,6 +1625,14 @@ export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = 
             message.queue = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.allowPartial = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1531,13 +1646,23 @@ export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = 
   },
 
   fromJSON(object: any): JobServiceDescribeRequest {
-    return { queue: isSet(object.queue) ? globalThis.String(object.queue) : "" };
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      allowPartial: isSet(object.allowPartial)
+        ? globalThis.Boolean(object.allowPartial)
+        : isSet(object.allow_partial)
+        ? globalThis.Boolean(object.allow_partial)
+        : false,
+    };
   },
 
   toJSON(message: JobServiceDescribeRequest): unknown {
     const obj: any = {};
     if (message.queue !== "") {
       obj.queue = message.queue;
+    }
+    if (message.allowPartial !== false) {
+      obj.allowPartial = message.allowPartial;
     }
     return obj;
   },
@@ -1548,12 +1673,13 @@ export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = 
   fromPartial(object: DeepPartial<JobServiceDescribeRequest>): JobServiceDescribeRequest {
     const message = createBaseJobServiceDescribeRequest();
     message.queue = object.queue ?? "";
+    message.allowPartial = object.allowPartial ?? false;
     return message;
   },
 };
 
 function createBaseJobServiceDescribeResponse(): JobServiceDescribeResponse {
-  return { settings: undefined, counts: undefined };
+  return { settings: undefined, counts: undefined, partitions: [] };
 }
 
 export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> = {
@@ -1563,6 +1689,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     }
     if (message.counts !== undefined) {
       JobCounts.encode(message.counts, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.partitions) {
+      QueuePartition.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1596,6 +1725,14 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
             message.counts = JobCounts.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.partitions.push(QueuePartition.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1612,6 +1749,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     return {
       settings: isSet(object.settings) ? QueueSettings.fromJSON(object.settings) : undefined,
       counts: isSet(object.counts) ? JobCounts.fromJSON(object.counts) : undefined,
+      partitions: globalThis.Array.isArray(object?.partitions)
+        ? object.partitions.map((e: any) => QueuePartition.fromJSON(e))
+        : [],
     };
   },
 
@@ -1622,6 +1762,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     }
     if (message.counts !== undefined) {
       obj.counts = JobCounts.toJSON(message.counts);
+    }
+    if (message.partitions?.length) {
+      obj.partitions = message.partitions.map((e) => QueuePartition.toJSON(e));
     }
     return obj;
   },
@@ -1637,6 +1780,751 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     message.counts = (object.counts !== undefined && object.counts !== null)
       ? JobCounts.fromPartial(object.counts)
       : undefined;
+    message.partitions = object.partitions?.map((e) => QueuePartition.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseQueuePartition(): QueuePartition {
+  return { key: "", counts: undefined, error: "" };
+}
+
+export const QueuePartition: MessageFns<QueuePartition> = {
+  encode(message: QueuePartition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.counts !== undefined) {
+      JobCounts.encode(message.counts, writer.uint32(18).fork()).join();
+    }
+    if (message.error !== "") {
+      writer.uint32(26).string(message.error);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QueuePartition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQueuePartition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.counts = JobCounts.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): QueuePartition {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      counts: isSet(object.counts) ? JobCounts.fromJSON(object.counts) : undefined,
+      error: isSet(object.error) ? globalThis.String(object.error) : "",
+    };
+  },
+
+  toJSON(message: QueuePartition): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.counts !== undefined) {
+      obj.counts = JobCounts.toJSON(message.counts);
+    }
+    if (message.error !== "") {
+      obj.error = message.error;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<QueuePartition>): QueuePartition {
+    return QueuePartition.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<QueuePartition>): QueuePartition {
+    const message = createBaseQueuePartition();
+    message.key = object.key ?? "";
+    message.counts = (object.counts !== undefined && object.counts !== null)
+      ? JobCounts.fromPartial(object.counts)
+      : undefined;
+    message.error = object.error ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceLocateRequest(): JobServiceLocateRequest {
+  return { queue: "", partitions: undefined, missing: "" };
+}
+
+export const JobServiceLocateRequest: MessageFns<JobServiceLocateRequest> = {
+  encode(message: JobServiceLocateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(16).uint32(message.partitions);
+    }
+    if (message.missing !== "") {
+      writer.uint32(26).string(message.missing);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceLocateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceLocateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.missing = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceLocateRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
+      missing: isSet(object.missing) ? globalThis.String(object.missing) : "",
+    };
+  },
+
+  toJSON(message: JobServiceLocateRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    if (message.missing !== "") {
+      obj.missing = message.missing;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceLocateRequest>): JobServiceLocateRequest {
+    return JobServiceLocateRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceLocateRequest>): JobServiceLocateRequest {
+    const message = createBaseJobServiceLocateRequest();
+    message.queue = object.queue ?? "";
+    message.partitions = object.partitions ?? undefined;
+    message.missing = object.missing ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceLocateResponse(): JobServiceLocateResponse {
+  return { keys: [] };
+}
+
+export const JobServiceLocateResponse: MessageFns<JobServiceLocateResponse> = {
+  encode(message: JobServiceLocateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.keys) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceLocateResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceLocateResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.keys.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceLocateResponse {
+    return { keys: globalThis.Array.isArray(object?.keys) ? object.keys.map((e: any) => globalThis.String(e)) : [] };
+  },
+
+  toJSON(message: JobServiceLocateResponse): unknown {
+    const obj: any = {};
+    if (message.keys?.length) {
+      obj.keys = message.keys;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceLocateResponse>): JobServiceLocateResponse {
+    return JobServiceLocateResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceLocateResponse>): JobServiceLocateResponse {
+    const message = createBaseJobServiceLocateResponse();
+    message.keys = object.keys?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseJobServiceRedriveRequest(): JobServiceRedriveRequest {
+  return { queue: "", group: "", count: 0 };
+}
+
+export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
+  encode(message: JobServiceRedriveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.group !== "") {
+      writer.uint32(18).string(message.group);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRedriveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRedriveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRedriveRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+    };
+  },
+
+  toJSON(message: JobServiceRedriveRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRedriveRequest>): JobServiceRedriveRequest {
+    return JobServiceRedriveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRedriveRequest>): JobServiceRedriveRequest {
+    const message = createBaseJobServiceRedriveRequest();
+    message.queue = object.queue ?? "";
+    message.group = object.group ?? "";
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseJobServiceRedriveResponse(): JobServiceRedriveResponse {
+  return { count: 0 };
+}
+
+export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = {
+  encode(message: JobServiceRedriveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRedriveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRedriveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRedriveResponse {
+    return { count: isSet(object.count) ? globalThis.Number(object.count) : 0 };
+  },
+
+  toJSON(message: JobServiceRedriveResponse): unknown {
+    const obj: any = {};
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRedriveResponse>): JobServiceRedriveResponse {
+    return JobServiceRedriveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRedriveResponse>): JobServiceRedriveResponse {
+    const message = createBaseJobServiceRedriveResponse();
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseJobServiceSeekRequest(): JobServiceSeekRequest {
+  return { queue: "", group: "", time: undefined };
+}
+
+export const JobServiceSeekRequest: MessageFns<JobServiceSeekRequest> = {
+  encode(message: JobServiceSeekRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.group !== "") {
+      writer.uint32(18).string(message.group);
+    }
+    if (message.time !== undefined) {
+      Timestamp.encode(message.time, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceSeekRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceSeekRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.time = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceSeekRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
+      time: isSet(object.time) ? fromJsonTimestamp(object.time) : undefined,
+    };
+  },
+
+  toJSON(message: JobServiceSeekRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
+    if (message.time !== undefined) {
+      obj.time = fromTimestamp(message.time).toISOString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceSeekRequest>): JobServiceSeekRequest {
+    return JobServiceSeekRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceSeekRequest>): JobServiceSeekRequest {
+    const message = createBaseJobServiceSeekRequest();
+    message.queue = object.queue ?? "";
+    message.group = object.group ?? "";
+    message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
+    return message;
+  },
+};
+
+function createBaseJobServiceSeekResponse(): JobServiceSeekResponse {
+  return {};
+}
+
+export const JobServiceSeekResponse: MessageFns<JobServiceSeekResponse> = {
+  encode(_: JobServiceSeekResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceSeekResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceSeekResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): JobServiceSeekResponse {
+    return {};
+  },
+
+  toJSON(_: JobServiceSeekResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceSeekResponse>): JobServiceSeekResponse {
+    return JobServiceSeekResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<JobServiceSeekResponse>): JobServiceSeekResponse {
+    const message = createBaseJobServiceSeekResponse();
+    return message;
+  },
+};
+
+function createBaseJobServiceDeleteRequest(): JobServiceDeleteRequest {
+  return { queue: "", group: undefined };
+}
+
+export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
+  encode(message: JobServiceDeleteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.group !== undefined) {
+      writer.uint32(18).string(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceDeleteRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceDeleteRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceDeleteRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      group: isSet(object.group) ? globalThis.String(object.group) : undefined,
+    };
+  },
+
+  toJSON(message: JobServiceDeleteRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.group !== undefined) {
+      obj.group = message.group;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceDeleteRequest>): JobServiceDeleteRequest {
+    return JobServiceDeleteRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceDeleteRequest>): JobServiceDeleteRequest {
+    const message = createBaseJobServiceDeleteRequest();
+    message.queue = object.queue ?? "";
+    message.group = object.group ?? undefined;
+    return message;
+  },
+};
+
+function createBaseJobServiceDeleteResponse(): JobServiceDeleteResponse {
+  return { deleted: false };
+}
+
+export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
+  encode(message: JobServiceDeleteResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deleted !== false) {
+      writer.uint32(8).bool(message.deleted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceDeleteResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceDeleteResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.deleted = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceDeleteResponse {
+    return { deleted: isSet(object.deleted) ? globalThis.Boolean(object.deleted) : false };
+  },
+
+  toJSON(message: JobServiceDeleteResponse): unknown {
+    const obj: any = {};
+    if (message.deleted !== false) {
+      obj.deleted = message.deleted;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceDeleteResponse>): JobServiceDeleteResponse {
+    return JobServiceDeleteResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceDeleteResponse>): JobServiceDeleteResponse {
+    const message = createBaseJobServiceDeleteResponse();
+    message.deleted = object.deleted ?? false;
     return message;
   },
 };
@@ -1644,11 +2532,12 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
 /**
  * Adds, runs and inspects jobs (docs/job-service.md).
  *
- * Any node serves any queue, so no call is redirected. All calls but Work need cluster version 11.
+ * Any node serves any queue, so no call is redirected. All calls but Work need cluster version 11. Partitions and
+ * Delete need version 12.
  */
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
-  /** Adds jobs in their order. */
+  /** Adds jobs. Those for one queue or partition keep their order. */
   add: {
     path: "/slotcast.v1.JobService/Add" as const,
     requestStream: false as const,
@@ -1754,10 +2643,58 @@ export const JobServiceService = {
       Buffer.from(JobServiceDescribeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceDescribeResponse => JobServiceDescribeResponse.decode(value),
   },
+  /** Returns the keys of a queue's partitions, for clients that add by XADD (XJOB PARTITIONS). */
+  locate: {
+    path: "/slotcast.v1.JobService/Locate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceLocateRequest): Buffer =>
+      Buffer.from(JobServiceLocateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceLocateRequest => JobServiceLocateRequest.decode(value),
+    responseSerialize: (value: JobServiceLocateResponse): Buffer =>
+      Buffer.from(JobServiceLocateResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceLocateResponse => JobServiceLocateResponse.decode(value),
+  },
+  /** Returns dead letters to the queue (XGROUP REDRIVE). */
+  redrive: {
+    path: "/slotcast.v1.JobService/Redrive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceRedriveRequest): Buffer =>
+      Buffer.from(JobServiceRedriveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceRedriveRequest => JobServiceRedriveRequest.decode(value),
+    responseSerialize: (value: JobServiceRedriveResponse): Buffer =>
+      Buffer.from(JobServiceRedriveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceRedriveResponse => JobServiceRedriveResponse.decode(value),
+  },
+  /** Lets a group go on from a time, and creates it if it is missing (XGROUP SETID). */
+  seek: {
+    path: "/slotcast.v1.JobService/Seek" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceSeekRequest): Buffer =>
+      Buffer.from(JobServiceSeekRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceSeekRequest => JobServiceSeekRequest.decode(value),
+    responseSerialize: (value: JobServiceSeekResponse): Buffer =>
+      Buffer.from(JobServiceSeekResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceSeekResponse => JobServiceSeekResponse.decode(value),
+  },
+  /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
+  delete: {
+    path: "/slotcast.v1.JobService/Delete" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceDeleteRequest): Buffer =>
+      Buffer.from(JobServiceDeleteRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceDeleteRequest => JobServiceDeleteRequest.decode(value),
+    responseSerialize: (value: JobServiceDeleteResponse): Buffer =>
+      Buffer.from(JobServiceDeleteResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceDeleteResponse => JobServiceDeleteResponse.decode(value),
+  },
 } as const;
 
 export interface JobServiceServer extends UntypedServiceImplementation {
-  /** Adds jobs in their order. */
+  /** Adds jobs. Those for one queue or partition keep their order. */
   add: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
   /** Runs jobs. The call outlasts failovers. After UNAVAILABLE or a broken connection, open another one. */
   work: handleBidiStreamingCall<JobServiceWorkRequest, JobServiceWorkResponse>;
@@ -1775,10 +2712,18 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   configure: handleUnaryCall<JobServiceConfigureRequest, JobServiceConfigureResponse>;
   /** Returns the settings and counts of a queue (XJOB DESCRIBE). */
   describe: handleUnaryCall<JobServiceDescribeRequest, JobServiceDescribeResponse>;
+  /** Returns the keys of a queue's partitions, for clients that add by XADD (XJOB PARTITIONS). */
+  locate: handleUnaryCall<JobServiceLocateRequest, JobServiceLocateResponse>;
+  /** Returns dead letters to the queue (XGROUP REDRIVE). */
+  redrive: handleUnaryCall<JobServiceRedriveRequest, JobServiceRedriveResponse>;
+  /** Lets a group go on from a time, and creates it if it is missing (XGROUP SETID). */
+  seek: handleUnaryCall<JobServiceSeekRequest, JobServiceSeekResponse>;
+  /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
+  delete: handleUnaryCall<JobServiceDeleteRequest, JobServiceDeleteResponse>;
 }
 
 export interface JobServiceClient extends Client {
-  /** Adds jobs in their order. */
+  /** Adds jobs. Those for one queue or partition keep their order. */
   add(
     request: JobServiceAddRequest,
     callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
@@ -1913,6 +2858,70 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceDescribeResponse) => void,
   ): ClientUnaryCall;
+  /** Returns the keys of a queue's partitions, for clients that add by XADD (XJOB PARTITIONS). */
+  locate(
+    request: JobServiceLocateRequest,
+    callback: (error: ServiceError | null, response: JobServiceLocateResponse) => void,
+  ): ClientUnaryCall;
+  locate(
+    request: JobServiceLocateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceLocateResponse) => void,
+  ): ClientUnaryCall;
+  locate(
+    request: JobServiceLocateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceLocateResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns dead letters to the queue (XGROUP REDRIVE). */
+  redrive(
+    request: JobServiceRedriveRequest,
+    callback: (error: ServiceError | null, response: JobServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
+  redrive(
+    request: JobServiceRedriveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
+  redrive(
+    request: JobServiceRedriveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets a group go on from a time, and creates it if it is missing (XGROUP SETID). */
+  seek(
+    request: JobServiceSeekRequest,
+    callback: (error: ServiceError | null, response: JobServiceSeekResponse) => void,
+  ): ClientUnaryCall;
+  seek(
+    request: JobServiceSeekRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceSeekResponse) => void,
+  ): ClientUnaryCall;
+  seek(
+    request: JobServiceSeekRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceSeekResponse) => void,
+  ): ClientUnaryCall;
+  /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
+  delete(
+    request: JobServiceDeleteRequest,
+    callback: (error: ServiceError | null, response: JobServiceDeleteResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: JobServiceDeleteRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceDeleteResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: JobServiceDeleteRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceDeleteResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const JobServiceClient = makeGenericClientConstructor(
@@ -1932,6 +2941,39 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
+
+function toTimestamp(date: Date): Timestamp {
+  const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
+  const nanos = (date.getTime() % 1_000) * 1_000_000;
+  return { seconds, nanos };
+}
+
+function fromTimestamp(t: Timestamp): Date {
+  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
+  millis += (t.nanos || 0) / 1_000_000;
+  return new globalThis.Date(millis);
+}
+
+const timestampFractionRegex = /:\d{2}\.\d+/;
+
+function fromJsonTimestamp(o: any): Timestamp {
+  if (o instanceof globalThis.Date) {
+    return toTimestamp(o);
+  } else if (typeof o === "string") {
+    // Date only keeps milliseconds, and parses longer fractions in an engine-specific way,
+    // so parse the fractional seconds ourselves and give Date only the whole seconds
+    const fraction = timestampFractionRegex.exec(o);
+    if (fraction === null) {
+      return toTimestamp(new globalThis.Date(o));
+    }
+    const fractionNanos = Number(fraction[0].slice(4, 13).padEnd(9, "0"));
+    const wholeSeconds = new globalThis.Date(o.replace(fraction[0], fraction[0].slice(0, 3)));
+    const timestamp = toTimestamp(new globalThis.Date(wholeSeconds.getTime() + Math.trunc(fractionNanos / 1_000_000)));
+    return { ...timestamp, nanos: (timestamp.nanos ?? 0) + (fractionNanos % 1_000_000) };
+  } else {
+    return Timestamp.fromJSON(o);
+  }
+}
 
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;

@@ -56,6 +56,17 @@ export interface WorkOpen {
   resumes: boolean;
   /** For names that are not UTF-8: the key of each queue. `queues` then only labels them. */
   keys: Buffer[];
+  /**
+   * Empty, or the number of partitions of each queue; 0: none or unknown. Without `resumes`, a missing queue is created
+   * with that many, and another number is an error. With it, the worker waits for such a queue. Repeat here what the
+   * node has last sent as `partitions`.
+   */
+  partitions: number[];
+  /**
+   * If the first queue turns out to have partitions, send `partitions` and end the call with `TRYAGAIN`. A worker that
+   * has come to the leader of the name can then choose any node, so that the workers are spread.
+   */
+  relocates: boolean;
 }
 
 /** How far a job has come. */
@@ -105,10 +116,12 @@ export interface JobServiceWorkResponse {
   ping:
     | Duration
     | undefined;
-  /** All queues have their settings. */
+  /** All queues have their settings, except for partitions whose shards are down. */
   ready: boolean;
   /** Lines for the worker's log, such as why it gets no jobs. */
   warnings: string[];
+  /** The number of partitions of each queue, if one differs from what the worker knows. */
+  partitions: number[];
 }
 
 /** One attempt of a job. */
@@ -117,7 +130,7 @@ export interface LeasedJob {
   token: string;
   /** The job's queue. */
   queue: string;
-  /** The ID of its entry. */
+  /** The ID of its entry. In a partitioned queue it ends with `@` and the partition's number. */
   entry: string;
   /** The `id` that it was added with, if any. */
   id: string;
@@ -280,7 +293,18 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
 };
 
 function createBaseWorkOpen(): WorkOpen {
-  return { queues: [], group: "", worker: "", concurrency: 0, settings: undefined, held: [], resumes: false, keys: [] };
+  return {
+    queues: [],
+    group: "",
+    worker: "",
+    concurrency: 0,
+    settings: undefined,
+    held: [],
+    resumes: false,
+    keys: [],
+    partitions: [],
+    relocates: false,
+  };
 }
 
 export const WorkOpen: MessageFns<WorkOpen> = {
@@ -308,6 +332,16 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     for (const v of message.keys) {
       writer.uint32(66).bytes(v!);
+    }
+    if (message.partitions.length !== 0) {
+      writer.uint32(74).fork();
+      for (const v of message.partitions) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.relocates !== false) {
+      writer.uint32(80).bool(message.relocates);
     }
     return writer;
   },
@@ -389,6 +423,32 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.keys.push(Buffer.from(reader.bytes()));
             continue;
           }
+          case 9: {
+            if (tag === 72) {
+              message.partitions.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 74) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.partitions.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.relocates = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -411,6 +471,10 @@ export const WorkOpen: MessageFns<WorkOpen> = {
       held: globalThis.Array.isArray(object?.held) ? object.held.map((e: any) => globalThis.String(e)) : [],
       resumes: isSet(object.resumes) ? globalThis.Boolean(object.resumes) : false,
       keys: globalThis.Array.isArray(object?.keys) ? object.keys.map((e: any) => Buffer.from(bytesFromBase64(e))) : [],
+      partitions: globalThis.Array.isArray(object?.partitions)
+        ? object.partitions.map((e: any) => globalThis.Number(e))
+        : [],
+      relocates: isSet(object.relocates) ? globalThis.Boolean(object.relocates) : false,
     };
   },
 
@@ -440,6 +504,12 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.keys?.length) {
       obj.keys = message.keys.map((e) => base64FromBytes(e));
     }
+    if (message.partitions?.length) {
+      obj.partitions = message.partitions.map((e) => Math.round(e));
+    }
+    if (message.relocates !== false) {
+      obj.relocates = message.relocates;
+    }
     return obj;
   },
 
@@ -458,6 +528,8 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.held = object.held?.map((e) => e) || [];
     message.resumes = object.resumes ?? false;
     message.keys = object.keys?.map((e) => e) || [];
+    message.partitions = object.partitions?.map((e) => e) || [];
+    message.relocates = object.relocates ?? false;
     return message;
   },
 };
@@ -730,7 +802,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
 };
 
 function createBaseJobServiceWorkResponse(): JobServiceWorkResponse {
-  return { confirmed: [], cancelled: [], jobs: [], ping: undefined, ready: false, warnings: [] };
+  return { confirmed: [], cancelled: [], jobs: [], ping: undefined, ready: false, warnings: [], partitions: [] };
 }
 
 export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
@@ -752,6 +824,13 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(50).string(v!);
+    }
+    if (message.partitions.length !== 0) {
+      writer.uint32(58).fork();
+      for (const v of message.partitions) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -817,6 +896,24 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 7: {
+            if (tag === 56) {
+              message.partitions.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 58) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.partitions.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -841,6 +938,9 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
       ping: isSet(object.ping) ? Duration.fromJSON(object.ping) : undefined,
       ready: isSet(object.ready) ? globalThis.Boolean(object.ready) : false,
       warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => globalThis.String(e)) : [],
+      partitions: globalThis.Array.isArray(object?.partitions)
+        ? object.partitions.map((e: any) => globalThis.Number(e))
+        : [],
     };
   },
 
@@ -864,6 +964,9 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     if (message.warnings?.length) {
       obj.warnings = message.warnings;
     }
+    if (message.partitions?.length) {
+      obj.partitions = message.partitions.map((e) => Math.round(e));
+    }
     return obj;
   },
 
@@ -878,6 +981,7 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     message.ping = (object.ping !== undefined && object.ping !== null) ? Duration.fromPartial(object.ping) : undefined;
     message.ready = object.ready ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.partitions = object.partitions?.map((e) => e) || [];
     return message;
   },
 };

@@ -1,0 +1,84 @@
+// The names within a partitioned queue (docs/reference/partitions.md). Names and keys are latin1 text.
+//
+//   key   := queue:index{of<count>.<suffix>}
+//   entry := its name within the partition, @, index
+//
+// The count is part of each key, so a client that remembers a deleted queue cannot add to one with another count.
+
+import { SLOT_COUNT, slotOf, slotOfKey } from './slot.ts'
+
+/** Each backlog keeps up to 8 MiB in memory. */
+export const PARTITIONS_MAX = 64
+export const PARTITIONED_NAME_BYTES_MAX = 1024
+
+const SUFFIX_BYTES = 4
+const LETTERS = 26
+const KEY = /^([^{}]+):(\d\d?)\{of(\d\d?)\.[a-z]{4}\}/
+
+export type Partition = { readonly queue: string; readonly index: number; readonly count: number }
+
+/** For each slot, the number of the first suffix that is in it. */
+let suffixes: Int32Array | null = null
+
+function spell(number: number, letters: Buffer): Buffer {
+  for (let i = 0, rest = number; i < SUFFIX_BYTES; i += 1, rest = Math.floor(rest / LETTERS))
+    letters[i] = 0x61 + (rest % LETTERS)
+  return letters
+}
+
+function suffixIn(slot: number): string {
+  const letters = Buffer.alloc(SUFFIX_BYTES)
+  if (suffixes === null) {
+    suffixes = new Int32Array(SLOT_COUNT).fill(-1)
+    for (let number = 0, left = SLOT_COUNT; left > 0; number += 1) {
+      const found = slotOf(spell(number, letters))
+      if (suffixes[found] !== -1) continue
+      suffixes[found] = number
+      left -= 1
+    }
+  }
+  return spell(suffixes[slot] as number, letters).latin1Slice()
+}
+
+export function canHavePartitions(queue: string): boolean {
+  return queue.length <= PARTITIONED_NAME_BYTES_MAX && /^[^{}]+$/.test(queue)
+}
+
+/** The slots of a queue's partitions are evenly spaced, from that of its name on. */
+export function partitionKeyOf({ queue, index, count }: Partition): string {
+  const slot = (slotOfKey(queue) + Math.floor((index * SLOT_COUNT) / count)) % SLOT_COUNT
+  const prefix = `of${count}.`
+  // A CRC is linear, so the prefix shifts the slots of all suffixes alike.
+  const shift = slotOfKey(prefix + '\0'.repeat(SUFFIX_BYTES))
+  return `${queue}:${index}{${prefix}${suffixIn(slot ^ shift)}}`
+}
+
+export function partitionKeysOf(queue: string, count: number): string[] {
+  return Array.from({ length: count }, (_, index) => partitionKeyOf({ queue, index, count }))
+}
+
+/** The partition that has this key or this companion. `rest` is empty, or such as `:later`. */
+export function partitionOfKey(key: string): (Partition & { readonly rest: string }) | null {
+  const [own, queue = '', index, count] = (key.includes('{of') && KEY.exec(key)) || []
+  if (own === undefined) return null
+  const found = { queue, index: Number(index), count: Number(count), rest: key.slice(own.length) }
+  const isValid =
+    found.index < found.count && found.count <= PARTITIONS_MAX && /^(?::|$)/.test(found.rest)
+  return isValid && partitionKeyOf(found) === own ? found : null
+}
+
+/** The string beside the list of partitions. It has the settings for a partition that must be made again. */
+export function settingsKeyOf(queue: string): string {
+  return `${queue}:settings{${queue}}`
+}
+
+/** IDs repeat across partitions. @param index null: the queue has none */
+export function entryIn(index: number | null, entry: string): string {
+  return index === null || entry === '' ? entry : `${entry}@${index}`
+}
+
+/** The reverse of `entryIn`. */
+export function splitEntry(text: string): { index: number | null; entry: string } {
+  const [, entry = text, index] = /^(.+)@(\d\d?)$/.exec(text) ?? []
+  return { index: index === undefined ? null : Number(index), entry }
+}
