@@ -7,6 +7,7 @@ import { until } from '../../support/until.ts'
 
 const GROUP = 'workers'
 export const HOUR_MS = 3_600_000
+export const NONE = { delayed: 0, waiting: 0, running: 0, done: 0, dead: 0, schedules: 0 }
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
 const PAYLOADS = [
   { to: 'Zoë 🎉 <a&b>', tags: ['"', '\\', '\n\0'], n: -1.5, none: null },

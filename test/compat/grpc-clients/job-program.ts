@@ -3,10 +3,14 @@
 //
 //   JOB      data, id, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
 //   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs
+//   STORED   SETTINGS, paused, retentionMs (0: none), groups (a list)
+//   COUNTS   delayed, waiting, running, done, dead, schedules
 //   STATUS   id, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt, endedAt as
 //            Unix times. What a job lacks is left out, null, '' or 0
 //
-// `work` has `concurrency` and SETTINGS. With `queues` it works on those, of which `queue` is the first. A worker that
+// Each order makes a new handle of its queue, with `partitions` if it has that.
+//
+// `work` has `concurrency`, `group` and SETTINGS. With `queues` it works on those, `queue` being the first. A worker that
 // ends with an error tells `failed {text}`. `add` has `tag`, JOB and `traceparent`, and tells `added {tag, entryId}` or
 // `failed {tag, text}`. The programs of release 0.3 know only these two orders.
 //
@@ -23,10 +27,15 @@
 //   retry, remove   state                 the same, for the first job of that list
 //   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
 //   removeSchedule  name                  true or false
-//   configure       SETTINGS, paused      anything
-//   describe                              {counts: {delayed, waiting, running, done, dead, schedules},
-//                                          settings: SETTINGS with paused, or null}
+//   configure       STORED                anything
+//   describe                              {counts: COUNTS, settings: STORED or null, partitions: [{key, counts}]}
 //   deadLetters                           [{data, reason}]
+//   deadIds         count, after          the IDs of those dead letters
+//   redrive         count                 how many
+//   cancel          entryId               true or false
+//   seek            group, time (Unix)    anything
+//   delete                                true or false
+//   deleteGroup     group                 true or false
 //   close           timeoutMs             anything, once the last worker of `queue` has closed
 //
 // The handler tells `started {queue, id, entryId, delivery, data, traceparent}`, with the job's own queue. Then it follows

@@ -2,11 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { drained, HOUR_MS, soon } from './job-cases.ts'
+import { drained, HOUR_MS, NONE, soon } from './job-cases.ts'
 
 const waitMs = 30_000
 const MIB = 1024 * 1024
-const NONE = { delayed: 0, waiting: 0, running: 0, done: 0, dead: 0, schedules: 0 }
 
 const dataOf = jobs => jobs.map(job => job.data)
 const countsOf = async (program, queue) => (await program.ask('describe', queue)).counts
@@ -26,7 +25,11 @@ export const STATE_CASES = {
     const id = 'für-ann'
     const get = () => program.ask('get', queue, { id })
     assert.equal(await get(), null)
-    assert.deepEqual(await program.ask('describe', queue), { counts: NONE, settings: null })
+    assert.deepEqual(await program.ask('describe', queue), {
+      counts: NONE,
+      settings: null,
+      partitions: [],
+    })
     const data = { progress: { page: 4 }, sleepMs: 4_000, result: ['Zoë <b>', 1.5] }
     await program.add(queue, data, { id, delayMs: HOUR_MS, keepResult: true })
     const delayed = await get()
@@ -168,7 +171,8 @@ export const STATE_CASES = {
     }
     const stored = async () => (await program.ask('describe', queue)).settings
     await program.ask('configure', queue, settings)
-    assert.deepEqual(await stored(), settings)
+    const expected = { ...settings, retentionMs: 0, groups: [] }
+    assert.deepEqual(await stored(), expected)
     await program.add(queue, 1, { id: 'kept' })
     program.work(queue, { maxDeliveries: 7 })
     await soon('the worker has started', async () => (await stored()).maxDeliveries === 7)
@@ -176,7 +180,7 @@ export const STATE_CASES = {
     assert.deepEqual(program.told('started', queue), [])
     await program.ask('configure', queue, { paused: false })
     await program.ask('wait', queue, { id: 'kept', waitMs })
-    assert.deepEqual(await stored(), { ...settings, maxDeliveries: 7, paused: false })
+    assert.deepEqual(await stored(), { ...expected, maxDeliveries: 7, paused: false })
     assert.equal(await admin.streams.length(queue), 1)
   },
 

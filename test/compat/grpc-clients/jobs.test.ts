@@ -10,6 +10,7 @@ import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults, plainJobs } from './job-faults.ts'
+import { PARTITION_CASES } from './job-partition-cases.ts'
 import { JobProgram } from './job-program.ts'
 import { STATE_CASES } from './job-state-cases.ts'
 import { trackedJobs } from './job-tracking.ts'
@@ -44,7 +45,7 @@ test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
           await Promise.all(commands.map(start)),
         ]
         const own = all.map((_, i) => spares.map(round => round[i]))
-        for (const [round, cases] of [CASES, STATE_CASES].entries()) {
+        for (const [round, cases] of [CASES, STATE_CASES, PARTITION_CASES].entries()) {
           const runs = Object.entries(cases).flatMap(([title, run], number) =>
             all.map((program, i) =>
               t.test(`${program.name}: ${title}`, () => {

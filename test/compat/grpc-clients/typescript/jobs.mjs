@@ -15,10 +15,12 @@ const client = await connect(process.argv[2], { ...access, propagator })
 const workers = []
 const postponed = new Set()
 
-function add({ tag, queue, data, traceparent, ...options }) {
+const open = (name, partitions) =>
+  client.queue(name, partitions === undefined ? {} : { partitions })
+
+function add({ tag, queue, partitions, data, traceparent, ...options }) {
   active = traceparent
-  client
-    .queue(queue)
+  open(queue, partitions)
     .add(data, options)
     .then(
       entryId => tell('added', { tag, entryId }),
@@ -44,10 +46,10 @@ async function handle(job) {
   return data?.badResult ? Number.NaN : data?.result
 }
 
-function work({ queue, queues, ...options }) {
+function work({ queue, queues, partitions, ...options }) {
   const worker = queues
     ? client.work(queues, handle, options)
-    : client.queue(queue).work(handle, options)
+    : open(queue, partitions).work(handle, options)
   worker.done.catch(error => tell('failed', { text: String(error) }))
   workers.push({ queue, worker })
 }
@@ -69,14 +71,21 @@ const CALLS = {
   describe: queue => queue.describe(),
   deadLetters: async queue =>
     (await queue.deadLetters()).map(({ data, reason }) => ({ data, reason })),
+  deadIds: async (queue, options) => (await queue.deadLetters(options)).map(({ id }) => id),
+  redrive: (queue, options) => queue.redrive(options),
+  cancel: (queue, { entryId }) => queue.cancel(entryId),
+  seek: (queue, { group, time }) => queue.seek(group, time),
+  delete: queue => queue.delete(),
+  deleteGroup: (queue, { group }) => queue.deleteGroup(group),
   close: ({ name }, options) => workers.findLast(each => each.queue === name).worker.close(options),
 }
 
-function call(verb, { tag, queue, ...values }) {
-  CALLS[verb](client.queue(queue), values).then(
-    value => tell('answered', { tag, value }),
-    error => tell('refused', { tag, text: String(error), why: error.why }),
-  )
+async function call(verb, { tag, queue, partitions, ...values }) {
+  try {
+    tell('answered', { tag, value: await CALLS[verb](open(queue, partitions), values) })
+  } catch (error) {
+    tell('refused', { tag, text: String(error), why: error.why })
+  }
 }
 
 process.on('SIGTERM', () => process.stdin.destroy())
@@ -89,6 +98,6 @@ createInterface(process.stdin).on('line', line => {
   const { do: verb, ...rest } = JSON.parse(line)
   if (verb === 'add') add(rest)
   else if (verb === 'work') work(rest)
-  else call(verb, rest)
+  else void call(verb, rest)
 })
 tell('ready')
