@@ -6,6 +6,7 @@ import type { Contender, Driven, Plan } from './contender.ts'
 import type { HistoryPlan } from './history-plan.ts'
 import { ask, redisBenchmark, xadd } from './redis.ts'
 import type { Row } from './report.ts'
+import type { ScalePlan } from './scale-plan.ts'
 
 export const VALUE_BYTES = 128
 
@@ -16,6 +17,7 @@ export type Context = {
   /** Entries of the stream whose memory, snapshot and restart are measured. */
   readonly entries: number
   readonly history: HistoryPlan
+  readonly scale: ScalePlan
   /** Only to see that it runs. */
   readonly isQuick: boolean
   say(text: string): void

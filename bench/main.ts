@@ -8,6 +8,7 @@ import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
+import { PERCENT_MIN } from './cpu-quota.ts'
 import { HISTORY_PARTS } from './history-plan.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
@@ -31,16 +32,19 @@ import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
 import { packagesPhase } from './phase-packages.ts'
+import { partitionsPhase } from './phase-partitions.ts'
 import { pendingPhase } from './phase-pending.ts'
 import { pubsubPhase } from './phase-pubsub.ts'
 import { listsPhase, readsPhase } from './phase-reads.ts'
 import { latencyPhase, redisPhase } from './phase-redis.ts'
 import { releasePhase } from './phase-release.ts'
+import { scalePhase } from './phase-scale.ts'
 import { startPhase } from './phase-start.ts'
 import { weightPhase } from './phase-weight.ts'
 import { writesPhase } from './phase-writes.ts'
 import { stopAll } from './processes.ts'
 import { holds, machineFacts, printRows, type Row } from './report.ts'
+import { SCALE_ROWS } from './scale-plan.ts'
 
 /** A cold node is slow: the warm-up is long enough for its code to be compiled. */
 const PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 6 }
@@ -49,6 +53,8 @@ const ENTRIES = 1_000_000
 const QUICK_ENTRIES = 200_000
 const HISTORY_GIB = 10
 const QUICK_HISTORY_GIB = 0.05
+const SCALE = { sizes: [3, 6, 12], warmUpSeconds: 3.5 }
+const QUICK_SCALE = { sizes: [3, 6], warmUpSeconds: 0.5 }
 
 type Flags = {
   json?: boolean
@@ -59,6 +65,12 @@ type Flags = {
   historyGib?: number
   historyValueBytes: number
   historyWithout: readonly string[]
+  scaleNodes?: readonly number[]
+  scaleRows: readonly string[]
+  scalePercent: number
+  scaleSeconds?: number
+  scaleWarmUp?: number
+  scaleInFlight: number
 }
 
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
@@ -82,6 +94,8 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   consume: consumePhase,
   jobs: jobsPhase,
   worker: workerPhase,
+  partitions: partitionsPhase,
+  scale: scalePhase,
   bullmq: bullmqPhase,
   pending: pendingPhase,
   due: duePhase,
@@ -113,6 +127,14 @@ function positive(text: string): number {
   return number
 }
 
+function whole(min: number, max: number): (text: string) => number {
+  return text => {
+    const number = Number(text)
+    if (Number.isInteger(number) && number >= min && number <= max) return number
+    throw new InvalidArgumentError(`a whole number from ${min} to ${max}`)
+  }
+}
+
 function flagsOf(): Flags {
   return new Command('npm run bench --')
     .description('our cluster beside Redis, NATS and RabbitMQ, as ratios')
@@ -137,6 +159,18 @@ function flagsOf(): Flags {
       namesOf(HISTORY_PARTS),
       [],
     )
+    .option('--scale-nodes <list>', `sizes of the clusters (default: ${SCALE.sizes})`, text =>
+      text.split(',').map(whole(3, 64)),
+    )
+    .option('--scale-rows <list>', `of ${SCALE_ROWS.join(', ')}`, namesOf(SCALE_ROWS), [])
+    .option('--scale-percent <n>', 'of a core, for each node', whole(PERCENT_MIN, 400), 10)
+    .option('--scale-seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
+    .option(
+      '--scale-warm-up <n>',
+      `seconds for each node, before the quota (default: ${SCALE.warmUpSeconds})`,
+      positive,
+    )
+    .option('--scale-in-flight <n>', 'jobs or commands for each node', whole(1, 4096), 256)
     .option('--json', 'print JSON')
     .parse()
     .opts<Flags>()
@@ -146,6 +180,7 @@ async function main(): Promise<void> {
   const flags = flagsOf()
   const wanted = new Set(flags.only.length === 0 ? NAMES : flags.only)
   const plan = flags.quick === true ? QUICK : PLAN
+  const scale = flags.quick === true ? QUICK_SCALE : SCALE
   const rows: Row[] = []
   const context: Context = {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
@@ -155,6 +190,14 @@ async function main(): Promise<void> {
       gib: flags.historyGib ?? (flags.quick === true ? QUICK_HISTORY_GIB : HISTORY_GIB),
       valueBytes: flags.historyValueBytes,
       parts: HISTORY_PARTS.filter(part => !flags.historyWithout.includes(part)),
+    },
+    scale: {
+      sizes: flags.scaleNodes ?? scale.sizes,
+      rows: SCALE_ROWS.filter(row => flags.scaleRows.length === 0 || flags.scaleRows.includes(row)),
+      percent: flags.scalePercent,
+      seconds: flags.scaleSeconds ?? plan.seconds,
+      warmUpSeconds: flags.scaleWarmUp ?? scale.warmUpSeconds,
+      inFlight: flags.scaleInFlight,
     },
     isQuick: flags.quick === true,
     say: text => process.stderr.write(`  ${text}\n`),

@@ -35,7 +35,11 @@ export class RedisServer {
   }
 
   untilInfoHas(text: string, seconds: number): Promise<void> {
-    const has = async () => (await ask(this.port, ['INFO', 'replication'])).includes(text)
+    return this.untilSays(['INFO', 'replication'], text, seconds)
+  }
+
+  untilSays(args: readonly string[], text: string, seconds: number): Promise<void> {
+    const has = async () => (await ask(this.port, args)).includes(text)
     return this.#service.until(has, seconds)
   }
 
