@@ -8,8 +8,9 @@ import { lowest } from '../lowest.ts'
 import { moveOf } from '../map-queries.ts'
 import { PAUSE_MAX_MS, PIECE_SLOTS_MAX } from '../move-rules.ts'
 import type { Move, ShardRecord, SlotRequest } from '../slot-map.ts'
-import { countSlots, firstSlots, intersect, rangesText, subtract } from '../slot-ranges.ts'
+import { countSlots, firstSlots, intersect, rangesText } from '../slot-ranges.ts'
 import { firstStep, type PlacementStep, type Situation } from './situation.ts'
+import { chooseSlots, crowdedSlots, type Transfer } from './slot-choice.ts'
 
 /** Data of one move, if all slots of its source are equally large. */
 const PIECE_BYTES_MAX = 64 * 1024 * 1024
@@ -75,7 +76,7 @@ export function newShardStep({ map, view, targets, homesOn }: Situation): Placem
   return { command: { kind: 'SHARD', home, avoid: [...view.silent.keys()] }, text, bytes: 0 }
 }
 
-/** Asks for the highest slots of the largest shard to go to the smallest one. */
+/** Asks for slots of the largest shard to go to the smallest one. Once all are even, for those that crowd a shard. */
 export function evenSlotsStep(situation: Situation): PlacementStep | null {
   const { shards } = situation.map
   const source = lowest(shards.values(), shard => [-countSlots(shard.ranges)])
@@ -86,12 +87,21 @@ export function evenSlotsStep(situation: Situation): PlacementStep | null {
     countSlots(target.ranges),
     SLOT_COUNT / shards.size,
   ]
-  if (most - least <= Math.max(1, SLOTS_TOLERANCE * mean)) return null
+  if (most - least <= Math.max(1, SLOTS_TOLERANCE * mean)) {
+    const crowded = crowdedSlots([...shards.values()])
+    return crowded && requestStep(situation, crowded, 'that spreads the partitions of queues')
+  }
   const count = Math.max(1, Math.round(Math.min(most - mean, mean - least)))
-  const ranges = subtract(source.ranges, firstSlots(source.ranges, most - count)).slice(-RANGES_MAX)
+  const ranges = chooseSlots(source.ranges, target.ranges, count, shards.size)
+  return requestStep(situation, { source, target, ranges }, 'it has fewer slots')
+}
+
+function requestStep(situation: Situation, transfer: Transfer, reason: string): PlacementStep {
+  const { source, target } = transfer
+  const ranges = transfer.ranges.slice(-RANGES_MAX)
   return {
     command: { kind: 'REQUEST', ranges, to: target.id, isRebalance: true },
-    text: `move slots ${rangesText(ranges, RANGES_SHOWN)} from shard ${source.id} to shard ${target.id}: it has fewer slots`,
+    text: `move slots ${rangesText(ranges, RANGES_SHOWN)} from shard ${source.id} to shard ${target.id}: ${reason}`,
     bytes: Math.round(bytesPerSlot(situation, source) * countSlots(ranges)),
   }
 }
