@@ -96,6 +96,7 @@ type Job struct {
 	// The `id` that it was added with, if any.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Its entry: an ID, after `later:` or `dead:` if it is in such a stream. It changes when the job moves.
+	// In a partitioned queue it ends with `@` and the partition's number.
 	Entry string `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
 	// Its state. A schedule is delayed.
 	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=slotcast.v1.JobState" json:"state,omitempty"`
@@ -551,14 +552,20 @@ type QueueSettings struct {
 	MaxDeliveries *uint32 `protobuf:"varint,2,opt,name=max_deliveries,json=maxDeliveries,proto3,oneof" json:"max_deliveries,omitempty"`
 	// The wait after a failure. Default: from 1 s to 60 s.
 	Backoff *Backoff `protobuf:"bytes,3,opt,name=backoff,proto3" json:"backoff,omitempty"`
-	// How many jobs all workers together begin; empty: no limit, which is the default.
+	// How many jobs all workers together begin; empty: no limit, which is the default. Not with partitions.
 	Rate *Rate `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`
-	// Finished entries are deleted while the stream is longer than this; -1 keeps all. Default: 0.
+	// Finished entries are deleted while the stream, or a partition, is longer than this; -1 keeps all. Default: 0.
 	KeepFinished *int64 `protobuf:"varint,5,opt,name=keep_finished,json=keepFinished,proto3,oneof" json:"keep_finished,omitempty"`
 	// The time limit of jobs that have none of their own; zero: none, which is the default.
 	Timeout *durationpb.Duration `protobuf:"bytes,6,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Whether workers get no jobs.
-	Paused        *bool `protobuf:"varint,7,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	Paused *bool `protobuf:"varint,7,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	// Finished entries are kept until they are this old, for replays; zero: not by age. It replaces `keep_finished`,
+	// unless both are given. Only Configure sets it.
+	Retention *durationpb.Duration `protobuf:"bytes,8,opt,name=retention,proto3" json:"retention,omitempty"`
+	// Groups beside `workers`, each of which gets every job. Only Configure sets it: missing groups are created at the
+	// oldest entry, and others stay.
+	Groups        []string `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -640,6 +647,20 @@ func (x *QueueSettings) GetPaused() bool {
 		return *x.Paused
 	}
 	return false
+}
+
+func (x *QueueSettings) GetRetention() *durationpb.Duration {
+	if x != nil {
+		return x.Retention
+	}
+	return nil
+}
+
+func (x *QueueSettings) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
 }
 
 // The numbers of a queue's jobs.
@@ -778,7 +799,7 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"keepResult\x12*\n" +
 	"\x06fields\x18\n" +
 	" \x03(\v2\x12.slotcast.v1.FieldR\x06fieldsB\x06\n" +
-	"\x04when\"\xef\x02\n" +
+	"\x04when\"\xc0\x03\n" +
 	"\rQueueSettings\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12*\n" +
 	"\x0emax_deliveries\x18\x02 \x01(\rH\x00R\rmaxDeliveries\x88\x01\x01\x12.\n" +
@@ -786,7 +807,9 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\x04rate\x18\x04 \x01(\v2\x11.slotcast.v1.RateR\x04rate\x12(\n" +
 	"\rkeep_finished\x18\x05 \x01(\x03H\x01R\fkeepFinished\x88\x01\x01\x123\n" +
 	"\atimeout\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x1b\n" +
-	"\x06paused\x18\a \x01(\bH\x02R\x06paused\x88\x01\x01B\x11\n" +
+	"\x06paused\x18\a \x01(\bH\x02R\x06paused\x88\x01\x01\x127\n" +
+	"\tretention\x18\b \x01(\v2\x19.google.protobuf.DurationR\tretention\x12\x16\n" +
+	"\x06groups\x18\t \x03(\tR\x06groupsB\x11\n" +
 	"\x0f_max_deliveriesB\x10\n" +
 	"\x0e_keep_finishedB\t\n" +
 	"\a_paused\"\x9f\x01\n" +
@@ -848,11 +871,12 @@ var file_slotcast_v1_job_proto_depIdxs = []int32{
 	10, // 11: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
 	11, // 12: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
 	7,  // 13: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	7,  // 14: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_proto_init() }

@@ -12,6 +12,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -796,7 +797,9 @@ type JobServiceConfigureRequest struct {
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Unset ones stay as they are.
-	Settings      *QueueSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	Settings *QueueSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	// Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue.
+	Partitions    *uint32 `protobuf:"varint,3,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -845,6 +848,13 @@ func (x *JobServiceConfigureRequest) GetSettings() *QueueSettings {
 	return nil
 }
 
+func (x *JobServiceConfigureRequest) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
+}
+
 // Response message for JobService.Configure.
 type JobServiceConfigureResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -886,7 +896,9 @@ func (*JobServiceConfigureResponse) Descriptor() ([]byte, []int) {
 type JobServiceDescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name.
-	Queue         string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Succeed although some partitions do not answer. They then have an `error`, and are left out of the counts.
+	AllowPartial  bool `protobuf:"varint,2,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -928,13 +940,22 @@ func (x *JobServiceDescribeRequest) GetQueue() string {
 	return ""
 }
 
+func (x *JobServiceDescribeRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // Response message for JobService.Describe.
 type JobServiceDescribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unset until a worker or Configure has set up the queue.
 	Settings *QueueSettings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// All zero for a queue that does not exist.
-	Counts        *JobCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
+	Counts *JobCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
+	// By their numbers; empty if the queue has none.
+	Partitions    []*QueuePartition `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -983,11 +1004,505 @@ func (x *JobServiceDescribeResponse) GetCounts() *JobCounts {
 	return nil
 }
 
+func (x *JobServiceDescribeResponse) GetPartitions() []*QueuePartition {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
+// One partition of a queue.
+type QueuePartition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key of its stream.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Its share of the queue's counts.
+	Counts *JobCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
+	// Why it has not answered, if so.
+	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueuePartition) Reset() {
+	*x = QueuePartition{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueuePartition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueuePartition) ProtoMessage() {}
+
+func (x *QueuePartition) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueuePartition.ProtoReflect.Descriptor instead.
+func (*QueuePartition) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *QueuePartition) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *QueuePartition) GetCounts() *JobCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *QueuePartition) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+// Request message for JobService.Locate.
+type JobServiceLocateRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// As in Configure.
+	Partitions *uint32 `protobuf:"varint,2,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	// The key of a partition that XADD NOMKSTREAM did not find. It is made again if the queue still has it. If the queue
+	// was deleted and `partitions` is unset, the call fails.
+	Missing       string `protobuf:"bytes,3,opt,name=missing,proto3" json:"missing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceLocateRequest) Reset() {
+	*x = JobServiceLocateRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceLocateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceLocateRequest) ProtoMessage() {}
+
+func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceLocateRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceLocateRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *JobServiceLocateRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceLocateRequest) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
+}
+
+func (x *JobServiceLocateRequest) GetMissing() string {
+	if x != nil {
+		return x.Missing
+	}
+	return ""
+}
+
+// Response message for JobService.Locate.
+type JobServiceLocateResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// By their numbers; empty if the queue has no partitions.
+	Keys          []string `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceLocateResponse) Reset() {
+	*x = JobServiceLocateResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceLocateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceLocateResponse) ProtoMessage() {}
+
+func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceLocateResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceLocateResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *JobServiceLocateResponse) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// Request message for JobService.Redrive.
+type JobServiceRedriveRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// `workers` if empty.
+	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	// At most 1,000; 100 if unset.
+	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRedriveRequest) Reset() {
+	*x = JobServiceRedriveRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRedriveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRedriveRequest) ProtoMessage() {}
+
+func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRedriveRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceRedriveRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *JobServiceRedriveRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceRedriveRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *JobServiceRedriveRequest) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// Response message for JobService.Redrive.
+type JobServiceRedriveResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many have returned.
+	Count         uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRedriveResponse) Reset() {
+	*x = JobServiceRedriveResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRedriveResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRedriveResponse) ProtoMessage() {}
+
+func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRedriveResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceRedriveResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *JobServiceRedriveResponse) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// Request message for JobService.Seek.
+type JobServiceSeekRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Required.
+	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	// The group gets the kept entries that have arrived at this time or later; required.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceSeekRequest) Reset() {
+	*x = JobServiceSeekRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceSeekRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceSeekRequest) ProtoMessage() {}
+
+func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceSeekRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceSeekRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *JobServiceSeekRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceSeekRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *JobServiceSeekRequest) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+// Response message for JobService.Seek.
+type JobServiceSeekResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceSeekResponse) Reset() {
+	*x = JobServiceSeekResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceSeekResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceSeekResponse) ProtoMessage() {}
+
+func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceSeekResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceSeekResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
+}
+
+// Request message for JobService.Delete.
+type JobServiceDeleteRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Deletes only this group, which cannot be `workers`.
+	Group         *string `protobuf:"bytes,2,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceDeleteRequest) Reset() {
+	*x = JobServiceDeleteRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceDeleteRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceDeleteRequest) ProtoMessage() {}
+
+func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceDeleteRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceDeleteRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *JobServiceDeleteRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceDeleteRequest) GetGroup() string {
+	if x != nil && x.Group != nil {
+		return *x.Group
+	}
+	return ""
+}
+
+// Response message for JobService.Delete.
+type JobServiceDeleteResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if there was nothing to delete.
+	Deleted       bool `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceDeleteResponse) Reset() {
+	*x = JobServiceDeleteResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceDeleteResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceDeleteResponse) ProtoMessage() {}
+
+func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceDeleteResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceDeleteResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *JobServiceDeleteResponse) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 var File_slotcast_v1_job_service_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\xbf\x01\n" +
+	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\xbf\x01\n" +
 	"\x14JobServiceAddRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x13.slotcast.v1.NewJobR\x04jobs\x125\n" +
@@ -1030,16 +1545,54 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\bR\aremoved\"j\n" +
+	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x9e\x01\n" +
 	"\x1aJobServiceConfigureRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\"\x1d\n" +
-	"\x1bJobServiceConfigureResponse\"1\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12#\n" +
+	"\n" +
+	"partitions\x18\x03 \x01(\rH\x00R\n" +
+	"partitions\x88\x01\x01B\r\n" +
+	"\v_partitions\"\x1d\n" +
+	"\x1bJobServiceConfigureResponse\"V\n" +
 	"\x19JobServiceDescribeRequest\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\"\x84\x01\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12#\n" +
+	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\xc1\x01\n" +
 	"\x1aJobServiceDescribeResponse\x126\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12.\n" +
-	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts2\x87\x06\n" +
+	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts\x12;\n" +
+	"\n" +
+	"partitions\x18\x03 \x03(\v2\x1b.slotcast.v1.QueuePartitionR\n" +
+	"partitions\"h\n" +
+	"\x0eQueuePartition\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12.\n" +
+	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"}\n" +
+	"\x17JobServiceLocateRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12#\n" +
+	"\n" +
+	"partitions\x18\x02 \x01(\rH\x00R\n" +
+	"partitions\x88\x01\x01\x12\x18\n" +
+	"\amissing\x18\x03 \x01(\tR\amissingB\r\n" +
+	"\v_partitions\".\n" +
+	"\x18JobServiceLocateResponse\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"\\\n" +
+	"\x18JobServiceRedriveRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"1\n" +
+	"\x19JobServiceRedriveResponse\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\"s\n" +
+	"\x15JobServiceSeekRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x12.\n" +
+	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x18\n" +
+	"\x16JobServiceSeekResponse\"T\n" +
+	"\x17JobServiceDeleteRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x19\n" +
+	"\x05group\x18\x02 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
+	"\x06_group\"4\n" +
+	"\x18JobServiceDeleteResponse\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted2\xe0\b\n" +
 	"\n" +
 	"JobService\x12L\n" +
 	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12S\n" +
@@ -1050,7 +1603,11 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05Retry\x12#.slotcast.v1.JobServiceRetryRequest\x1a$.slotcast.v1.JobServiceRetryResponse\x12U\n" +
 	"\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12^\n" +
 	"\tConfigure\x12'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12[\n" +
-	"\bDescribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a'.slotcast.v1.JobServiceDescribeResponseb\x06proto3"
+	"\bDescribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a'.slotcast.v1.JobServiceDescribeResponse\x12U\n" +
+	"\x06Locate\x12$.slotcast.v1.JobServiceLocateRequest\x1a%.slotcast.v1.JobServiceLocateResponse\x12X\n" +
+	"\aRedrive\x12%.slotcast.v1.JobServiceRedriveRequest\x1a&.slotcast.v1.JobServiceRedriveResponse\x12O\n" +
+	"\x04Seek\x12\".slotcast.v1.JobServiceSeekRequest\x1a#.slotcast.v1.JobServiceSeekResponse\x12U\n" +
+	"\x06Delete\x12$.slotcast.v1.JobServiceDeleteRequest\x1a%.slotcast.v1.JobServiceDeleteResponseb\x06proto3"
 
 var (
 	file_slotcast_v1_job_service_proto_rawDescOnce sync.Once
@@ -1064,7 +1621,7 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceAddRequest)(nil),        // 0: slotcast.v1.JobServiceAddRequest
 	(*JobServiceAddResponse)(nil),       // 1: slotcast.v1.JobServiceAddResponse
@@ -1083,58 +1640,79 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceConfigureResponse)(nil), // 14: slotcast.v1.JobServiceConfigureResponse
 	(*JobServiceDescribeRequest)(nil),   // 15: slotcast.v1.JobServiceDescribeRequest
 	(*JobServiceDescribeResponse)(nil),  // 16: slotcast.v1.JobServiceDescribeResponse
-	(*NewJob)(nil),                      // 17: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),         // 18: google.protobuf.Duration
-	(*Producer)(nil),                    // 19: slotcast.v1.Producer
-	(*Error)(nil),                       // 20: slotcast.v1.Error
-	(*JobSelector)(nil),                 // 21: slotcast.v1.JobSelector
-	(*Job)(nil),                         // 22: slotcast.v1.Job
-	(JobState)(0),                       // 23: slotcast.v1.JobState
-	(*QueueSettings)(nil),               // 24: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),                   // 25: slotcast.v1.JobCounts
-	(*JobServiceWorkRequest)(nil),       // 26: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),      // 27: slotcast.v1.JobServiceWorkResponse
+	(*QueuePartition)(nil),              // 17: slotcast.v1.QueuePartition
+	(*JobServiceLocateRequest)(nil),     // 18: slotcast.v1.JobServiceLocateRequest
+	(*JobServiceLocateResponse)(nil),    // 19: slotcast.v1.JobServiceLocateResponse
+	(*JobServiceRedriveRequest)(nil),    // 20: slotcast.v1.JobServiceRedriveRequest
+	(*JobServiceRedriveResponse)(nil),   // 21: slotcast.v1.JobServiceRedriveResponse
+	(*JobServiceSeekRequest)(nil),       // 22: slotcast.v1.JobServiceSeekRequest
+	(*JobServiceSeekResponse)(nil),      // 23: slotcast.v1.JobServiceSeekResponse
+	(*JobServiceDeleteRequest)(nil),     // 24: slotcast.v1.JobServiceDeleteRequest
+	(*JobServiceDeleteResponse)(nil),    // 25: slotcast.v1.JobServiceDeleteResponse
+	(*NewJob)(nil),                      // 26: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),         // 27: google.protobuf.Duration
+	(*Producer)(nil),                    // 28: slotcast.v1.Producer
+	(*Error)(nil),                       // 29: slotcast.v1.Error
+	(*JobSelector)(nil),                 // 30: slotcast.v1.JobSelector
+	(*Job)(nil),                         // 31: slotcast.v1.Job
+	(JobState)(0),                       // 32: slotcast.v1.JobState
+	(*QueueSettings)(nil),               // 33: slotcast.v1.QueueSettings
+	(*JobCounts)(nil),                   // 34: slotcast.v1.JobCounts
+	(*timestamppb.Timestamp)(nil),       // 35: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),       // 36: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),      // 37: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	17, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	18, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	19, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	26, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	27, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	28, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	20, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	21, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	22, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	18, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	22, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	23, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	22, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
-	21, // 11: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	21, // 12: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	24, // 13: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	24, // 14: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	25, // 15: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	0,  // 16: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	26, // 17: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 18: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 19: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 20: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	9,  // 21: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	11, // 22: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	13, // 23: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	15, // 24: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	1,  // 25: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	27, // 26: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 27: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 28: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 29: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	10, // 30: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	12, // 31: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	14, // 32: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	16, // 33: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	25, // [25:34] is the sub-list for method output_type
-	16, // [16:25] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	29, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	30, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	31, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	27, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	31, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	32, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	31, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	30, // 11: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	30, // 12: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	33, // 13: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	33, // 14: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	34, // 15: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	17, // 16: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	34, // 17: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	35, // 18: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 19: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	36, // 20: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 21: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 22: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 23: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	9,  // 24: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	11, // 25: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	13, // 26: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	15, // 27: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	18, // 28: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	20, // 29: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	22, // 30: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	24, // 31: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 32: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	37, // 33: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 34: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 35: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 36: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	10, // 37: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	12, // 38: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	14, // 39: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	16, // 40: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	19, // 41: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	21, // 42: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	23, // 43: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	25, // 44: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	32, // [32:45] is the sub-list for method output_type
+	19, // [19:32] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -1150,13 +1728,16 @@ func file_slotcast_v1_job_service_proto_init() {
 		(*JobServiceListRequest_State)(nil),
 		(*JobServiceListRequest_Schedules)(nil),
 	}
+	file_slotcast_v1_job_service_proto_msgTypes[13].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[18].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -126,7 +126,14 @@ type WorkOpen struct {
 	// An earlier call was `ready`. The settings are then applied only to a queue that has been deleted.
 	Resumes bool `protobuf:"varint,7,opt,name=resumes,proto3" json:"resumes,omitempty"`
 	// For names that are not UTF-8: the key of each queue. `queues` then only labels them.
-	Keys          [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Empty, or the number of partitions of each queue; 0: none or unknown. Without `resumes`, a missing queue is created
+	// with that many, and another number is an error. With it, the worker waits for such a queue. Repeat here what the
+	// node has last sent as `partitions`.
+	Partitions []uint32 `protobuf:"varint,9,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
+	// If the first queue turns out to have partitions, send `partitions` and end the call with `TRYAGAIN`. A worker that
+	// has come to the leader of the name can then choose any node, so that the workers are spread.
+	Relocates     bool `protobuf:"varint,10,opt,name=relocates,proto3" json:"relocates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -215,6 +222,20 @@ func (x *WorkOpen) GetKeys() [][]byte {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *WorkOpen) GetPartitions() []uint32 {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
+func (x *WorkOpen) GetRelocates() bool {
+	if x != nil {
+		return x.Relocates
+	}
+	return false
 }
 
 // How far a job has come.
@@ -431,10 +452,12 @@ type JobServiceWorkResponse struct {
 	Jobs []*LeasedJob `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// Asks for a heartbeat. If no frame follows within this time, open a new call at another node.
 	Ping *durationpb.Duration `protobuf:"bytes,4,opt,name=ping,proto3" json:"ping,omitempty"`
-	// All queues have their settings.
+	// All queues have their settings, except for partitions whose shards are down.
 	Ready bool `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Lines for the worker's log, such as why it gets no jobs.
-	Warnings      []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The number of partitions of each queue, if one differs from what the worker knows.
+	Partitions    []uint32 `protobuf:"varint,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -511,6 +534,13 @@ func (x *JobServiceWorkResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *JobServiceWorkResponse) GetPartitions() []uint32 {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
 // One attempt of a job.
 type LeasedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -518,7 +548,7 @@ type LeasedJob struct {
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// The job's queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The ID of its entry.
+	// The ID of its entry. In a partitioned queue it ends with `@` and the partition's number.
 	Entry string `protobuf:"bytes,3,opt,name=entry,proto3" json:"entry,omitempty"`
 	// The `id` that it was added with, if any.
 	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
@@ -686,7 +716,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
 	"\bprogress\x18\x03 \x03(\v2\x18.slotcast.v1.JobProgressR\bprogress\x123\n" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
-	"\x05drain\x18\x05 \x01(\bR\x05drain\"\xec\x01\n" +
+	"\x05drain\x18\x05 \x01(\bR\x05drain\"\xaa\x02\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -695,7 +725,12 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12\x12\n" +
 	"\x04held\x18\x06 \x03(\tR\x04held\x12\x18\n" +
 	"\aresumes\x18\a \x01(\bR\aresumes\x12\x12\n" +
-	"\x04keys\x18\b \x03(\fR\x04keys\"9\n" +
+	"\x04keys\x18\b \x03(\fR\x04keys\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\t \x03(\rR\n" +
+	"partitions\x12\x1c\n" +
+	"\trelocates\x18\n" +
+	" \x01(\bR\trelocates\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xe6\x01\n" +
@@ -707,14 +742,17 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x06failed\x18\x04 \x01(\tH\x00R\x06failed\x12\x1c\n" +
 	"\brejected\x18\x05 \x01(\tH\x00R\brejected\x127\n" +
 	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleasedB\t\n" +
-	"\aoutcome\"\xff\x01\n" +
+	"\aoutcome\"\x9f\x02\n" +
 	"\x16JobServiceWorkResponse\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x03(\tR\tconfirmed\x12:\n" +
 	"\tcancelled\x18\x02 \x03(\v2\x1c.slotcast.v1.JobCancellationR\tcancelled\x12*\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x16.slotcast.v1.LeasedJobR\x04jobs\x12-\n" +
 	"\x04ping\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04ping\x12\x14\n" +
 	"\x05ready\x18\x05 \x01(\bR\x05ready\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\xda\x01\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\a \x03(\rR\n" +
+	"partitions\"\xda\x01\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +

@@ -96,7 +96,7 @@ class NewJob(_message.Message):
     def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
-    __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused")
+    __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused", "retention", "groups")
     LEASE_FIELD_NUMBER: _ClassVar[int]
     MAX_DELIVERIES_FIELD_NUMBER: _ClassVar[int]
     BACKOFF_FIELD_NUMBER: _ClassVar[int]
@@ -104,6 +104,8 @@ class QueueSettings(_message.Message):
     KEEP_FINISHED_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
+    RETENTION_FIELD_NUMBER: _ClassVar[int]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
     lease: _duration_pb2.Duration
     max_deliveries: int
     backoff: _delivery_pb2.Backoff
@@ -111,7 +113,9 @@ class QueueSettings(_message.Message):
     keep_finished: int
     timeout: _duration_pb2.Duration
     paused: bool
-    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ...) -> None: ...
+    retention: _duration_pb2.Duration
+    groups: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ..., retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., groups: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobCounts(_message.Message):
     __slots__ = ("delayed", "waiting", "running", "done", "dead", "schedules")

@@ -13,53 +13,72 @@ _sym_db = _symbol_database.Default()
 
 
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
+from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 from . import job_pb2 as slotcast_dot_v1_dot_job__pb2
 from . import producer_pb2 as slotcast_dot_v1_dot_producer__pb2
 from . import reply_pb2 as slotcast_dot_v1_dot_reply__pb2
 from . import work_pb2 as slotcast_dot_v1_dot_work__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1dslotcast/v1/job_service.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\x9e\x01\n\x14JobServiceAddRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12!\n\x04jobs\x18\x02 \x03(\x0b\x32\x13.slotcast.v1.NewJob\x12+\n\x08remember\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\'\n\x08producer\x18\x04 \x01(\x0b\x32\x15.slotcast.v1.Producer\"<\n\x15JobServiceAddResponse\x12#\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.slotcast.v1.AddedJob\"O\n\x08\x41\x64\x64\x65\x64Job\x12\r\n\x05\x65ntry\x18\x01 \x01(\t\x12\x11\n\tduplicate\x18\x02 \x01(\x08\x12!\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.slotcast.v1.Error\"L\n\x14JobServiceGetRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"6\n\x15JobServiceGetResponse\x12\x1d\n\x03job\x18\x01 \x01(\x0b\x32\x10.slotcast.v1.Job\"^\n\x15JobServiceWaitRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\n\n\x02id\x18\x02 \x01(\t\x12*\n\x07timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"7\n\x16JobServiceWaitResponse\x12\x1d\n\x03job\x18\x01 \x01(\x0b\x32\x10.slotcast.v1.Job\"\x93\x01\n\x15JobServiceListRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12&\n\x05state\x18\x02 \x01(\x0e\x32\x15.slotcast.v1.JobStateH\x00\x12\x13\n\tschedules\x18\x03 \x01(\x08H\x00\x12\x11\n\tpage_size\x18\x04 \x01(\r\x12\x12\n\npage_token\x18\x05 \x01(\tB\x07\n\x05which\"Q\n\x16JobServiceListResponse\x12\x1e\n\x04jobs\x18\x01 \x03(\x0b\x32\x10.slotcast.v1.Job\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\"N\n\x16JobServiceRetryRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"*\n\x17JobServiceRetryResponse\x12\x0f\n\x07retried\x18\x01 \x01(\x08\"O\n\x17JobServiceRemoveRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"+\n\x18JobServiceRemoveResponse\x12\x0f\n\x07removed\x18\x01 \x01(\x08\"Y\n\x1aJobServiceConfigureRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12,\n\x08settings\x18\x02 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\"\x1d\n\x1bJobServiceConfigureResponse\"*\n\x19JobServiceDescribeRequest\x12\r\n\x05queue\x18\x01 \x01(\t\"r\n\x1aJobServiceDescribeResponse\x12,\n\x08settings\x18\x01 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12&\n\x06\x63ounts\x18\x02 \x01(\x0b\x32\x16.slotcast.v1.JobCounts2\x87\x06\n\nJobService\x12L\n\x03\x41\x64\x64\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12S\n\x04Work\x12\".slotcast.v1.JobServiceWorkRequest\x1a#.slotcast.v1.JobServiceWorkResponse(\x01\x30\x01\x12L\n\x03Get\x12!.slotcast.v1.JobServiceGetRequest\x1a\".slotcast.v1.JobServiceGetResponse\x12O\n\x04Wait\x12\".slotcast.v1.JobServiceWaitRequest\x1a#.slotcast.v1.JobServiceWaitResponse\x12O\n\x04List\x12\".slotcast.v1.JobServiceListRequest\x1a#.slotcast.v1.JobServiceListResponse\x12R\n\x05Retry\x12#.slotcast.v1.JobServiceRetryRequest\x1a$.slotcast.v1.JobServiceRetryResponse\x12U\n\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12^\n\tConfigure\x12\'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12[\n\x08\x44\x65scribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a\'.slotcast.v1.JobServiceDescribeResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1dslotcast/v1/job_service.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\x9e\x01\n\x14JobServiceAddRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12!\n\x04jobs\x18\x02 \x03(\x0b\x32\x13.slotcast.v1.NewJob\x12+\n\x08remember\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\'\n\x08producer\x18\x04 \x01(\x0b\x32\x15.slotcast.v1.Producer\"<\n\x15JobServiceAddResponse\x12#\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.slotcast.v1.AddedJob\"O\n\x08\x41\x64\x64\x65\x64Job\x12\r\n\x05\x65ntry\x18\x01 \x01(\t\x12\x11\n\tduplicate\x18\x02 \x01(\x08\x12!\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.slotcast.v1.Error\"L\n\x14JobServiceGetRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"6\n\x15JobServiceGetResponse\x12\x1d\n\x03job\x18\x01 \x01(\x0b\x32\x10.slotcast.v1.Job\"^\n\x15JobServiceWaitRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\n\n\x02id\x18\x02 \x01(\t\x12*\n\x07timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"7\n\x16JobServiceWaitResponse\x12\x1d\n\x03job\x18\x01 \x01(\x0b\x32\x10.slotcast.v1.Job\"\x93\x01\n\x15JobServiceListRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12&\n\x05state\x18\x02 \x01(\x0e\x32\x15.slotcast.v1.JobStateH\x00\x12\x13\n\tschedules\x18\x03 \x01(\x08H\x00\x12\x11\n\tpage_size\x18\x04 \x01(\r\x12\x12\n\npage_token\x18\x05 \x01(\tB\x07\n\x05which\"Q\n\x16JobServiceListResponse\x12\x1e\n\x04jobs\x18\x01 \x03(\x0b\x32\x10.slotcast.v1.Job\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\"N\n\x16JobServiceRetryRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"*\n\x17JobServiceRetryResponse\x12\x0f\n\x07retried\x18\x01 \x01(\x08\"O\n\x17JobServiceRemoveRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12%\n\x03job\x18\x02 \x01(\x0b\x32\x18.slotcast.v1.JobSelector\"+\n\x18JobServiceRemoveResponse\x12\x0f\n\x07removed\x18\x01 \x01(\x08\"\x81\x01\n\x1aJobServiceConfigureRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12,\n\x08settings\x18\x02 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12\x17\n\npartitions\x18\x03 \x01(\rH\x00\x88\x01\x01\x42\r\n\x0b_partitions\"\x1d\n\x1bJobServiceConfigureResponse\"A\n\x19JobServiceDescribeRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x15\n\rallow_partial\x18\x02 \x01(\x08\"\xa3\x01\n\x1aJobServiceDescribeResponse\x12,\n\x08settings\x18\x01 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12&\n\x06\x63ounts\x18\x02 \x01(\x0b\x32\x16.slotcast.v1.JobCounts\x12/\n\npartitions\x18\x03 \x03(\x0b\x32\x1b.slotcast.v1.QueuePartition\"T\n\x0eQueuePartition\x12\x0b\n\x03key\x18\x01 \x01(\t\x12&\n\x06\x63ounts\x18\x02 \x01(\x0b\x32\x16.slotcast.v1.JobCounts\x12\r\n\x05\x65rror\x18\x03 \x01(\t\"a\n\x17JobServiceLocateRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x17\n\npartitions\x18\x02 \x01(\rH\x00\x88\x01\x01\x12\x0f\n\x07missing\x18\x03 \x01(\tB\r\n\x0b_partitions\"(\n\x18JobServiceLocateResponse\x12\x0c\n\x04keys\x18\x01 \x03(\t\"G\n\x18JobServiceRedriveRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12\r\n\x05\x63ount\x18\x03 \x01(\r\"*\n\x19JobServiceRedriveResponse\x12\r\n\x05\x63ount\x18\x01 \x01(\r\"_\n\x15JobServiceSeekRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12(\n\x04time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\x18\n\x16JobServiceSeekResponse\"F\n\x17JobServiceDeleteRequest\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x12\n\x05group\x18\x02 \x01(\tH\x00\x88\x01\x01\x42\x08\n\x06_group\"+\n\x18JobServiceDeleteResponse\x12\x0f\n\x07\x64\x65leted\x18\x01 \x01(\x08\x32\xe0\x08\n\nJobService\x12L\n\x03\x41\x64\x64\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12S\n\x04Work\x12\".slotcast.v1.JobServiceWorkRequest\x1a#.slotcast.v1.JobServiceWorkResponse(\x01\x30\x01\x12L\n\x03Get\x12!.slotcast.v1.JobServiceGetRequest\x1a\".slotcast.v1.JobServiceGetResponse\x12O\n\x04Wait\x12\".slotcast.v1.JobServiceWaitRequest\x1a#.slotcast.v1.JobServiceWaitResponse\x12O\n\x04List\x12\".slotcast.v1.JobServiceListRequest\x1a#.slotcast.v1.JobServiceListResponse\x12R\n\x05Retry\x12#.slotcast.v1.JobServiceRetryRequest\x1a$.slotcast.v1.JobServiceRetryResponse\x12U\n\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12^\n\tConfigure\x12\'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12[\n\x08\x44\x65scribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a\'.slotcast.v1.JobServiceDescribeResponse\x12U\n\x06Locate\x12$.slotcast.v1.JobServiceLocateRequest\x1a%.slotcast.v1.JobServiceLocateResponse\x12X\n\x07Redrive\x12%.slotcast.v1.JobServiceRedriveRequest\x1a&.slotcast.v1.JobServiceRedriveResponse\x12O\n\x04Seek\x12\".slotcast.v1.JobServiceSeekRequest\x1a#.slotcast.v1.JobServiceSeekResponse\x12U\n\x06\x44\x65lete\x12$.slotcast.v1.JobServiceDeleteRequest\x1a%.slotcast.v1.JobServiceDeleteResponseb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'slotcast.v1.job_service_pb2', _globals)
 if _descriptor._USE_C_DESCRIPTORS == False:
   DESCRIPTOR._options = None
-  _globals['_JOBSERVICEADDREQUEST']._serialized_start=179
-  _globals['_JOBSERVICEADDREQUEST']._serialized_end=337
-  _globals['_JOBSERVICEADDRESPONSE']._serialized_start=339
-  _globals['_JOBSERVICEADDRESPONSE']._serialized_end=399
-  _globals['_ADDEDJOB']._serialized_start=401
-  _globals['_ADDEDJOB']._serialized_end=480
-  _globals['_JOBSERVICEGETREQUEST']._serialized_start=482
-  _globals['_JOBSERVICEGETREQUEST']._serialized_end=558
-  _globals['_JOBSERVICEGETRESPONSE']._serialized_start=560
-  _globals['_JOBSERVICEGETRESPONSE']._serialized_end=614
-  _globals['_JOBSERVICEWAITREQUEST']._serialized_start=616
-  _globals['_JOBSERVICEWAITREQUEST']._serialized_end=710
-  _globals['_JOBSERVICEWAITRESPONSE']._serialized_start=712
-  _globals['_JOBSERVICEWAITRESPONSE']._serialized_end=767
-  _globals['_JOBSERVICELISTREQUEST']._serialized_start=770
-  _globals['_JOBSERVICELISTREQUEST']._serialized_end=917
-  _globals['_JOBSERVICELISTRESPONSE']._serialized_start=919
-  _globals['_JOBSERVICELISTRESPONSE']._serialized_end=1000
-  _globals['_JOBSERVICERETRYREQUEST']._serialized_start=1002
-  _globals['_JOBSERVICERETRYREQUEST']._serialized_end=1080
-  _globals['_JOBSERVICERETRYRESPONSE']._serialized_start=1082
-  _globals['_JOBSERVICERETRYRESPONSE']._serialized_end=1124
-  _globals['_JOBSERVICEREMOVEREQUEST']._serialized_start=1126
-  _globals['_JOBSERVICEREMOVEREQUEST']._serialized_end=1205
-  _globals['_JOBSERVICEREMOVERESPONSE']._serialized_start=1207
-  _globals['_JOBSERVICEREMOVERESPONSE']._serialized_end=1250
-  _globals['_JOBSERVICECONFIGUREREQUEST']._serialized_start=1252
-  _globals['_JOBSERVICECONFIGUREREQUEST']._serialized_end=1341
-  _globals['_JOBSERVICECONFIGURERESPONSE']._serialized_start=1343
-  _globals['_JOBSERVICECONFIGURERESPONSE']._serialized_end=1372
-  _globals['_JOBSERVICEDESCRIBEREQUEST']._serialized_start=1374
-  _globals['_JOBSERVICEDESCRIBEREQUEST']._serialized_end=1416
-  _globals['_JOBSERVICEDESCRIBERESPONSE']._serialized_start=1418
-  _globals['_JOBSERVICEDESCRIBERESPONSE']._serialized_end=1532
-  _globals['_JOBSERVICE']._serialized_start=1535
-  _globals['_JOBSERVICE']._serialized_end=2310
+  _globals['_JOBSERVICEADDREQUEST']._serialized_start=212
+  _globals['_JOBSERVICEADDREQUEST']._serialized_end=370
+  _globals['_JOBSERVICEADDRESPONSE']._serialized_start=372
+  _globals['_JOBSERVICEADDRESPONSE']._serialized_end=432
+  _globals['_ADDEDJOB']._serialized_start=434
+  _globals['_ADDEDJOB']._serialized_end=513
+  _globals['_JOBSERVICEGETREQUEST']._serialized_start=515
+  _globals['_JOBSERVICEGETREQUEST']._serialized_end=591
+  _globals['_JOBSERVICEGETRESPONSE']._serialized_start=593
+  _globals['_JOBSERVICEGETRESPONSE']._serialized_end=647
+  _globals['_JOBSERVICEWAITREQUEST']._serialized_start=649
+  _globals['_JOBSERVICEWAITREQUEST']._serialized_end=743
+  _globals['_JOBSERVICEWAITRESPONSE']._serialized_start=745
+  _globals['_JOBSERVICEWAITRESPONSE']._serialized_end=800
+  _globals['_JOBSERVICELISTREQUEST']._serialized_start=803
+  _globals['_JOBSERVICELISTREQUEST']._serialized_end=950
+  _globals['_JOBSERVICELISTRESPONSE']._serialized_start=952
+  _globals['_JOBSERVICELISTRESPONSE']._serialized_end=1033
+  _globals['_JOBSERVICERETRYREQUEST']._serialized_start=1035
+  _globals['_JOBSERVICERETRYREQUEST']._serialized_end=1113
+  _globals['_JOBSERVICERETRYRESPONSE']._serialized_start=1115
+  _globals['_JOBSERVICERETRYRESPONSE']._serialized_end=1157
+  _globals['_JOBSERVICEREMOVEREQUEST']._serialized_start=1159
+  _globals['_JOBSERVICEREMOVEREQUEST']._serialized_end=1238
+  _globals['_JOBSERVICEREMOVERESPONSE']._serialized_start=1240
+  _globals['_JOBSERVICEREMOVERESPONSE']._serialized_end=1283
+  _globals['_JOBSERVICECONFIGUREREQUEST']._serialized_start=1286
+  _globals['_JOBSERVICECONFIGUREREQUEST']._serialized_end=1415
+  _globals['_JOBSERVICECONFIGURERESPONSE']._serialized_start=1417
+  _globals['_JOBSERVICECONFIGURERESPONSE']._serialized_end=1446
+  _globals['_JOBSERVICEDESCRIBEREQUEST']._serialized_start=1448
+  _globals['_JOBSERVICEDESCRIBEREQUEST']._serialized_end=1513
+  _globals['_JOBSERVICEDESCRIBERESPONSE']._serialized_start=1516
+  _globals['_JOBSERVICEDESCRIBERESPONSE']._serialized_end=1679
+  _globals['_QUEUEPARTITION']._serialized_start=1681
+  _globals['_QUEUEPARTITION']._serialized_end=1765
+  _globals['_JOBSERVICELOCATEREQUEST']._serialized_start=1767
+  _globals['_JOBSERVICELOCATEREQUEST']._serialized_end=1864
+  _globals['_JOBSERVICELOCATERESPONSE']._serialized_start=1866
+  _globals['_JOBSERVICELOCATERESPONSE']._serialized_end=1906
+  _globals['_JOBSERVICEREDRIVEREQUEST']._serialized_start=1908
+  _globals['_JOBSERVICEREDRIVEREQUEST']._serialized_end=1979
+  _globals['_JOBSERVICEREDRIVERESPONSE']._serialized_start=1981
+  _globals['_JOBSERVICEREDRIVERESPONSE']._serialized_end=2023
+  _globals['_JOBSERVICESEEKREQUEST']._serialized_start=2025
+  _globals['_JOBSERVICESEEKREQUEST']._serialized_end=2120
+  _globals['_JOBSERVICESEEKRESPONSE']._serialized_start=2122
+  _globals['_JOBSERVICESEEKRESPONSE']._serialized_end=2146
+  _globals['_JOBSERVICEDELETEREQUEST']._serialized_start=2148
+  _globals['_JOBSERVICEDELETEREQUEST']._serialized_end=2218
+  _globals['_JOBSERVICEDELETERESPONSE']._serialized_start=2220
+  _globals['_JOBSERVICEDELETERESPONSE']._serialized_end=2263
+  _globals['_JOBSERVICE']._serialized_start=2266
+  _globals['_JOBSERVICE']._serialized_end=3386
 # @@protoc_insertion_point(module_scope)

@@ -1,4 +1,5 @@
 from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from . import job_pb2 as _job_pb2
 from . import producer_pb2 as _producer_pb2
 from . import reply_pb2 as _reply_pb2
@@ -119,27 +120,103 @@ class JobServiceRemoveResponse(_message.Message):
     def __init__(self, removed: bool = ...) -> None: ...
 
 class JobServiceConfigureRequest(_message.Message):
-    __slots__ = ("queue", "settings")
+    __slots__ = ("queue", "settings", "partitions")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     queue: str
     settings: _job_pb2.QueueSettings
-    def __init__(self, queue: _Optional[str] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ...) -> None: ...
+    partitions: int
+    def __init__(self, queue: _Optional[str] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
 
 class JobServiceConfigureResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
 class JobServiceDescribeRequest(_message.Message):
-    __slots__ = ("queue",)
+    __slots__ = ("queue", "allow_partial")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    ALLOW_PARTIAL_FIELD_NUMBER: _ClassVar[int]
     queue: str
-    def __init__(self, queue: _Optional[str] = ...) -> None: ...
+    allow_partial: bool
+    def __init__(self, queue: _Optional[str] = ..., allow_partial: bool = ...) -> None: ...
 
 class JobServiceDescribeResponse(_message.Message):
-    __slots__ = ("settings", "counts")
+    __slots__ = ("settings", "counts", "partitions")
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     COUNTS_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     settings: _job_pb2.QueueSettings
     counts: _job_pb2.JobCounts
-    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ...) -> None: ...
+    partitions: _containers.RepeatedCompositeFieldContainer[QueuePartition]
+    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., partitions: _Optional[_Iterable[_Union[QueuePartition, _Mapping]]] = ...) -> None: ...
+
+class QueuePartition(_message.Message):
+    __slots__ = ("key", "counts", "error")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    key: str
+    counts: _job_pb2.JobCounts
+    error: str
+    def __init__(self, key: _Optional[str] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., error: _Optional[str] = ...) -> None: ...
+
+class JobServiceLocateRequest(_message.Message):
+    __slots__ = ("queue", "partitions", "missing")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    MISSING_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    partitions: int
+    missing: str
+    def __init__(self, queue: _Optional[str] = ..., partitions: _Optional[int] = ..., missing: _Optional[str] = ...) -> None: ...
+
+class JobServiceLocateResponse(_message.Message):
+    __slots__ = ("keys",)
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    keys: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, keys: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class JobServiceRedriveRequest(_message.Message):
+    __slots__ = ("queue", "group", "count")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    group: str
+    count: int
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., count: _Optional[int] = ...) -> None: ...
+
+class JobServiceRedriveResponse(_message.Message):
+    __slots__ = ("count",)
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    def __init__(self, count: _Optional[int] = ...) -> None: ...
+
+class JobServiceSeekRequest(_message.Message):
+    __slots__ = ("queue", "group", "time")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    TIME_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    group: str
+    time: _timestamp_pb2.Timestamp
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+
+class JobServiceSeekResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class JobServiceDeleteRequest(_message.Message):
+    __slots__ = ("queue", "group")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    group: str
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
+
+class JobServiceDeleteResponse(_message.Message):
+    __slots__ = ("deleted",)
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    deleted: bool
+    def __init__(self, deleted: bool = ...) -> None: ...

@@ -23,7 +23,7 @@ class JobServiceWorkRequest(_message.Message):
     def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +32,8 @@ class WorkOpen(_message.Message):
     HELD_FIELD_NUMBER: _ClassVar[int]
     RESUMES_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    RELOCATES_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -40,7 +42,9 @@ class WorkOpen(_message.Message):
     held: _containers.RepeatedScalarFieldContainer[str]
     resumes: bool
     keys: _containers.RepeatedScalarFieldContainer[bytes]
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
+    partitions: _containers.RepeatedScalarFieldContainer[int]
+    relocates: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ...) -> None: ...
 
 class JobProgress(_message.Message):
     __slots__ = ("token", "value")
@@ -67,20 +71,22 @@ class JobOutcome(_message.Message):
     def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
-    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings")
+    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions")
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     PING_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     confirmed: _containers.RepeatedScalarFieldContainer[str]
     cancelled: _containers.RepeatedCompositeFieldContainer[JobCancellation]
     jobs: _containers.RepeatedCompositeFieldContainer[LeasedJob]
     ping: _duration_pb2.Duration
     ready: bool
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+    partitions: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
     __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields")
