@@ -1,7 +1,8 @@
 """The client of Slotcast: job queues, streams and pub/sub. `slotcast.aio` has the same for asyncio."""
 
 from . import aio
-from ._adding import Added, AddManyError, NewJob
+from ._adding import AddManyError, NewJob, NotSentError
+from ._batches import Added
 from ._errors import (
     ClosedError,
     ConnectError,
@@ -14,7 +15,7 @@ from ._errors import (
     UnrecoverableError,
 )
 from ._job import DeadLetter, Propagator
-from ._job_info import JobInfo, JobState, QueueInfo
+from ._job_info import JobInfo, JobState, PartitionInfo, QueueInfo
 from ._settings import Every, QueueSettings, Rate
 from ._subscription import Message
 from ._sync.client import Client, connect
@@ -40,6 +41,8 @@ __all__ = [
     "JobState",
     "Message",
     "NewJob",
+    "NotSentError",
+    "PartitionInfo",
     "Propagator",
     "Queue",
     "QueueInfo",

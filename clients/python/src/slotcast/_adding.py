@@ -1,28 +1,23 @@
-"""Adds jobs by commands, in their order."""
+"""Checks new jobs, and gathers them into batches."""
 
 import contextlib
 from collections.abc import Iterator
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any
 
-from ._arguments import Duration, Word, flag, milliseconds, name_of
-from ._command import Command, value_of
+from ._arguments import Duration, Word, encode, flag, milliseconds, name_of
+from ._batches import Added, Addition, Sender
+from ._command import Command
 from ._dispatcher import LARGE
-from ._errors import ReplyError, SlotcastError, text_of
+from ._errors import SlotcastError, text_of
 from ._job import Format
 from ._link import Link
+from ._partitions import Locator
 from ._settings import arrival
 
 # Jobs wait in another stream, whose IDs may equal those of the queue.
 LATER = "later:"
-# Stands in for XADD JOB below cluster version 11.
-_ADD_ONCE = """local first = redis.call('GET', KEYS[2])
-if first then return {first, 1} end
-local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
-redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
-return {added, 0}"""
-_NOT_UPGRADED = "not before all nodes are upgraded"
 # Half of a producer's window, which leaves room for other calls.
 _BATCH_JOBS = 256
 
@@ -43,13 +38,6 @@ class NewJob:
     keep_result: bool = False
 
 
-class Added(NamedTuple):
-    entry_id: str
-    """What `add` returns."""
-    duplicate: bool
-    """The queue remembers the job's `id`, and has not added it again."""
-
-
 class AddManyError(SlotcastError):
     """`add_many` has stopped, at the error in `__cause__`."""
 
@@ -57,29 +45,21 @@ class AddManyError(SlotcastError):
     """Those of the first jobs, in their order. The other jobs were not sent."""
 
 
-class _Prepared(NamedTuple):
-    job: NewJob
-    command: Command
-    prefix: str
-
-    @property
-    def needs_upgrade(self) -> bool:
-        return self.job.id is not None or self.job.skip_if_waiting
+class NotSentError(SlotcastError):
+    """An outcome of `add_many`: the job was not added, unlike a later one for another partition."""
 
 
 class Adder:
     """Serves one call. `put` works in any thread, so a blocking caller's iterator stays in its own."""
 
-    def __init__(self, link: Link, key: bytes, companions: bytes, format: Format[Any], remember_ms: int) -> None:
-        self._link = link
-        self._key = key
-        self._companions = companions
+    def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int) -> None:
+        self._sender = Sender(link, queue)
+        self._key = queue.key
         self._format = format
         self._remember_ms = remember_ms
-        self._batch: list[_Prepared] = []
+        self._batch: list[Addition] = []
         self._bytes = 0
         self._outcomes: list[Added | SlotcastError] = []
-        self._uses_script = False
 
     @property
     def added(self) -> list[Added]:
@@ -98,13 +78,13 @@ class Adder:
 
     async def flush(self) -> None:
         batch, self._batch, self._bytes = self._batch, [], 0
-        while batch:
-            outcomes = await self._send(batch)
-            self._outcomes += outcomes
-            for outcome in outcomes:
-                if isinstance(outcome, SlotcastError):
-                    raise outcome
-            del batch[: len(outcomes)]
+        try:
+            if batch:
+                await self._sender.send(batch)
+        finally:
+            while batch and batch[-1].outcome is None:
+                batch.pop()
+            self._outcomes += [job.outcome or NotSentError("the job was not sent") for job in batch]
 
     @contextlib.contextmanager
     def telling_outcomes(self) -> Iterator[None]:
@@ -115,12 +95,13 @@ class Adder:
             error.outcomes = self._outcomes
             raise error from cause
 
-    def _prepare(self, job: NewJob) -> _Prepared:
+    def _prepare(self, job: NewJob) -> Addition:
         if not isinstance(job, NewJob):
             raise TypeError(f"each job must be a slotcast.NewJob, not {type(job).__name__}")
         options = arrival(job.delay, job.at, job.every)
         prefix = LATER if options else ""
         fields: list[Word] = ["data", self._format.write_data(job.data)]
+        id = order = None
         if flag(job.skip_if_waiting, "skip_if_waiting"):
             if job.every is None:
                 raise ValueError("skip_if_waiting needs every")
@@ -129,9 +110,9 @@ class Adder:
             if job.every is not None:
                 raise ValueError("a recurring job cannot have an id")
             options = ["JOB", self._remember_ms, *options]
-            fields += ["id", name_of(job.id, "id")]
+            fields += ["id", id := name_of(job.id, "id")]
         if job.order is not None:
-            fields += ["order", name_of(job.order, "order")]
+            fields += ["order", order := name_of(job.order, "order")]
         if job.timeout is not None:
             fields += ["timeout-ms", milliseconds(job.timeout, "timeout", 0.001)]
         if flag(job.keep_result, "keep_result"):
@@ -141,46 +122,6 @@ class Adder:
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
             fields += self._format.write_context()
-        return _Prepared(job, Command(["XADD", self._key, *options, "*", *fields]), prefix)
-
-    async def _send(self, batch: list[_Prepared]) -> list[Added | SlotcastError]:
-        """Sends the first jobs. One that the cluster may be too old for comes last, so that none overtakes it."""
-        link, commands = self._link, []
-        orders: set[str | None] = set()
-        for each in batch:
-            # A node at a limit may put off one job and take the next.
-            if each.job.order is not None and each.job.order in orders:
-                break
-            orders.add(each.job.order)
-            script = self._script(each) if self._uses_script else None
-            commands.append(script or each.command)
-            if each.needs_upgrade and not script and not link.is_upgraded:
-                break
-        replies = await link.dispatcher.execute_in_order(commands, link.deadline, small_reply=True)
-        outcomes: list[Added | SlotcastError] = []
-        for each, command, reply in zip(batch, commands, replies, strict=False):
-            is_new = each.needs_upgrade and command is each.command
-            if not isinstance(reply, SlotcastError):
-                link.is_upgraded |= is_new
-                value = value_of(reply, False)
-                entry_id, duplicate = (f"{each.prefix}{value}", 0) if each.job.id is None else value
-                outcomes.append(Added(entry_id, bool(duplicate)))
-            elif is_new and _is_too_old(reply):
-                link.is_upgraded, self._uses_script = False, True
-                if command is not commands[-1] or not self._script(each):
-                    needs = "run, keep_result and skip_if_waiting need cluster version 11. See `slotcast ctl upgrade`"
-                    outcomes.append(ReplyError(f"ERR {_NOT_UPGRADED}: {needs}"))
-            else:
-                outcomes.append(reply)
-        return outcomes
-
-    def _script(self, each: _Prepared) -> Command | None:
-        if each.job.id is None or each.job.keep_result:
-            return None
-        marker = b"%b:id:%b" % (self._companions, name_of(each.job.id, "id"))
-        _xadd, key, _job, remember_ms, *rest = each.command.argv
-        return Command(["EVAL", _ADD_ONCE, 2, key, marker, remember_ms, each.prefix, *rest])
-
-
-def _is_too_old(error: SlotcastError) -> bool:
-    return isinstance(error, ReplyError) and (_NOT_UPGRADED in str(error) or "Invalid stream ID" in str(error))
+        command = Command(["XADD", self._key, *options, "*", *fields])
+        schedule = encode(job.every[0]) if job.every else None
+        return Addition(command, prefix, id, order, schedule, bool(id) or job.skip_if_waiting, job.keep_result)

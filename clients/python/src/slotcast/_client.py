@@ -11,12 +11,12 @@ from ._command import Command, value_of
 from ._consumer import Consumer, unique_name
 from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
-from ._handling import Formats, in_tasks
+from ._handling import in_tasks
 from ._job import Data, Format, Job, Propagator
 from ._link import Link
 from ._opening import Opening
 from ._queue import Queue
-from ._settings import QueueSettings
+from ._settings import GROUP, QueueSettings
 from ._signals import on_signals
 from ._subscription import Subscription
 from ._target import DEFAULT_ADDRESS, Tls, target_of
@@ -54,16 +54,31 @@ class Client:
         return str(await self._link.ask("XADD", name_of(stream, "the name of a stream"), *trim, "*", *words))
 
     @overload
-    def queue(self, name: Name, *, remember_ids: Duration = ...) -> Queue[Any]: ...
+    def queue(self, name: Name, *, remember_ids: Duration = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
-    def queue(self, name: Name, *, validator: Callable[[Any], Data], remember_ids: Duration = ...) -> Queue[Data]: ...
     def queue(
-        self, name: Name, *, validator: Callable[[Any], Any] | None = None, remember_ids: Duration = ONE_DAY
+        self,
+        name: Name,
+        *,
+        validator: Callable[[Any], Data],
+        remember_ids: Duration = ...,
+        partitions: int | None = ...,
+    ) -> Queue[Data]: ...
+    def queue(
+        self,
+        name: Name,
+        *,
+        validator: Callable[[Any], Any] | None = None,
+        remember_ids: Duration = ONE_DAY,
+        partitions: int | None = None,
     ) -> Queue[Any]:
-        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns."""
+        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns.
+
+        With `partitions`, its first call creates it with so many, or fails. Others then need only the name.
+        """
         if validator is not None:
             check_callable(validator, "validator")
-        return Queue(self._link, name, Format(validator, self._propagator), remember_ids)
+        return Queue(self._link, name, Format(validator, self._propagator), remember_ids, partitions)
 
     def work(
         self,
@@ -71,13 +86,14 @@ class Client:
         handler: Callable[[Job[Any]], Awaitable[object]],
         *,
         concurrency: int = 1,
+        group: str = GROUP,
         on_failure: Callable[[BaseException, Job[Any]], object] | None = None,
         **settings: Unpack[QueueSettings],
     ) -> Worker:
         """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
-        formats = self._formats(queues)
-        handle = in_tasks(formats, handler, on_failure, self._link.pacer)
-        return Worker(self._link, formats, handle, concurrency, settings)
+        each = self._queues(queues)
+        handle = in_tasks({queue.name: queue._format for queue in each}, handler, on_failure, self._link.pacer)
+        return Worker(self._link, [queue._locator for queue in each], handle, concurrency, group, settings)
 
     def consume(
         self,
@@ -145,16 +161,15 @@ class Client:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def _formats(self, queues: Sequence[Any], core_of: Callable[[Any], Any] = lambda queue: queue) -> Formats:
+    def _queues(self, queues: Sequence[Any], core_of: Callable[[Any], Any] = lambda queue: queue) -> list[Queue[Any]]:
         if isinstance(queues, str | bytes) or not isinstance(queues, Sequence):
             raise TypeError(f"queues must be a list, with the most urgent first, not {type(queues).__name__}")
         each = [queue if isinstance(queue, Queue) else self.queue(queue) for queue in map(core_of, queues)]
         if any(queue._link is not self._link for queue in each):
             raise ValueError("a queue belongs to another client")
-        formats = {queue.name: queue._format for queue in each}
-        if not each or len(formats) < len(each):
+        if not each or len({queue.name for queue in each}) < len(each):
             raise ValueError("work needs at least one queue, and each only once")
-        return formats
+        return each
 
     def _workers(self) -> list[Worker]:
         return [reader for reader in self._link.readers if isinstance(reader, Worker)]

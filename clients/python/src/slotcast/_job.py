@@ -125,17 +125,18 @@ class Format(Generic[Data]):
             return None
 
 
-def read_dead_letter(letter_id: str, words: list[str]) -> tuple[dict[str, str], DeadLetter]:
+def read_dead_letter(letter_id: str, words: list[str], suffix: str) -> tuple[dict[str, str], DeadLetter]:
     """Returns its notes too. The last note counts the others, so the job's own fields may have any names."""
     pairs = list(zip(words[::2], words[1::2], strict=True))
     name, count = pairs[-1]
     own = len(pairs) - (int(count) + 1 if name == "@notes" and count.isdecimal() else 0)
     notes = dict(pairs[own:])
     fields = {name: encode(value) for name, value in reversed(pairs[:own])}
+    entry_id = notes.get("@id", "") + suffix
     return notes, DeadLetter(
-        id=letter_id,
-        job_id=decode(fields.get("id", b"")) or notes.get("@id", ""),
-        entry_id=notes.get("@id", ""),
+        id=letter_id + suffix,
+        job_id=decode(fields.get("id", b"")) or entry_id,
+        entry_id=entry_id,
         data=_json.load_or_none(fields.get("data", b"")),
         fields=fields,
         reason=notes.get("@reason", ""),

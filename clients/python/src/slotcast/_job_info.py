@@ -11,7 +11,7 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from . import _json
 from ._arguments import text_name
 from ._errors import JobError
-from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobSelector
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobSelector
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
 from ._settings import QueueSettings, Rate
 
@@ -47,12 +47,25 @@ class JobInfo:
 
 
 @dataclass(frozen=True, kw_only=True)
+class PartitionInfo:
+    key: str
+    """The key of its stream."""
+    counts: dict[str, int]
+
+
+@dataclass(frozen=True, kw_only=True)
 class QueueInfo:
     counts: dict[str, int]
     """For each state, and for `schedules`."""
     settings: QueueSettings | None
     """None until a worker or `configure` has set up the queue."""
     paused: bool
+    retention: float
+    """Seconds. 0 if finished jobs are not kept by age."""
+    groups: list[str]
+    """Those beside `workers`."""
+    partitions: list[PartitionInfo]
+    """Empty for a plain queue."""
 
 
 def read_job(job: Job) -> JobInfo:
@@ -98,8 +111,14 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         keep_finished=math.inf if stored.keep_finished < 0 else stored.keep_finished,
         timeout=_seconds(stored.timeout) or None,
     )
-    counts = {name: getattr(queue.counts, name) for name in (*STATES, "schedules")}
-    return QueueInfo(counts=counts, settings=settings if queue.HasField("settings") else None, paused=stored.paused)
+    return QueueInfo(
+        counts=_counts(queue.counts),
+        settings=settings if queue.HasField("settings") else None,
+        paused=stored.paused,
+        retention=_seconds(stored.retention),
+        groups=list(stored.groups),
+        partitions=[PartitionInfo(key=each.key, counts=_counts(each.counts)) for each in queue.partitions],
+    )
 
 
 def selector_of(job: str | JobInfo) -> JobSelector:
@@ -109,6 +128,10 @@ def selector_of(job: str | JobInfo) -> JobSelector:
         return JobSelector(schedule=job.schedule)
     # The id of an old job may be forgotten or taken again. A job that is done may have no entry.
     return JobSelector(id=job.id) if job.id and job.state == "done" else JobSelector(entry=job.entry_id)
+
+
+def _counts(counts: JobCounts) -> dict[str, int]:
+    return {name: getattr(counts, name) for name in (*STATES, "schedules")}
 
 
 def _seconds(duration: Duration) -> float:

@@ -19,19 +19,20 @@ _TOO_OLD = "upgrade the nodes before the libraries"
 
 
 class Route:
-    """The nodes that one call has tried."""
+    """The nodes that one call has tried. Without a `key` it prefers none, as for a queue with partitions."""
 
-    def __init__(self, cluster: Cluster, key: bytes) -> None:
-        self._cluster = cluster
-        self._slot = slot_of(key)
+    def __init__(self, cluster: Cluster, key: bytes | None) -> None:
+        self.cluster = cluster
+        self.slot = None if key is None else slot_of(key)
         self._tried: set[str] = set()
         self._old: set[str] = set()
 
     def next_address(self) -> str:
-        slots = self._cluster.slots
+        slots = self.cluster.slots
         if self._tried.issuperset(slots.addresses):
             self._tried.clear()
-        address = next(each for each in (slots.address_for(self._slot), *slots.addresses) if each not in self._tried)
+        untried = [each for each in (slots.address_for(self.slot), *slots.addresses) if each not in self._tried]
+        address = slots.next_among(set(untried)) if self.slot is None else untried[0]
         self._tried.add(address)
         return address
 
@@ -41,14 +42,14 @@ class Route:
     def failure(self, error: grpc.aio.AioRpcError, address: str) -> Retry | ReplyError:
         if error.code() == grpc.StatusCode.UNIMPLEMENTED:
             self._old.add(address)
-            if self._old.issuperset(self._cluster.slots.addresses):
+            if self._old.issuperset(self.cluster.slots.addresses):
                 return ReplyError(f"ERR no node has JobService: {_TOO_OLD}")
             return Retry(f"{address} has no JobService: {_TOO_OLD}")
         trailers = dict(tuple(error.trailing_metadata() or ()))
         if "slotcast-code" in trailers and error.code() != grpc.StatusCode.INTERNAL:
             refusal, details = ReplyError(error.details()), trailers.get("grpc-status-details-bin")
             has_delay = isinstance(details, bytes) and b"/google.rpc.RetryInfo" in details
-            if has_delay or refusal.code in (*ELSEWHERE, "INDOUBT"):
+            if has_delay or refusal.code in (*ELSEWHERE, "INDOUBT", "TRYAGAIN"):
                 return Retry(str(refusal), in_doubt=refusal.code == "INDOUBT")
             return refusal
         if isinstance(failure := failure_of_status(error, address), ReplyError):
@@ -56,14 +57,13 @@ class Route:
         return Retry(self.unreachable(address, str(failure)), in_doubt=True)
 
     def unreachable(self, address: str, text: str) -> str:
-        self._cluster.slots.suspect(address)
+        self.cluster.slots.suspect(address)
         hint = f" (other nodes have no JobService: {_TOO_OLD})" if self._old else ""
-        return self._cluster.unreached.explain(address, text) + hint
+        return self.cluster.unreached.explain(address, text) + hint
 
 
 async def ask(
-    cluster: Cluster,
-    key: bytes,
+    route: Route,
     method: str,
     request: Message,
     response: type[Response],
@@ -72,8 +72,8 @@ async def ask(
 ) -> Response:
     """One call, with its retries. The node may take `blocks` seconds longer."""
     # By a second time the job may have died again, or a new one may have its id.
-    is_once = method in ("Retry", "Remove")
-    route, backoff, patience = Route(cluster, key), Backoff(), PATIENCE
+    is_once = method in ("Retry", "Remove", "Redrive")
+    cluster, backoff, patience = route.cluster, Backoff(), PATIENCE
     retry, in_doubt, is_sent = Retry("no answer came"), False, False
     try:
         async with asyncio.timeout(deadline and deadline + blocks):
@@ -103,7 +103,7 @@ async def ask(
         end = DeadlineError(f"the deadline passed: {retry}")
     except ClosedError as closed:
         end = closed
-    if (in_doubt or is_sent) and (is_once or method == "Configure"):
+    if (in_doubt or is_sent) and (is_once or method in ("Configure", "Seek", "Delete")):
         raise InDoubtError(f"the write may or may not have happened: {end}")
     raise end
 

@@ -9,6 +9,7 @@ from ._command import Command, value_of
 from ._dispatcher import Dispatcher
 from ._errors import ClosedError
 from ._pacer import Pacer
+from ._partitions import Directory
 
 # A connection carries only so many calls, and waits for jobs must leave room for those that finish the jobs.
 _WAITS_MAX = 1024
@@ -23,6 +24,7 @@ class Link:
         self.cluster = cluster
         self.dispatcher = Dispatcher(cluster)
         self.deadline = deadline
+        self.directory = Directory(cluster, deadline)
         self.readers: set[Reader] = set()
         self.is_closing = False
         self.is_upgraded = False  # known to have cluster version 11

@@ -1,4 +1,4 @@
-"""A queue of jobs: a stream, and its managed group `workers`."""
+"""A queue of jobs: a stream or several partitions, and the managed group `workers`."""
 
 import asyncio
 import builtins
@@ -13,39 +13,39 @@ from typing import Any, Generic, Never, Unpack
 
 from google.protobuf.message import Message
 
-from ._adding import LATER, Added, Adder, NewJob
-from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, seconds, text_name, whole
+from . import _dead_letters
+from ._adding import LATER, Adder, NewJob
+from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
+from ._batches import Added
 from ._cluster import Response
 from ._duplex import PATIENCE
-from ._errors import DeadlineError, JobError, ReplyError
+from ._errors import DeadlineError, JobError
 from ._generated import job_service_pb2 as wire
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._handling import in_tasks
-from ._job import Data, DeadLetter, Format, Job, read_dead_letter
+from ._job import Data, DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result, selector_of
-from ._job_service import ask
 from ._link import Link
-from ._settings import GROUP, QueueSettings, refuse_options, write_settings
-from ._slots import HASH_TAG
+from ._partitions import Locator, split_entry
+from ._settings import GROUP, QueueSettings, refuse_options, unix_ms, write_settings
+from ._slots import HASH_TAG, companion
 from ._worker import Worker
 
 # Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
 _WAIT_SLICE = 2.0
 _CROWDED_WAIT_SLICE = 0.25
 _RUN_REMEMBERED_MS = 60_000
-# One XGROUP REDRIVE moves and searches at most so many entries.
-_REDRIVE_MOVES = 1000
-_REDRIVE_SEARCHES = 10_000
 
 
 class Queue(Generic[Data]):
-    def __init__(self, link: Link, name: Name, format: Format[Data], remember_ids: Duration) -> None:
+    def __init__(
+        self, link: Link, name: Name, format: Format[Data], remember_ids: Duration, partitions: int | None
+    ) -> None:
         self._key = name_of(name, "the name of a queue")
-        has_tag = HASH_TAG.match(self._key)
-        if b"}" in self._key and not has_tag:
+        if b"}" in self._key and not HASH_TAG.match(self._key):
             raise ValueError(f"the name of a queue may have a }} only with a hash tag, not as in {name!r}")
         self.name = decode(self._key)
-        self._prefix = self._key if has_tag else b"{%b}" % self._key
+        self._locator = Locator(link.directory, self._key, partitions)
         self._link = link
         self._format = format
         self._remember_ms = milliseconds(remember_ids, "remember_ids", 0.001)
@@ -178,12 +178,46 @@ class Queue(Generic[Data]):
         """Ends a recurring job. Returns whether there was one."""
         return await self._remove(JobSelector(schedule=text_name(name, "the name of a schedule")))
 
-    async def configure(self, *, paused: bool | None = None, **settings: Unpack[QueueSettings]) -> None:
-        """Stores these settings, which the defaults of workers then leave alone."""
-        request = wire.JobServiceConfigureRequest(queue=self._text, settings=write_settings("configure", settings))
+    async def configure(
+        self,
+        *,
+        paused: bool | None = None,
+        retention: Duration | None = None,
+        groups: Iterable[str] = (),
+        **settings: Unpack[QueueSettings],
+    ) -> None:
+        """Stores these settings, which the defaults of workers then leave alone.
+
+        `retention` keeps finished jobs until they are that old, for `seek`; 0 ends that. Missing `groups` are created
+        at the oldest job, and others stay.
+        """
+        stored = write_settings("configure", settings)
         if paused is not None:
-            request.settings.paused = flag(paused, "paused")
-        await self._ask("Configure", request, wire.JobServiceConfigureResponse)
+            stored.paused = flag(paused, "paused")
+        if retention is not None:
+            stored.retention.FromMilliseconds(milliseconds(retention, "retention", 0.001 if retention else 0))
+        stored.groups.extend(text_name(group, "a group") for group in names_of(groups, "a group"))
+        request = wire.JobServiceConfigureRequest(queue=self._text, settings=stored, partitions=self._locator.declared)
+        await self._locator.ask("Configure", request, wire.JobServiceConfigureResponse)
+        self._locator.is_unchecked = False
+
+    async def seek(self, group: str, time: datetime | float) -> None:
+        """Lets a group go on with the kept jobs that have arrived since `time`. A missing group is created."""
+        request = wire.JobServiceSeekRequest(queue=self._text, group=text_name(group, "group"))
+        request.time.FromMilliseconds(unix_ms(time, "time"))
+        await self._ask("Seek", request, wire.JobServiceSeekResponse)
+
+    async def delete(self) -> bool:
+        """Deletes the queue with all its jobs. Returns whether there was one. Repeat it after an error."""
+        request = wire.JobServiceDeleteRequest(queue=self._text)
+        response = await self._locator.ask("Delete", request, wire.JobServiceDeleteResponse)
+        self._locator.forget()
+        return response.deleted
+
+    async def delete_group(self, name: str) -> bool:
+        """Deletes a group other than `workers`. Returns whether there was one."""
+        request = wire.JobServiceDeleteRequest(queue=self._text, group=text_name(name, "the name of a group"))
+        return (await self._ask("Delete", request, wire.JobServiceDeleteResponse)).deleted
 
     async def describe(self) -> QueueInfo:
         """The settings, and the numbers of jobs by state."""
@@ -192,70 +226,55 @@ class Queue(Generic[Data]):
 
     async def cancel(self, entry_id: str) -> bool:
         """Removes a delayed job that has not arrived, or ends a recurring one. Returns whether there was one."""
-        if not re.fullmatch(rb"(later:)?\d+-\d+", name_of(entry_id, "entry_id")):
+        if not re.fullmatch(rb"(later:)?\d+-\d+(@\d{1,9})?", name_of(entry_id, "entry_id")):
             raise ValueError("cancel takes the ID that add has returned: use remove for an id, or remove_schedule")
+        await self._locator.declare()
         if not entry_id.startswith(LATER):
             return False
-        return bool(await self._link.ask("XDEL", self._prefix + b":later", entry_id.removeprefix(LATER)))
+        entry, index = split_entry(entry_id.removeprefix(LATER))
+
+        async def cancel_in(keys: tuple[bytes, ...], at: int) -> bool:
+            return at < len(keys) and bool(await self._link.ask("XDEL", companion(keys[at], b"later"), entry))
+
+        if index is None:
+            return await cancel_in((self._key,), 0)
+        if await cancel_in(known := self._locator.known.keys, index):
+            return True
+        return (keys := (await self._locator.locate()).keys) != known and await cancel_in(keys, index)
 
     async def dead_letters(self, count: int = 100, *, after: str | None = None) -> builtins.list[DeadLetter]:
-        """The oldest dead letters, or those after the one with the `id` in `after`."""
-        whole(count, "count", 1)
-        start = b"-" if after is None else b"(" + name_of(after, "after")
-        key = (await self._group_settings()).get("deadletter") or self._prefix + b":dead:" + GROUP.encode()
-        letters: list[DeadLetter] = []
-        page = count
-        while len(letters) < count:
-            try:
-                rows = await self._link.ask("XRANGE", key, start, "+", "COUNT", page)
-            except ReplyError as error:
-                if page == 1 or "too large" not in str(error):
-                    raise
-                page = math.ceil(page / 8)
-                continue
-            if not rows:
-                break
-            for notes, letter in (read_dead_letter(*row) for row in rows):
-                if (notes.get("@key"), notes.get("@group")) == (self.name, GROUP):  # groups may share the stream
-                    letters.append(letter)
-            start = f"({rows[-1][0]}".encode()
-        return letters[:count]
+        """The oldest dead letters, partition by partition, or those after the one with the `id` in `after`."""
+        after = None if after is None else decode(name_of(after, "after"))
+        return await _dead_letters.read(self._link, self._locator, whole(count, "count", 1), after)
 
     async def redrive(self, count: int | None = None) -> int:
         """Returns dead letters to the queue, oldest first: `count`, or all that there are now. Returns how many."""
         wanted = math.inf if count is None else whole(count, "count")
-        dead = (await self._group_settings()).get("dead", 0)
-        wanted, moved = min(wanted, dead), 0
-        searches = math.ceil(dead / _REDRIVE_SEARCHES)
-        while moved < wanted and searches:
-            some = min(wanted - moved, _REDRIVE_MOVES)
-            found = await self._link.ask("XGROUP", "REDRIVE", self._key, GROUP, "COUNT", some)
-            moved += found
-            searches -= not found
-        return moved
+        return await _dead_letters.redrive(self._link, self._locator, wanted)
 
     def work(
         self,
         handler: Callable[[Job[Data]], Awaitable[object]],
         *,
         concurrency: int = 1,
+        group: str = GROUP,
         on_failure: Callable[[BaseException, Job[Data]], object] | None = None,
         **settings: Unpack[QueueSettings],
     ) -> Worker:
         """Starts a worker, which runs `handler` for up to `concurrency` jobs at a time.
 
         A job is acknowledged when the handler returns, and runs again if it raises. `on_failure` is then called,
-        instead of the log `slotcast`.
+        instead of the log `slotcast`. Each `group` gets every job, but only `workers` decides its state.
         """
         handle = in_tasks({self.name: self._format}, handler, on_failure, self._link.pacer)
-        return Worker(self._link, [self.name], handle, concurrency, settings)
+        return Worker(self._link, [self._locator], handle, concurrency, group, settings)
 
     @property
     def _text(self) -> str:
         return text_name(self._key, "the name of a queue")
 
     def _adder(self, remember_ms: int | None = None) -> Adder:
-        return Adder(self._link, self._key, self._prefix, self._format, remember_ms or self._remember_ms)
+        return Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms)
 
     async def _add(self, job: NewJob, remember_ms: int | None = None) -> str:
         adder = self._adder(remember_ms)
@@ -264,7 +283,8 @@ class Queue(Generic[Data]):
         return adder.added[0].entry_id
 
     async def _ask(self, method: str, request: Message, response: type[Response], blocks: float = 0) -> Response:
-        return await ask(self._link.cluster, self._key, method, request, response, self._link.deadline, blocks)
+        await self._locator.declare()
+        return await self._locator.ask(method, request, response, blocks)
 
     async def _wait_a_while(self, request: wire.JobServiceWaitRequest, end: float) -> wire.JobServiceWaitResponse:
         async with self._link.waits:
@@ -289,18 +309,3 @@ class Queue(Generic[Data]):
     async def _remove(self, job: JobSelector) -> bool:
         request = wire.JobServiceRemoveRequest(queue=self._text, job=job)
         return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed
-
-    async def _group_settings(self) -> dict[str, Any]:
-        """The group's settings. There are none before the first worker has started."""
-        try:
-            reply = await self._link.ask("XINFO", "SETTINGS", self._key, GROUP)
-        except ReplyError as error:
-            if _is_missing(error):
-                return {}
-            raise
-        return reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2], strict=True))
-
-
-def _is_missing(error: ReplyError) -> bool:
-    """Whether it says that the stream or its group does not exist."""
-    return error.code == "NOGROUP" or any(words in str(error) for words in ("no such key", "requires the key to exist"))

@@ -9,7 +9,7 @@ from ._arguments import Duration, Word, milliseconds, name_of, whole
 from ._generated import job_pb2
 
 GROUP = "workers"
-# The options of other job libraries.
+# The options of other job libraries, and of other functions.
 _INSTEAD = {
     ("priority",): "use a queue for each priority, as in client.work(['urgent', 'mail'], handler)",
     ("attempts", "retries", "max_retries", "max_deliveries"): "give max_deliveries to work() or configure()",
@@ -17,6 +17,8 @@ _INSTEAD = {
     ("limiter", "rate_limit"): "give rate to work() or configure()",
     ("job_id", "task_id"): "give id to add()",
     ("countdown", "delay_ms"): "give delay to add(), in seconds",
+    ("partitions",): "give it to client.queue()",
+    ("retention", "groups"): "give it to configure()",
     ("eta",): "give at to add()",
     ("repeat", "cron"): "give every to add()",
     ("time_limit", "job_timeout", "timeout_ms"): "use timeout, in seconds",
@@ -98,7 +100,7 @@ def arrival(
     if delay is not None:
         return ["DELAY", milliseconds(delay, "delay")]
     if at is not None:
-        return ["AT", _unix_ms(at)]
+        return ["AT", unix_ms(at, "at")]
     if every is None:
         return []
     _check_pair(every, "every", "a name and a rule")
@@ -108,15 +110,15 @@ def arrival(
     return ["EVERY", name_of(name, "the name of every"), word]
 
 
-def _unix_ms(at: datetime | float) -> int:
+def unix_ms(at: datetime | float, what: str) -> int:
     if isinstance(at, datetime):
         if at.utcoffset() is None:
-            raise ValueError("at needs a time zone, as in datetime.now(UTC)")
+            raise ValueError(f"{what} needs a time zone, as in datetime.now(UTC)")
         at = at.timestamp()
     if isinstance(at, bool) or not isinstance(at, int | float):
-        raise TypeError(f"at must be a datetime or Unix seconds, not {type(at).__name__}")
+        raise TypeError(f"{what} must be a datetime or Unix seconds, not {type(at).__name__}")
     if not 0 <= at < 10**11:
-        raise ValueError(f"at must be a time since 1970, in seconds, not {at}")
+        raise ValueError(f"{what} must be a time since 1970, in seconds, not {at}")
     return round(at * 1000)
 
 

@@ -1,6 +1,8 @@
 """Which node leads which slot."""
 
 import binascii
+import itertools
+import random
 import re
 import time
 from collections.abc import Iterable
@@ -10,12 +12,19 @@ from ._generated.topology_pb2 import Endpoint, SlotMoved, SlotRange, Topology
 SLOTS = 16384
 # A map outranks older ones only for a while, since a cluster that is set up anew counts from the start.
 EPOCH_SECONDS = 3.0
+# So long, calls that any node can serve avoid one that has failed.
+_SHUN_SECONDS = 30.0
 HASH_TAG = re.compile(rb"[^{]*\{([^}]+)\}")
 
 
 def slot_of(key: bytes) -> int:
     tag = HASH_TAG.match(key)
     return binascii.crc_hqx(tag[1] if tag else key, 0) % SLOTS
+
+
+def companion(key: bytes, suffix: bytes) -> bytes:
+    """Names a key in the slot of another."""
+    return (b"%b:%b" if HASH_TAG.match(key) else b"{%b}:%b") % (key, suffix)
 
 
 class SlotMap:
@@ -28,6 +37,8 @@ class SlotMap:
         self._leaders: dict[int, str] = {}
         self._epoch = 0
         self._epoch_at = 0.0
+        self._shunned_until: dict[str, float] = {}
+        self._turns = itertools.count(random.getrandbits(30))
 
     def shard_of(self, slot: int) -> int:
         return self._shards[slot]
@@ -36,6 +47,12 @@ class SlotMap:
         """The slot's leader, or else a node that can name it."""
         leader = None if slot is None else self._leaders.get(self._shards[slot])
         return leader or self.addresses[0]
+
+    def next_among(self, addresses: Iterable[str]) -> str:
+        """Takes the nodes in turn."""
+        among, now = sorted(addresses), time.monotonic()
+        among = [address for address in among if self._shunned_until.get(address, now) <= now] or among
+        return among[next(self._turns) % len(among)]
 
     def load(self, topology: Topology, teller: str) -> None:
         nodes = {node.node_id: self._meet(node.grpc) for node in topology.nodes if node.grpc.host}
@@ -66,6 +83,7 @@ class SlotMap:
     def suspect(self, address: str) -> None:
         """The node leads nothing until a redirect says so."""
         self._leaders = {shard: leader for shard, leader in self._leaders.items() if leader != address}
+        self._shunned_until[address] = time.monotonic() + _SHUN_SECONDS
         self._ask_last(address)
 
     def _ask_last(self, address: str) -> None:

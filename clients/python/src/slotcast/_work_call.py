@@ -9,7 +9,6 @@ from collections.abc import Callable
 import grpc
 
 from ._arguments import decode
-from ._cluster import Cluster
 from ._duplex import PATIENCE, Duplex
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob, WorkOpen
@@ -55,12 +54,12 @@ def released(delay_ms: int = 0) -> JobOutcome:
 
 class WorkCall:
     def __init__(
-        self, cluster: Cluster, opening: WorkOpen, begin: Callable[[Attempt], None], time_out: Callable[[Attempt], None]
+        self, route: Route, opening: WorkOpen, begin: Callable[[Attempt], None], time_out: Callable[[Attempt], None]
     ) -> None:
         self.title = f"the worker of {', '.join(map(repr, opening.queues))}"
-        self._cluster = cluster
+        self._cluster = route.cluster
         self.names = dict(zip(opening.queues, map(decode, opening.keys), strict=True))
-        self._route = Route(cluster, opening.keys[0])
+        self._route = route
         self._opening = opening
         self._begin = begin
         self._time_out = time_out
@@ -156,6 +155,7 @@ class WorkCall:
         if not self._is_open:
             self._is_open = True
             frame.open.CopyFrom(self._opening)
+            frame.open.relocates = self._route.slot is not None
             frame.open.held.extend([*self._unconfirmed, *self._running])
             self._unsent, self._unsent_progress = deque(self._unconfirmed.values()), set(self._progress)
         if self._is_draining and not self._has_sent_drain:
@@ -199,6 +199,11 @@ class WorkCall:
             self._route.reached(self._duplex.address)
             self._backoff.reset()
             self._silences, self._warn_at = 0, None
+        if frame.partitions:
+            self._opening.partitions[:] = frame.partitions
+            if frame.partitions[0] and self._route.slot is not None:  # the node now ends the call
+                self._route, self._warn_at = Route(self._cluster, None), None
+                self._backoff.reset()
         if frame.ready:
             self._opening.resumes = True
         for warning in frame.warnings:

@@ -2,15 +2,16 @@
 
 import asyncio
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Self
 
-from ._arguments import Duration, encode, seconds, whole
+from ._arguments import Duration, seconds, text_name, whole
 from ._consumer import unique_name
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, WorkOpen
 from ._handling import Handle
 from ._link import Link
+from ._partitions import Locator
 from ._settings import QueueSettings, write_settings
 from ._signals import on_signals
 from ._work_call import Attempt, WorkCall
@@ -26,18 +27,21 @@ class Worker:
     def __init__(
         self,
         link: Link,
-        queues: Iterable[str],
+        queues: Sequence[Locator],
         handle: Handle,
         concurrency: int,
+        group: str,
         settings: QueueSettings,
         *,
         can_cancel: bool = True,
     ) -> None:
         self.name = unique_name()
-        keys = [encode(queue) for queue in queues]
+        keys = [queue.key for queue in queues]
         opening = WorkOpen(
             queues=[key.decode(errors="backslashreplace") for key in keys],
             keys=keys,
+            partitions=[queue.declared or 0 for queue in queues],
+            group=text_name(group, "group"),
             worker=self.name,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),
@@ -50,7 +54,7 @@ class Worker:
         self._give_up_at = math.inf
         self._changed = asyncio.Event()
         link.register(self)
-        self._call = WorkCall(link.cluster, opening, self._begin, self._time_out)
+        self._call = WorkCall(queues[0].route(), opening, self._begin, self._time_out)
         self._call.task.add_done_callback(lambda _: self._stop(math.inf))
         self._life = asyncio.create_task(self._live())
 

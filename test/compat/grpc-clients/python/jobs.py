@@ -62,8 +62,9 @@ def answering(order: Order) -> Iterator[Callable[[object], None]]:
         with telling_failure(tag=tag):
             yield lambda entry_id: tell("added", tag=tag, entryId=entry_id)
         return
+    show: Callable[[Any], object] = (lambda dead: [each.id for each in dead]) if order["do"] == "deadIds" else plain
     try:
-        yield lambda value: tell("answered", tag=tag, value=plain(value))
+        yield lambda value: tell("answered", tag=tag, value=show(value))
     except Exception as error:
         tell("refused", tag=tag, text=str(error), why=error.why if isinstance(error, slotcast.JobError) else None)
 
@@ -84,11 +85,12 @@ def plain(value: object) -> object:
             rule = round(value.rule * 1000) if isinstance(value.rule, float) else value.rule
             return {"name": value.schedule, "rule": rule, "data": value.data, "dueAt": plain(value.due_at)}
         case slotcast.QueueInfo():
-            return {"counts": value.counts, "settings": value.settings and plain_settings(value.settings, value.paused)}
+            settings = value.settings and plain_settings(value.settings, value)
+            return {"counts": value.counts, "settings": settings, "partitions": list(map(vars, value.partitions))}
     return value
 
 
-def plain_settings(settings: Any, paused: bool) -> object:
+def plain_settings(settings: Any, info: slotcast.QueueInfo) -> object:
     return {
         "leaseMs": settings["lease"] * 1000,
         "maxDeliveries": settings["max_deliveries"],
@@ -96,7 +98,9 @@ def plain_settings(settings: Any, paused: bool) -> object:
         "rate": (rate := settings["rate"]) and {"count": rate.jobs, "perMs": rate.per * 1000},
         "keepFinished": None if settings["keep_finished"] == math.inf else settings["keep_finished"],
         "timeoutMs": (settings["timeout"] or 0) * 1000,
-        "paused": paused,
+        "paused": info.paused,
+        "retentionMs": info.retention * 1000,
+        "groups": info.groups,
     }
 
 
@@ -123,11 +127,11 @@ def connect_options() -> dict[str, Any]:
 
 def options_of(order: Order) -> dict[str, Any]:
     """Those of jobs and of queues."""
-    names = {name: name for name in ("id", "order", "concurrency", "paused")}
+    names = {name: name for name in ("id", "order", "concurrency", "paused", "group", "groups", "count", "after")}
     names |= {"skipIfWaiting": "skip_if_waiting", "keepResult": "keep_result"}
     names |= {"maxDeliveries": "max_deliveries", "keepFinished": "keep_finished"}
     options = {ours: order[theirs] for theirs, ours in names.items() if theirs in order}
-    for name in ("delay", "timeout", "lease", "wait"):
+    for name in ("delay", "timeout", "lease", "wait", "retention"):
         if f"{name}Ms" in order:
             options[name] = order[f"{name}Ms"] / 1000
     if every := order.get("every"):
@@ -156,6 +160,12 @@ def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, list
         "configure": lambda: jobs.configure(**options),
         "describe": jobs.describe,
         "deadLetters": jobs.dead_letters,
+        "deadIds": lambda: jobs.dead_letters(**options),
+        "redrive": lambda: jobs.redrive(**options),
+        "cancel": lambda: jobs.cancel(order["entryId"]),
+        "seek": lambda: jobs.seek(order["group"], order["time"] / 1000),
+        "delete": jobs.delete,
+        "deleteGroup": lambda: jobs.delete_group(order["group"]),
         "close": lambda: workers[jobs.name].close(options.get("timeout")),
     }
     return calls[order["do"]]()
@@ -166,7 +176,7 @@ def start(client: slotcast.Client | slotcast.aio.Client, order: Order, handle: C
     if "queues" in order:
         workers[name] = client.work(order["queues"], handle, **options)
     else:
-        workers[name] = client.queue(name).work(handle, **options)
+        workers[name] = client.queue(name, partitions=order.get("partitions")).work(handle, **options)
     return workers[name]
 
 
@@ -197,7 +207,7 @@ def end(job: AnyJob, plan: Order) -> object:
 def with_threads(addresses: str) -> None:
     def serve(order: Order) -> None:
         with answering(order) as answer:
-            jobs = client.queue(order["queue"])
+            jobs = client.queue(order["queue"], partitions=order.get("partitions"))
             listed = list(jobs.list(order["state"])) if "state" in order else []
             answer(listed if order["do"] == "list" else call(jobs, order, listed))
 
@@ -223,7 +233,7 @@ def with_threads(addresses: str) -> None:
 async def with_asyncio(addresses: str) -> None:
     async def serve(order: Order) -> None:
         with answering(order) as answer:
-            jobs = client.queue(order["queue"])
+            jobs = client.queue(order["queue"], partitions=order.get("partitions"))
             listed = [job async for job in jobs.list(order["state"])] if "state" in order else []
             answer(listed if order["do"] == "list" else await call(jobs, order, listed))
 

@@ -6,7 +6,7 @@ from typing import Any, Unpack, overload
 from .. import _client
 from .._arguments import Duration, Name
 from .._job import Data
-from .._settings import QueueSettings
+from .._settings import GROUP, QueueSettings
 from .jobs import Job, Queue, Worker, run_shift, start_worker
 from .loop import Closing, blocking, call, facing, facing_function
 from .readers import Consumer, Subscription
@@ -28,11 +28,21 @@ class Client(Closing[_client.Client]):
         return self._core.redirects
 
     @overload
-    def queue(self, name: Name, *, remember_ids: Duration = ...) -> Queue[Any]: ...
+    def queue(self, name: Name, *, remember_ids: Duration = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
-    def queue(self, name: Name, *, validator: Callable[[Any], Data], remember_ids: Duration = ...) -> Queue[Data]: ...
+    def queue(
+        self,
+        name: Name,
+        *,
+        validator: Callable[[Any], Data],
+        remember_ids: Duration = ...,
+        partitions: int | None = ...,
+    ) -> Queue[Data]: ...
     def queue(self, name: Name, **options: Any) -> Queue[Any]:
-        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns."""
+        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns.
+
+        With `partitions`, its first call creates it with so many, or fails. Others then need only the name.
+        """
         return Queue(self._core.queue(name, **options))
 
     def work(
@@ -41,12 +51,13 @@ class Client(Closing[_client.Client]):
         handler: Callable[[Job[Any]], object],
         *,
         concurrency: int = 1,
+        group: str = GROUP,
         on_failure: Callable[[BaseException, Job[Any]], object] | None = None,
         **settings: Unpack[QueueSettings],
     ) -> Worker:
         """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
-        formats = self._core._formats(queues, lambda queue: queue._core if isinstance(queue, Queue) else queue)
-        return start_worker(self._core._link, formats, handler, on_failure, concurrency, settings)
+        each = self._core._queues(queues, lambda queue: queue._core if isinstance(queue, Queue) else queue)
+        return start_worker(each, handler, on_failure, concurrency, group, settings)
 
     def run(self, timeout: Duration | None = None) -> None:
         """Like `Worker.run`, for all running workers of this client. If one of them ends, the others are closed."""

@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from typing import Any, Unpack
 
 from .. import _queue, _worker
-from .._adding import Added, NewJob
+from .._adding import NewJob
 from .._arguments import Duration, check_callable
+from .._batches import Added
 from .._errors import RetryLater, UnrecoverableError, log
 from .._generated.work_pb2 import JobOutcome
-from .._handling import Formats, OnFailure, log_failure, raised, returned, unreadable
+from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
-from .._link import Link
-from .._settings import QueueSettings
+from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
 from .._work_call import Attempt
 from .loop import Closing, Face, background_loop, blocking, call
@@ -60,6 +60,9 @@ class Queue(Face[_queue.Queue[Data]]):
     remove = blocking(_queue.Queue[Any].remove)
     remove_schedule = blocking(_queue.Queue[Any].remove_schedule)
     configure = blocking(_queue.Queue[Any].configure)
+    seek = blocking(_queue.Queue[Any].seek)
+    delete = blocking(_queue.Queue[Any].delete)
+    delete_group = blocking(_queue.Queue[Any].delete_group)
     describe = blocking(_queue.Queue[Any].describe)
     cancel = blocking(_queue.Queue[Any].cancel)
     dead_letters = blocking(_queue.Queue[Any].dead_letters)
@@ -92,31 +95,31 @@ class Queue(Face[_queue.Queue[Data]]):
         handler: Callable[[Job[Data]], object],
         *,
         concurrency: int = 1,
+        group: str = GROUP,
         on_failure: Callable[[BaseException, Job[Data]], object] | None = None,
         **settings: Unpack[QueueSettings],
     ) -> Worker:
         """Starts a worker, which runs `handler` in up to `concurrency` threads.
 
         A job is acknowledged when the handler returns, and runs again if it raises. `on_failure` is then called,
-        instead of the log `slotcast`.
+        instead of the log `slotcast`. Each `group` gets every job, but only `workers` decides its state.
         """
-        formats = {self.name: self._core._format}
-        return start_worker(self._core._link, formats, handler, on_failure, concurrency, settings)
+        return start_worker([self._core], handler, on_failure, concurrency, group, settings)
 
 
 def start_worker(
-    link: Link,
-    formats: Formats,
+    queues: list[_queue.Queue[Any]],
     handler: Callable[[Job[Any]], object],
     on_failure: OnFailure | None,
     concurrency: int,
+    group: str,
     settings: QueueSettings,
 ) -> Worker:
     check_callable(handler, "the handler")
     check_callable(report := on_failure or log_failure, "on_failure")
     if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(report):
         raise TypeError(_NEEDS_AIO)
-    threads = Threads()
+    threads, formats = Threads(), {queue.name: queue._format for queue in queues}
 
     def in_thread(attempt: Attempt) -> JobOutcome:
         try:
@@ -141,7 +144,8 @@ def start_worker(
         return await threads.run(lambda: in_thread(attempt))
 
     def start() -> _worker.Worker:
-        worker = _worker.Worker(link, formats, handle, concurrency, settings, can_cancel=False)
+        locators = [queue._locator for queue in queues]
+        worker = _worker.Worker(queues[0]._link, locators, handle, concurrency, group, settings, can_cancel=False)
         worker._life.add_done_callback(lambda _: threads.close())
         return worker
 
