@@ -52,7 +52,7 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 	if err != nil {
 		return "", err
 	}
-	q.client.addAll(ctx, []*addition{a})
+	q.store(ctx, []*addition{a})
 	added := a.outcome()
 	return added.EntryID, added.Err
 }
@@ -60,8 +60,8 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 // AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
 // failure. Even then it returns an outcome for each job.
 //
-// The jobs keep their order, except that one which a node refuses for a while, as at a quota, can be overtaken by
-// those of another Order. Without a deadline, each batch of some hundred jobs may take 10 seconds.
+// The jobs of a queue or partition keep their order, except that one which a node refuses for a while, as at a quota,
+// can be overtaken by those of another Order. Without a deadline, each batch of some hundred jobs may take 10 seconds.
 func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, error) {
 	all, added := make([]*addition, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
 	err := q.err
@@ -71,9 +71,11 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 			return added, fmt.Errorf("jobs[%d]: %w", i, err)
 		}
 	}
-	q.client.addAll(ctx, all)
+	if len(all) > 0 {
+		q.store(ctx, all)
+	}
 	for i, a := range all {
-		if added[i] = a.outcome(); err == nil && a.err != nil {
+		if added[i] = a.outcome(); err == nil && a.err != nil && a.err != ErrNotSent {
 			err = fmt.Errorf("jobs[%d]: %w", i, added[i].Err)
 		}
 	}
@@ -82,12 +84,33 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 
 // Cancel removes a delayed job that has not arrived, or ends a recurring one. It returns false if there is none.
 func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
-	entryID, waits := strings.CutPrefix(added, laterPrefix)
-	if err := cmp.Or(q.err, checkEntryID(entryID)); err != nil || !waits {
+	added, waits := strings.CutPrefix(added, laterPrefix)
+	entryID, index, err := splitEntry(added)
+	if err := cmp.Or(q.err, err); err != nil {
 		return false, err
 	}
-	count, err := q.client.write(ctx, "XDEL", companion(q.name, "later"), entryID)
-	return as[int64](count) > 0, err
+	if err := q.declare(ctx); err != nil || !waits {
+		return false, err
+	}
+	cancelIn := func(keys []string, index int) (bool, error) {
+		if index >= len(keys) {
+			return false, nil
+		}
+		count, err := q.client.write(ctx, "XDEL", companion(keys[index], "later"), entryID)
+		return as[int64](count) > 0, err
+	}
+	if index < 0 {
+		return cancelIn([]string{q.name}, 0)
+	}
+	known := q.client.directory.known(q.name)
+	if cancelled, err := cancelIn(known.keys, index); cancelled || err != nil {
+		return cancelled, err
+	}
+	found, err := q.locate(ctx, question{})
+	if err != nil || slices.Equal(found.keys, known.keys) {
+		return false, err
+	}
+	return cancelIn(found.keys, index)
 }
 
 // arrival returns the options of XADD.

@@ -20,8 +20,10 @@ return {added, 0}`
 // addition is a job that is ready to be sent.
 type addition struct {
 	request
-	options AddOptions
-	prefix  string // of its entry's ID
+	options        AddOptions
+	plain          command // for a queue without partitions
+	turn           uint32  // its partition, modulo their number
+	prefix, suffix string  // of its entry's ID
 }
 
 func (q *Queue[T]) prepare(ctx context.Context, data T, o AddOptions) (*addition, error) {
@@ -62,26 +64,18 @@ func (q *Queue[T]) prepare(ctx context.Context, data T, o AddOptions) (*addition
 	}
 	a.command, err = newCommand(slices.Concat(head, arrival, []any{"*"}, fields))
 	a.small, a.err = true, ErrNotSent
+	a.plain = a.command
 	return a, err
 }
 
 // addAll sends one batch at a time, and stops after one in which a job has failed.
 func (c *Client) addAll(ctx context.Context, rest []*addition) {
 	for byScript := false; len(rest) > 0; {
-		var batch []*request
-		size, orders := 0, map[string]bool{}
-		for _, a := range rest[:min(window, len(rest))] {
-			if size += sizeOf(a.argv); size > frameBytes && batch != nil {
-				break
-			}
-			// A node at a limit may put off one job and take the next.
-			if orders[a.options.Order] {
-				break
-			}
-			orders[a.options.Order] = a.options.Order != ""
-			batch = append(batch, &a.request)
+		batch := nextBatch(rest, 1, func(a *addition) string { return a.options.Order })
+		for i, a := range rest[:len(batch)] {
 			// If this one is refused, no later job may have overtaken it.
 			if a.options.ID != "" && !byScript && !c.hasRecords.Load() {
+				batch = batch[:i+1]
 				break
 			}
 		}
@@ -107,6 +101,24 @@ func (c *Client) addAll(ctx context.Context, rest []*addition) {
 	}
 }
 
+// nextBatch takes the first jobs, up to one of so many shares of a full batch.
+func nextBatch(jobs []*addition, shares int, keyOf func(*addition) string) (batch []*request) {
+	size, keys := 0, map[string]bool{}
+	for _, a := range jobs[:min(window/shares, len(jobs))] {
+		if size += sizeOf(a.argv); size > frameBytes/shares && batch != nil {
+			break
+		}
+		// A node may refuse one job and take the next.
+		key := keyOf(a)
+		if keys[key] {
+			break
+		}
+		keys[key] = key != ""
+		batch = append(batch, &a.request)
+	}
+	return batch
+}
+
 // needsUpgrade knows the refusal of an old node too, which takes a new option for the entry's ID.
 func needsUpgrade(err error) bool {
 	reply, ok := errors.AsType[*ReplyError](err)
@@ -128,12 +140,12 @@ func (a *addition) useScript() {
 
 func (a *addition) outcome() Added {
 	switch pair := as[[]any](a.reply); {
-	case needsUpgrade(a.err):
+	case needsUpgrade(a.err) && a.mark != nil: // without a mark, it is Locate that was refused
 		return Added{Err: fmt.Errorf("slotcast: results and SkipIfWaiting need all nodes upgraded to cluster version 11: %w", a.err)}
 	case a.err != nil:
 		return Added{Err: a.err}
 	case len(pair) == 2:
-		return Added{EntryID: as[string](pair[0]), Duplicate: pair[1] == int64(1)}
+		return Added{EntryID: as[string](pair[0]) + a.suffix, Duplicate: pair[1] == int64(1)}
 	}
-	return Added{EntryID: a.prefix + as[string](a.reply)}
+	return Added{EntryID: a.prefix + as[string](a.reply) + a.suffix}
 }

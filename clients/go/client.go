@@ -30,6 +30,7 @@ type Options struct {
 type Client struct {
 	cluster    *cluster
 	producers  *producers
+	directory  *directory
 	propagator Propagator
 	hasRecords atomic.Bool   // a node has taken the option JOB of XADD
 	waits      chan struct{} // has an element for each call of JobService.Wait
@@ -49,7 +50,7 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 		return nil, err
 	}
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
-	c.waits = make(chan struct{}, waitsMax)
+	c.directory, c.waits = newDirectory(), make(chan struct{}, waitsMax)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()

@@ -3,6 +3,7 @@ package slotcast
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ import (
 const (
 	// A node that failed is asked for directions only if no other is left.
 	shunTime = 5 * time.Second
+	// It gets no turn for longer, since each try of one that hangs costs seconds.
+	noTurnTime = 30 * time.Second
 	// A slot map outranks older ones only for a while, since a cluster that is set up anew counts from the start.
 	epochTime = 3 * time.Second
 )
@@ -37,6 +40,7 @@ type cluster struct {
 	guides  []guide // the first that is not shunned gets what has no known leader
 	shards  [slotCount]uint32
 	leaders map[uint32]string // addresses by shard
+	turn    uint32
 	epoch   uint64
 	epochAt time.Time
 }
@@ -48,6 +52,7 @@ type guide struct {
 
 func newCluster(seeds []string, options Options) *cluster {
 	c := &cluster{seeds: seeds, dial: dialOptions(options), nodes: map[string]*node{}, leaders: map[uint32]string{}}
+	c.turn = rand.Uint32()
 	c.ctx, c.close = context.WithCancelCause(context.Background())
 	return c
 }
@@ -127,6 +132,28 @@ func (c *cluster) leaderOf(slot int) string {
 	}
 	i := slices.IndexFunc(c.guides, func(g guide) bool { return time.Since(g.failedAt) > shunTime })
 	return c.guides[max(i, 0)].address
+}
+
+// nextAddress takes the nodes in turn. It prefers those that are not yet tried, and then those that have not failed.
+func (c *cluster) nextAddress(tried []string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var sound, failed []string
+	for _, g := range c.guides {
+		switch {
+		case slices.Contains(tried, g.address):
+		case time.Since(g.failedAt) > noTurnTime:
+			sound = append(sound, g.address)
+		default:
+			failed = append(failed, g.address)
+		}
+	}
+	if sound == nil {
+		return append(failed, c.guides[0].address)[0]
+	}
+	slices.Sort(sound)
+	c.turn++
+	return sound[c.turn%uint32(len(sound))]
 }
 
 func (c *cluster) node(address string) (*node, error) {

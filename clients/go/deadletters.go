@@ -3,12 +3,15 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"math"
 	"strconv"
 	"time"
+
+	"slotcast/internal/pb"
 )
 
 const (
-	redriveCount = 100
+	redriveCount, redriveCallCount = 100, 1000
 	// One redrive searches at least this many dead letters of 16 KiB.
 	redriveSearched = 1000
 )
@@ -32,66 +35,124 @@ type DeadLettersOptions struct {
 	After string // the ID of the last one of the previous page
 }
 
-// DeadLetters lists dead letters, oldest first, with their histories. [Queue.List] has their data as a T.
-// The options may be nil.
+// DeadLetters lists dead letters with their histories: oldest first, and partition by partition. [Queue.List] has
+// their data as a T. The options may be nil.
 func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions) ([]DeadLetter, error) {
-	o, from := orZero(options), "-"
+	o, from, first := orZero(options), "-", 0
 	if o.Count < 0 {
 		return nil, invalid("Count is negative")
 	}
 	if o.After != "" {
-		if err := checkEntryID(o.After); err != nil {
+		entryID, index, err := splitEntry(o.After)
+		if err != nil {
 			return nil, err
 		}
-		from = "(" + o.After
+		from, first = "("+entryID, index
 	}
-	key, err := q.deadLetterKey(ctx)
-	if err != nil {
+	count := cmp.Or(o.Count, 100)
+	stream, partitions, err := q.findDeadLetters(ctx)
+	switch {
+	case err != nil:
 		return nil, err
+	case o.After != "" && (first >= len(partitions) || first < 0 && partitions != nil):
+		return nil, invalid("%q is not the ID of a dead letter of this queue", o.After)
+	case partitions == nil:
+		return q.client.readDeadLetters(ctx, stream, from, count, "")
 	}
-	reply, err := q.client.Do(ctx, "XRANGE", key, from, "+", "COUNT", cmp.Or(o.Count, 100))
+	var letters []DeadLetter
+	for i := first; i < len(partitions) && len(letters) < count; i, from = i+1, "-" {
+		if stream, err = q.client.deadLetterKey(ctx, partitions[i]); err != nil {
+			return nil, err
+		}
+		more, err := q.client.readDeadLetters(ctx, stream, from, count-len(letters), entrySuffix(i))
+		if err != nil {
+			return nil, err
+		}
+		letters = append(letters, more...)
+	}
+	return letters, nil
+}
+
+func (c *Client) readDeadLetters(ctx context.Context, stream, from string, count int, suffix string) ([]DeadLetter, error) {
+	reply, err := c.Do(ctx, "XRANGE", stream, from, "+", "COUNT", count)
 	var letters []DeadLetter
 	for _, row := range as[[]any](reply) {
 		if row := as[[]any](row); len(row) == 2 {
-			letters = append(letters, deadLetterOf(as[string](row[0]), as[[]any](row[1])))
+			letters = append(letters, deadLetterOf(as[string](row[0]), as[[]any](row[1]), suffix))
 		}
 	}
 	return letters, err
 }
 
 // Redrive returns the dead letters to the queue, and tells how many. It leaves those that fail again meanwhile.
-func (q *Queue[T]) Redrive(ctx context.Context) (int, error) {
-	key, err := q.deadLetterKey(ctx)
+func (q *Queue[T]) Redrive(ctx context.Context) (int, error) { return q.RedriveN(ctx, math.MaxInt) }
+
+// RedriveN is Redrive for at most n dead letters.
+func (q *Queue[T]) RedriveN(ctx context.Context, n int) (int, error) {
+	if n < 0 {
+		return 0, invalid("the number of dead letters is negative")
+	}
+	stream, partitions, err := q.findDeadLetters(ctx)
 	if err != nil {
 		return 0, err
 	}
-	length, err := q.client.Do(ctx, "XLEN", key)
-	dead, done := int(as[int64](length)), 0
+	if partitions == nil {
+		length, err := q.client.Do(ctx, "XLEN", stream)
+		if err != nil {
+			return 0, err
+		}
+		return redrive(n, int(as[int64](length)), func(most int) (int, error) {
+			count, err := q.client.write(ctx, "XGROUP", "REDRIVE", q.name, workersGroup, "COUNT", min(most, redriveCount))
+			return int(as[int64](count)), err
+		})
+	}
+	info, err := q.Describe(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return redrive(n, info.Dead, func(most int) (int, error) {
+		var response pb.JobServiceRedriveResponse
+		request := &pb.JobServiceRedriveRequest{Queue: q.name, Count: uint32(min(most, redriveCallCount))}
+		err := q.call(ctx, "Redrive", request, &response)
+		return int(response.Count), err
+	})
+}
+
+func redrive(wanted, dead int, move func(most int) (int, error)) (done int, err error) {
+	wanted = min(wanted, dead)
 	// A command also returns 0 if its part of a shared stream has only the dead letters of other groups.
-	for searches := dead/redriveSearched + 1; err == nil && done < dead && searches > 0; {
-		var count any
-		most := min(redriveCount, dead-done)
-		count, err = q.client.write(ctx, "XGROUP", "REDRIVE", q.name, workersGroup, "COUNT", most)
-		if done += int(as[int64](count)); count == int64(0) {
+	for searches := dead/redriveSearched + 1; err == nil && done < wanted && searches > 0; {
+		var count int
+		count, err = move(wanted - done)
+		if done += count; count == 0 {
 			searches--
 		}
 	}
 	return done, err
 }
 
-func (q *Queue[T]) deadLetterKey(ctx context.Context) (string, error) {
-	if q.err != nil {
-		return "", q.err
+// findDeadLetters returns their stream, or else the keys of the partitions. Reads would not notice stale keys.
+func (q *Queue[T]) findDeadLetters(ctx context.Context) (stream string, partitions []string, err error) {
+	if err := q.declare(ctx); err != nil {
+		return "", nil, err
 	}
-	settings, err := q.client.Do(ctx, "XINFO", "SETTINGS", q.name, workersGroup)
+	if stream, err = q.client.deadLetterKey(ctx, q.name); !hasCode(err, "WRONGTYPE") {
+		return stream, nil, err
+	}
+	found, err := q.locateAfter(ctx, err)
+	return "", found.keys, err
+}
+
+func (c *Client) deadLetterKey(ctx context.Context, stream string) (string, error) {
+	settings, err := c.Do(ctx, "XINFO", "SETTINGS", stream, workersGroup)
 	if err != nil && !isMissing(err) {
 		return "", err
 	}
 	key := as[string](as[map[string]any](settings)["deadletter"])
-	return cmp.Or(key, companion(q.name, "dead:"+workersGroup)), nil
+	return cmp.Or(key, companion(stream, "dead:"+workersGroup)), nil
 }
 
-func deadLetterOf(id string, values []any) DeadLetter {
+func deadLetterOf(id string, values []any, suffix string) DeadLetter {
 	fields := make([]string, len(values))
 	for i, value := range values {
 		fields[i] = as[string](value)
@@ -111,9 +172,9 @@ func deadLetterOf(id string, values []any) DeadLetter {
 	deliveries, _ := strconv.Atoi(get(notes, "@deliveries"))
 	at, _ := strconv.ParseInt(get(notes, "@at"), 10, 64)
 	return DeadLetter{
-		ID:         id,
-		JobID:      cmp.Or(get(job, "id"), get(notes, "@id")),
-		EntryID:    get(notes, "@id"),
+		ID:         id + suffix,
+		JobID:      cmp.Or(get(job, "id"), get(notes, "@id")+suffix),
+		EntryID:    get(notes, "@id") + suffix,
 		Data:       get(job, "data"),
 		Reason:     get(notes, "@reason"),
 		Deliveries: deliveries,

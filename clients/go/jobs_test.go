@@ -46,9 +46,9 @@ func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 }
 
 func TestABatchRepeatsOnlyWhatHasNoOutcome(t *testing.T) {
-	f := newFake(t, replies(1), fails("INDOUBT", ""), fails("WRONGTYPE", ""), breakCall)
+	f := newFake(t, replies(1), fails("INDOUBT", ""), fails("ERR", ""), breakCall)
 	added, err := NewQueue[int](f.connect(t), "q", nil).AddMany(t.Context(), make([]NewJob[int], window+1))
-	equal(t, hasCode(err, "WRONGTYPE"), true)
+	equal(t, hasCode(err, "ERR"), true)
 	equal(t, f.marks()[:7], []uint64{1, 2, 3, 4, 2, 4, 5})
 	for i, each := range added {
 		equal(t, each.Err != nil, i == 2 || i == window)

@@ -15,15 +15,25 @@ import (
 
 const jobService = "/slotcast.v1.JobService/"
 
-// call makes a unary call of JobService, through failovers.
+// call is ask, once the queue has the partitions of its options.
 func (q *Queue[T]) call(ctx context.Context, method string, request, response proto.Message) error {
+	if q.declared() != 0 && checkNames(request) == nil {
+		if err := q.declare(ctx); err != nil {
+			return err
+		}
+	}
+	return q.ask(ctx, method, request, response)
+}
+
+// ask makes a unary call of JobService, through failovers.
+func (q *Queue[T]) ask(ctx context.Context, method string, request, response proto.Message) error {
 	if err := cmp.Or(q.err, checkNames(request), ctx.Err()); err != nil {
 		return err
 	}
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	// By the time of a repetition the job may have died again, or a new one may have its ID.
-	cmd := command{slot: slotOf(q.name), repeatable: method != "Retry" && method != "Remove"}
+	cmd := command{slot: q.slot(), repeatable: method != "Retry" && method != "Remove" && method != "Redrive"}
 	return q.client.repeat(ctx, cmd, func(n *node) (bool, error) {
 		inDoubt, err := n.invoke(ctx, method, request, response)
 		if _, broken := err.(linkError); broken {
@@ -36,7 +46,7 @@ func (q *Queue[T]) call(ctx context.Context, method string, request, response pr
 // checkNames finds what gRPC would report like a broken connection.
 func checkNames(request proto.Message) error {
 	if encoded, err := proto.Marshal(request); err != nil || len(encoded) > argumentBytesMax {
-		return invalid("the name of a queue or job is not UTF-8, or is too long")
+		return invalid("the name of a queue, group or job is not UTF-8, or is too long")
 	}
 	return nil
 }

@@ -18,9 +18,20 @@ type route struct {
 	cluster                                 *cluster
 	slot                                    int
 	failures, redirects, refusals, oldNodes int
+	tried                                   []string // with everySlot
 }
 
-func (r *route) node() (*node, error) { return r.cluster.node(r.cluster.leaderOf(r.slot)) }
+func (r *route) node() (*node, error) {
+	if r.slot != everySlot {
+		return r.cluster.node(r.cluster.leaderOf(r.slot))
+	}
+	if len(r.tried) >= r.cluster.size() {
+		r.tried = nil
+	}
+	address := r.cluster.nextAddress(r.tried)
+	r.tried = append(r.tried, address)
+	return r.cluster.node(address)
+}
 
 // learn takes the error of an attempt. It tells whether another may succeed, and when.
 func (r *route) learn(n *node, err error) (wait time.Duration, again bool) {
@@ -74,7 +85,7 @@ func (c *cluster) follow(ctx context.Context, slot int, call func(*node) error) 
 			return nil
 		}
 		if time.Since(began) > probeTimeout && !isPermanent(err) {
-			r = route{cluster: c, slot: slot}
+			r = route{cluster: c, slot: slot, tried: []string{n.address}}
 		}
 		wait, again := r.learn(n, c.explain(err))
 		if !again {

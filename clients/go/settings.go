@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -32,13 +33,25 @@ type QueueSettings struct {
 	KeepFinished  *int
 	Timeout       *time.Duration // 0 means no limit
 	Paused        *bool          // workers get no jobs
+
+	Retention *time.Duration // finished jobs are kept until they are this old, for Seek; 0 means not by age
+	Groups    []string       // beside "workers". Configure creates missing ones at the oldest job, and others stay.
 }
 
 // QueueInfo has the settings of a queue, and the numbers of its jobs by state.
 type QueueInfo struct {
-	Settings *QueueSettings // nil until a worker or Configure has set the queue up
+	JobCounts
+	Settings   *QueueSettings  // nil until a worker or Configure has set the queue up
+	Partitions []PartitionInfo // nil for a plain queue
+}
 
-	Delayed, Waiting, Running, Done, Dead, Schedules int
+// JobCounts are the numbers of jobs by state.
+type JobCounts struct{ Delayed, Waiting, Running, Done, Dead, Schedules int }
+
+// PartitionInfo is one partition's share of a queue.
+type PartitionInfo struct {
+	JobCounts
+	Key string // of its stream
 }
 
 // Configure stores the settings that are not nil. A worker changes them only by an option that it sets.
@@ -46,18 +59,17 @@ func (q *Queue[T]) Configure(ctx context.Context, settings QueueSettings) error 
 	if err := settings.check(); err != nil {
 		return err
 	}
-	request := &pb.JobServiceConfigureRequest{Queue: q.name, Settings: settings.wire()}
-	return q.call(ctx, "Configure", request, &pb.JobServiceConfigureResponse{})
+	request := &pb.JobServiceConfigureRequest{Queue: q.name, Settings: settings.wire(), Partitions: ifSet(q.declared())}
+	return q.noteCheck(q.ask(ctx, "Configure", request, &pb.JobServiceConfigureResponse{}))
 }
 
 // Describe returns the queue's settings and counts.
 func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
 	var response pb.JobServiceDescribeResponse
 	err := q.call(ctx, "Describe", &pb.JobServiceDescribeRequest{Queue: q.name}, &response)
-	n := response.Counts
-	info := QueueInfo{
-		Delayed: int(n.GetDelayed()), Waiting: int(n.GetWaiting()), Running: int(n.GetRunning()),
-		Done: int(n.GetDone()), Dead: int(n.GetDead()), Schedules: int(n.GetSchedules()),
+	info := QueueInfo{JobCounts: countsOf(response.Counts)}
+	for _, each := range response.Partitions {
+		info.Partitions = append(info.Partitions, PartitionInfo{countsOf(each.Counts), each.Key})
 	}
 	if s := response.Settings; s != nil {
 		info.Settings = &QueueSettings{
@@ -68,9 +80,18 @@ func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
 			KeepFinished:  new(int(s.GetKeepFinished())),
 			Timeout:       new(s.Timeout.AsDuration()),
 			Paused:        new(s.GetPaused()),
+			Retention:     new(s.Retention.AsDuration()),
+			Groups:        s.Groups,
 		}
 	}
 	return info, err
+}
+
+func countsOf(n *pb.JobCounts) JobCounts {
+	return JobCounts{
+		Delayed: int(n.GetDelayed()), Waiting: int(n.GetWaiting()), Running: int(n.GetRunning()),
+		Done: int(n.GetDone()), Dead: int(n.GetDead()), Schedules: int(n.GetSchedules()),
+	}
 }
 
 func (s QueueSettings) check() error {
@@ -79,6 +100,10 @@ func (s QueueSettings) check() error {
 		return invalid("Lease is %v, which is below 1 ms", *s.Lease)
 	case timeout != 0 && timeout < time.Millisecond:
 		return invalid("Timeout is %v, which is below 1 ms", timeout)
+	case orZero(s.Retention) != 0 && *s.Retention < time.Millisecond:
+		return invalid("Retention is %v, which is below 1 ms", *s.Retention)
+	case slices.Contains(s.Groups, ""):
+		return errNoGroup
 	case orZero(s.MaxDeliveries) < Unlimited:
 		return invalid("MaxDeliveries is negative")
 	case orZero(s.KeepFinished) < Unlimited:
@@ -92,7 +117,10 @@ func (s QueueSettings) check() error {
 }
 
 func (s QueueSettings) wire() *pb.QueueSettings {
-	settings := &pb.QueueSettings{Lease: wireDuration(s.Lease), Timeout: wireDuration(s.Timeout), Paused: s.Paused}
+	settings := &pb.QueueSettings{
+		Lease: wireDuration(s.Lease), Timeout: wireDuration(s.Timeout), Paused: s.Paused,
+		Retention: wireDuration(s.Retention), Groups: s.Groups,
+	}
 	if s.MaxDeliveries != nil {
 		settings.MaxDeliveries = new(wireCount(*s.MaxDeliveries))
 	}

@@ -5,6 +5,7 @@ import "strings"
 const (
 	slotCount = 16384
 	noSlot    = -1 // any node will do
+	everySlot = -2 // the nodes take turns, as for a queue with partitions
 )
 
 // slotOf is the CRC-16/XMODEM of a key's hash tag, or else of the key.

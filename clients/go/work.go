@@ -64,6 +64,8 @@ func Returning[T, R any](handler func(context.Context, Job[T]) (R, error)) func(
 type WorkOptions struct {
 	// Concurrency is how many jobs the worker takes and runs at a time; 1 by default.
 	Concurrency int
+	// Group is "workers" by default. Each group gets every job, but only that one decides its state.
+	Group string
 	// ShutdownTimeout limits the wait for running jobs. They are then cancelled, and go to another worker uncounted.
 	ShutdownTimeout time.Duration
 	// OnFailure is called when the handler fails or panics. By default that is logged with log/slog.
@@ -114,11 +116,12 @@ func Work[T any](
 			label = strconv.Quote(label)
 		}
 		byName[label], open.Queues, open.Keys = q, append(open.Queues, label), append(open.Keys, []byte(q.name))
+		open.Partitions = append(open.Partitions, q.declared())
 	}
 	if err := cmp.Or(err, checkNames(open)); err != nil {
 		return err
 	}
-	w := &worker{client: queues[0].client, options: o, open: open}
+	w := &worker{client: queues[0].client, options: o, open: open, slot: queues[0].slot()}
 	w.bind = func(a *attempt) (func(context.Context) error, error) {
 		q := byName[a.Queue]
 		job := Job[T]{ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Queue: q.name, attempt: a}
@@ -146,7 +149,7 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 	case o.ShutdownTimeout < 0:
 		return nil, invalid("ShutdownTimeout is negative")
 	}
-	return &pb.WorkOpen{Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire()}, nil
+	return &pb.WorkOpen{Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire()}, nil
 }
 
 func ifSet[T comparable](value T) *T {

@@ -3,6 +3,7 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"runtime"
 	"sync"
@@ -21,11 +22,18 @@ const (
 	silencesMax, silencesTime = 8, 10 * time.Minute
 )
 
+// errRelocated ends the calls at the leader of a name that has turned out to have partitions.
+var errRelocated = errors.New("slotcast: the queue has partitions")
+
 var cancelCauses = map[string]error{"timeout": ErrJobTimeout, "removed": ErrJobRemoved}
 
 // call makes one call of JobService.Work, and logs if such calls keep failing.
 func (w *worker) call(ctx context.Context, n *node) error {
 	err := w.converse(ctx, n)
+	if w.slot != everySlot && w.open.Partitions[0] > 0 && !isPermanent(err) {
+		w.slot = everySlot
+		return errRelocated
+	}
 	if _, old := err.(oldNode); old && w.open.Resumes {
 		err = linkError{n.address, err.Error()} // the node that has served this worker may come back
 	}
@@ -81,6 +89,7 @@ func (w *worker) reopen() *pb.WorkOpen {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	open := proto.CloneOf(w.open)
+	open.Relocates = w.slot != everySlot
 	w.outcomes = nil
 	for token, a := range w.held {
 		open.Held = append(open.Held, token)
@@ -121,6 +130,7 @@ func (w *worker) take(frame *pb.JobServiceWorkResponse) (cancelled []*attempt) {
 		w.pinged = true
 		w.wakeSend.raise()
 	}
+	copy(w.open.Partitions, frame.Partitions)
 	w.open.Resumes = w.open.Resumes || frame.Ready
 	return cancelled
 }

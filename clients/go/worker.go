@@ -25,6 +25,7 @@ type worker struct {
 	wakeSend, wakeDrain signal
 
 	// These belong to the goroutine that makes the calls.
+	slot     int       // where they go
 	warnAt   time.Time // when broken calls are logged next; zero while all is well
 	silences int       // recent calls that were left for their silence
 	silentAt time.Time
@@ -57,13 +58,16 @@ func (w *worker) run(ctx context.Context) (err error) {
 	defer hangUp()
 	calls.Go(func() {
 		defer stopTaking()
-		err = w.client.cluster.follow(calling, slotOf(string(w.open.Keys[0])), func(n *node) error {
+		call := func(n *node) error {
 			err := w.call(calling, n)
 			if w.taking.Err() != nil && len(w.attempts()) == 0 && !isPermanent(err) {
 				hangUp()
 			}
 			return err
-		})
+		}
+		if err = w.client.cluster.follow(calling, w.slot, call); err == errRelocated {
+			err = w.client.cluster.follow(calling, w.slot, call)
+		}
 		for _, a := range w.attempts() {
 			a.cancel(ErrLeaseLost) // nothing renews it any more
 		}

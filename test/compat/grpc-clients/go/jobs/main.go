@@ -38,6 +38,11 @@ type request struct {
 	State           slotcast.JobState
 	Jobs            []request
 
+	Partitions            int
+	Group, After, EntryID string
+	Count                 *int
+	Time                  int64
+
 	Tag, Data                 json.RawMessage
 	ID, Order, Traceparent    string
 	DelayMs, WaitMs           int
@@ -52,6 +57,8 @@ type request struct {
 	BackoffMs                                       *[2]int
 	Rate                                            *struct{ Count, PerMs int }
 	Paused                                          *bool
+	RetentionMs                                     *int
+	Groups                                          []string
 }
 
 type event map[string]any
@@ -91,6 +98,10 @@ func (trace) Extract(ctx context.Context, fields map[string]string) context.Cont
 
 func orZero[T any](value *T) T { return *cmp.Or(value, new(T)) }
 
+func (r request) open(client *slotcast.Client, name string) *queue {
+	return slotcast.NewQueue(client, name, &slotcast.QueueOptions[json.RawMessage]{Partitions: r.Partitions})
+}
+
 func (r request) addOptions() *slotcast.AddOptions {
 	options := &slotcast.AddOptions{
 		ID: r.ID, Order: r.Order, Delay: ms(r.DelayMs),
@@ -107,7 +118,10 @@ func (r request) addOptions() *slotcast.AddOptions {
 }
 
 func (r request) settings() slotcast.QueueSettings {
-	s := slotcast.QueueSettings{KeepFinished: r.KeepFinished, Paused: r.Paused}
+	s := slotcast.QueueSettings{KeepFinished: r.KeepFinished, Paused: r.Paused, Groups: r.Groups}
+	if r.RetentionMs != nil {
+		s.Retention = new(ms(*r.RetentionMs))
+	}
 	if r.LeaseMs != nil {
 		s.Lease = new(ms(*r.LeaseMs))
 	}
@@ -191,6 +205,26 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 		return collect(q.List(ctx, slotcast.JobDead), func(job jobInfo) event {
 			return event{"data": job.Data, "reason": job.Error}
 		})
+	case "deadIds":
+		letters, err := q.DeadLetters(ctx, &slotcast.DeadLettersOptions{Count: orZero(r.Count), After: r.After})
+		ids := []string{}
+		for _, letter := range letters {
+			ids = append(ids, letter.ID)
+		}
+		return ids, err
+	case "redrive":
+		if r.Count != nil {
+			return q.RedriveN(ctx, *r.Count)
+		}
+		return q.Redrive(ctx)
+	case "cancel":
+		return q.Cancel(ctx, r.EntryID)
+	case "seek":
+		return nil, q.Seek(ctx, r.Group, time.UnixMilli(r.Time))
+	case "delete":
+		return q.Delete(ctx)
+	case "deleteGroup":
+		return q.DeleteGroup(ctx, r.Group)
 	case "close":
 		stop, _ := closers.Load(r.Queue)
 		stop.(func())()
@@ -243,16 +277,25 @@ func statusOf(job jobInfo) event {
 	}
 }
 
+func countsOf(n slotcast.JobCounts) event {
+	return event{
+		"delayed": n.Delayed, "waiting": n.Waiting, "running": n.Running, "done": n.Done, "dead": n.Dead,
+		"schedules": n.Schedules,
+	}
+}
+
 func describe(ctx context.Context, q *queue) (event, error) {
 	info, err := q.Describe(ctx)
-	line := event{"settings": nil, "counts": event{
-		"delayed": info.Delayed, "waiting": info.Waiting, "running": info.Running, "done": info.Done, "dead": info.Dead,
-		"schedules": info.Schedules,
-	}}
+	partitions := []event{}
+	for _, each := range info.Partitions {
+		partitions = append(partitions, event{"key": each.Key, "counts": countsOf(each.JobCounts)})
+	}
+	line := event{"settings": nil, "counts": countsOf(info.JobCounts), "partitions": partitions}
 	if s := info.Settings; s != nil {
 		line["settings"] = event{
 			"leaseMs": s.Lease.Milliseconds(), "maxDeliveries": max(*s.MaxDeliveries, 0), "keepFinished": s.KeepFinished,
 			"timeoutMs": s.Timeout.Milliseconds(), "paused": s.Paused,
+			"retentionMs": s.Retention.Milliseconds(), "groups": append([]string{}, s.Groups...),
 			"backoffMs": []int64{s.Backoff.Min.Milliseconds(), s.Backoff.Max.Milliseconds()},
 			"rate":      event{"count": s.Rate.Count, "perMs": s.Rate.Per.Milliseconds()},
 		}
@@ -267,7 +310,7 @@ func work(ctx context.Context, client *slotcast.Client, r request) {
 	s := r.settings()
 	options := &slotcast.WorkOptions{
 		Concurrency: r.Concurrency, Lease: orZero(s.Lease), MaxDeliveries: orZero(s.MaxDeliveries), Backoff: s.Backoff,
-		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout),
+		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout), Group: r.Group,
 		// Go takes this at the start, before `close` names one. It outlasts the jobs that SIGTERM lets end.
 		ShutdownTimeout: 15 * time.Second,
 	}
@@ -276,7 +319,7 @@ func work(ctx context.Context, client *slotcast.Client, r request) {
 	}
 	var queues []*queue
 	for _, name := range r.Queues {
-		queues = append(queues, slotcast.NewQueue[json.RawMessage](client, name, nil))
+		queues = append(queues, r.open(client, name))
 	}
 	ctx, stop := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -381,7 +424,7 @@ func main() {
 			if r.Do == "work" {
 				tasks.Go(func() { work(ctx, client, r) })
 			} else {
-				tasks.Go(func() { answer(slotcast.NewQueue[json.RawMessage](client, r.Queue, nil), r) })
+				tasks.Go(func() { answer(r.open(client, r.Queue), r) })
 			}
 		case <-ctx.Done():
 			return
