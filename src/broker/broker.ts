@@ -15,6 +15,7 @@ import type { Tracer } from '../base/tracing.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import type { CommandSpec } from '../machine/command.ts'
 import { COMMANDS } from '../machine/commands/table.ts'
+import type { Keyspace } from '../machine/keys/keyspace.ts'
 import type { Lookups } from '../machine/keys/keyspace-shared.ts'
 import type { Observer } from '../machine/observer.ts'
 import type { Reply } from '../machine/replies/reply.ts'
@@ -237,6 +238,8 @@ export class Broker {
       faults,
       forwarder,
       managedGroup: this.managedGroup.bind(this),
+      ownerOf: slot => this.#router.ownerOf(slot),
+      localValue: (key, database) => this.#keyspaceOf(key, database)?.inspect(key) ?? null,
     })
   }
 
@@ -384,10 +387,12 @@ export class Broker {
 
   /** A group with settings, from this node's replica. Names are latin1 text. @returns null: there is none here */
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null {
-    const shard = this.#router.replicaOf(slotOfKey(key))
-    return shard === undefined
-      ? null
-      : managedGroupIn(shard.machine.keyspace.database(database), key, group)
+    const state = this.#keyspaceOf(key, database)
+    return state === undefined ? null : managedGroupIn(state, key, group)
+  }
+
+  #keyspaceOf(key: string, database: Database): Keyspace | undefined {
+    return this.#router.replicaOf(slotOfKey(key))?.machine.keyspace.database(database)
   }
 
   /** Calls `listener` at the end of each turn: servers write what they gathered, once a socket. */

@@ -3,11 +3,13 @@
 //   list          BLPOP, BLMOVE and their like: they need a list with elements
 //   zset          BZPOPMIN and its like: they need a sorted set with members
 //   group NAME    XREADGROUP: it needs entries that are new to the group
+//   peek NAME     XREADGROUP PEEK: it only needs to hear of such entries
 //   (empty)       XREADGROUP with CLAIM: any change may serve it
 //
 // The machine names the queues. Replicas compare the names and never read them.
 
 const GROUP = 'group '
+const PEEK = 'peek '
 
 export const LIST_QUEUE = 'list'
 export const ZSET_QUEUE = 'zset'
@@ -16,8 +18,17 @@ export function groupQueue(group: string): string {
   return GROUP + group
 }
 
+export function peekQueue(group: string): string {
+  return PEEK + group
+}
+
+export function isPeekQueue(queue: string): boolean {
+  return queue.startsWith(PEEK)
+}
+
 /** The group whose queue has this name; null: it is not a group's. */
 export function groupOfQueue(queue: string): string | null {
+  if (isPeekQueue(queue)) return queue.slice(PEEK.length)
   return queue.startsWith(GROUP) ? queue.slice(GROUP.length) : null
 }
 

@@ -7,13 +7,19 @@ import type { Argv } from '../base/argv.ts'
 import { bareKey, databaseOf, qualifiedKey } from '../base/database.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
-import { groupOfQueue, isStreamQueue, LIST_QUEUE, ZSET_QUEUE } from './blocking-queues.ts'
+import {
+  groupOfQueue,
+  isPeekQueue,
+  isStreamQueue,
+  LIST_QUEUE,
+  ZSET_QUEUE,
+} from './blocking-queues.ts'
 import { type CommandSpec, type Feed, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
 import type { Keyspace } from './keys/keyspace.ts'
 import type { AnyValue } from './keys/value-types.ts'
 import type { Reply } from './replies/reply.ts'
-import { readerOf } from './stream/commands/xreadgroup.ts'
+import { peekHint, readerOf } from './stream/commands/xreadgroup.ts'
 import { servableOf } from './stream/delivery/allowance.ts'
 
 const NO_FEEDS: readonly Feed[] = []
@@ -63,6 +69,14 @@ export class Blocking {
     if (reader === null || group === undefined) return false
     const prefetch = group.management?.settings.prefetch ?? 0
     return prefetch > 0 && (group.consumer(reader.consumer)?.pendingCount ?? 0) >= prefetch
+  }
+
+  takesHints(queue: string): boolean {
+    return isPeekQueue(queue)
+  }
+
+  hint(key: string, count: number): Reply {
+    return peekHint(bareKey(key), count)
   }
 
   /** Whether commands of `queue` are also answered when their key is gone. */

@@ -24,6 +24,7 @@ import { AlarmTimer } from './alarm-timer.ts'
 import { closeBatch, reached, type SealedBatch } from './batch.ts'
 import { BatchLinger } from './batch-linger.ts'
 import { blockedWrite } from './blocking/blocked-write.ts'
+import { Hints } from './blocking/hints.ts'
 import { PutBacks } from './blocking/put-backs.ts'
 import { Retries } from './blocking/retries.ts'
 import { Waiter, Waiters } from './blocking/waiters.ts'
@@ -104,9 +105,7 @@ export class OpenRequests<R> {
       grants: () => machine.grants,
     })
     this.#waiters = new Waiters(clock, waiter => this.#serveDue(waiter))
-    this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>
-      this.slots.servesKey(key),
-    )
+    this.#retries = this.#makeRetries()
     this.queries = new ReplicaQueries(host, options, { raft, machine }, this.#waiters, this.slots)
     this.#reads = this.queries.rounds
     this.#putBacks = new PutBacks(blocking)
@@ -132,6 +131,23 @@ export class OpenRequests<R> {
       this.#proposals,
       this.#reads,
       () => this.#waiters.leaderKnown(false),
+    )
+  }
+
+  #makeRetries(): Retries<R> {
+    const blocking = this.#machine.blocking ?? null
+    const hints =
+      blocking &&
+      new Hints(this.#host.clock, blocking, queue => {
+        this.#waiters.queues.ready.add(queue)
+        this.#host.schedule()
+      })
+    return new Retries(
+      this.#waiters,
+      blocking,
+      this.#buffer,
+      key => this.slots.servesKey(key),
+      hints,
     )
   }
 

@@ -151,6 +151,10 @@ export interface BlockingCommands<R> {
   servable(key: string, queue: string, now: Ms): number
   /** Whether `key` has nothing for the waiting command `argv`, although it may have for others of its queue. */
   withholds(key: string, argv: Argv): boolean
+  /** Whether commands of `queue` take nothing, so that a hint answers them (blocking/hints.ts). */
+  takesHints(queue: string): boolean
+  /** The reply that `key` may have something for `count` commands. */
+  hint(key: string, count: number): R
   /** Whether commands of `queue` are also answered when their key is gone. */
   endsWithKey(queue: string): boolean
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */

@@ -284,6 +284,8 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     maybe('ENTRIESREAD', digit),
   ),
   xidmprecord: words(stream, consumer, digit, id),
+  'xjob|create': words(stream, digit, digit),
+  'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
   'xjob|remove': words(stream, job),
   'xjob|retry': words(stream, job),
   xnack: words(
@@ -372,6 +374,8 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|describe': words(stream),
   'xjob|get': words(stream, job),
   'xjob|list': words(stream, fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
+  'xjob|keys': words(stream, '0'),
+  'xjob|partitions': words(stream),
   'xjob|wait': words(stream, digit, '9'),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),

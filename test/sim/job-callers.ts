@@ -124,11 +124,12 @@ export class SimWorker {
 
   #ended(how: string): void {
     this.endings.push(how)
-    if (/^(CLUSTERDOWN|NOAUTH|LOADING)/.test(how)) this.#expect(REOPEN_US)
+    if (/^(CLUSTERDOWN|NOAUTH|LOADING|TRYAGAIN)/.test(how)) this.#expect(REOPEN_US)
     else this.die()
   }
 
-  #receive({ confirmed, cancelled, jobs, pingMs, ready, warnings }: NodeFrame): void {
+  #receive({ confirmed, cancelled, jobs, pingMs, ready, warnings, partitions }: NodeFrame): void {
+    if (partitions.length > 0) this.#open.partitions = partitions
     for (const token of confirmed) this.unconfirmed.delete(token)
     for (const { token, reason } of cancelled)
       Object.assign(this.running.get(token) ?? {}, { cancelled: reason })

@@ -109,9 +109,10 @@ export class PipelineRun implements SessionClient {
         return
       }
       const isQueued = this.#isExecDue && this.#at < this.#end
-      const { producer } = this.#pipeline
+      const { producer, offsets } = this.#pipeline
+      const number = this.#writes.length
       const mark = producer
-        ? { ...producer, sequence: producer.sequence + this.#writes.length }
+        ? { ...producer, sequence: producer.sequence + (offsets?.[number] ?? number) }
         : null
       broker.execute(session, this.#next(), isQueued ? 0 : 1, mark)
     }

@@ -20,6 +20,8 @@ export type Pipeline = {
   readonly protocol: 2 | 3
   /** The mark of the first command. Each further one has the next sequence. Older builds would ignore it. */
   readonly producer?: ProducerMark | undefined
+  /** What each command adds to the first sequence, if there are gaps. Builds without partitions ignore it. */
+  readonly offsets?: readonly number[]
 }
 
 export type PipelineOutcome = {

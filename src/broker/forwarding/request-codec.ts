@@ -31,6 +31,7 @@ export function encodeRequest(request: ForwardedRequest): Buffer {
     login.name.length +
     listener.length +
     (pipeline?.producer?.id.length ?? 0) * 3 +
+    (pipeline?.offsets?.length ?? 0) * 2 +
     (login.proof.length + address.length + traceparent.length) * 3
   const writer = new ProtobufWriter(
     Buffer.allocUnsafeSlow(
@@ -54,6 +55,9 @@ export function encodeRequest(request: ForwardedRequest): Buffer {
     writer.text(12, pipeline.producer.id)
     writer.uint(13, pipeline.producer.epoch)
     writer.uint(14, pipeline.producer.sequence)
+    const { offsets = [] } = pipeline
+    const bytes = Buffer.from(offsets.flatMap(offset => [offset & 0xff, offset >>> 8]))
+    if (offsets.some((offset, i) => offset !== i)) writer.bytes(15, bytes)
   }
   return writer.take()
 }
@@ -62,11 +66,17 @@ function readProducer(
   reader: ProtobufReader,
   tag: number,
   producer: { id: string; epoch: number; sequence: number },
+  pipeline: Partial<{ commands: Buffer; offsets: number[] }>,
 ): void {
   if (tag === ((12 << 3) | BYTES)) producer.id = reader.bytes().toString()
   else if (tag === ((13 << 3) | VARINT)) producer.epoch = reader.uint()
   else if (tag === ((14 << 3) | VARINT)) producer.sequence = reader.uint()
-  else reader.skip(tag)
+  else if (tag === ((15 << 3) | BYTES)) {
+    const bytes = reader.bytes()
+    pipeline.offsets = Array.from({ length: bytes.length >>> 1 }, (_, i) =>
+      bytes.readUInt16LE(2 * i),
+    )
+  } else reader.skip(tag)
 }
 
 /** The command is a view of `body`. @throws ProtobufError */
@@ -92,7 +102,7 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
     else if (tag === ((9 << 3) | VARINT)) pipeline.isTransaction = reader.flag()
     else if (tag === ((10 << 3) | VARINT)) pipeline.protocol = reader.flag() ? 3 : 2
     else if (tag === ((11 << 3) | BYTES)) named = { listener: reader.bytes().toString() }
-    else readProducer(reader, tag, producer)
+    else readProducer(reader, tag, producer, pipeline)
   }
   if (producer.id !== '') Object.assign(pipeline, { producer })
   const argv = new Argv()

@@ -1,20 +1,19 @@
-// Adds jobs in their order, as one pipeline at the leader of their queue.
+// Adds jobs, with one pipeline for each stream of their queue.
 
 import { isUtf8 } from 'node:buffer'
-import type { Argv } from '../../base/argv.ts'
-import { DATABASE_MARK } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
-import { writeTransaction } from '../../base/transaction.ts'
-import { type Ms, NO_NODE } from '../../base/types.ts'
+import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { JOB_FIELDS } from '../../machine/stream/jobs/format.ts'
-import { outcomeOf } from '../forwarding/pipeline.ts'
-import { noLeader } from '../forwarding/refusals.ts'
-import { inDoubt } from '../refusals.ts'
-import { isFailover, type JobCommands, PERSIST_MS, RETRY_MS, type Word } from './commands.ts'
+import { Batch } from './batch.ts'
+import { type Done, isWrongType, type JobCommands, type Word } from './commands.ts'
+import { mend, queueDeleted } from './configuring.ts'
+import { inEach } from './fan-out.ts'
+import { Layout } from './layout.ts'
+import { Locator } from './locator.ts'
 import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
 import { rangeFault } from './settings.ts'
 
@@ -22,6 +21,8 @@ import { rangeFault } from './settings.ts'
 export const BATCH_JOBS_MAX = 512
 const FIELDS_MAX = 64
 const WORD_FRAME_BYTES = 16
+/** Of the words before a job's options, without the queue's name. */
+const HEAD_BYTES = 80
 const REMEMBER_MS_DEFAULT: Ms = 86_400_000
 
 /** See `NewJob` in job.proto. An empty text counts as absent. */
@@ -47,6 +48,12 @@ export type AddRequest = {
 
 export type AddedJob = { readonly entry: string; readonly duplicate: boolean } | ErrorReply
 
+/** `words` follow the key of XADD, and `place` is that in the request. */
+type Valid = { readonly job: NewJob; readonly words: readonly Word[]; readonly place: number }
+
+const missingPartition = fail(
+  'ERR the job was not added, because its partition was missing. Add it again, with a new sequence if it has one',
+)
 const tooLarge = fail(
   `ERR a batch has at most ${BATCH_JOBS_MAX} jobs and ${limits.transactionBytesMax} bytes. None was added`,
 )
@@ -75,10 +82,10 @@ function faultOf({
 }
 
 function wordsOf(
-  { queue, rememberMs = REMEMBER_MS_DEFAULT }: AddRequest,
+  { rememberMs = REMEMBER_MS_DEFAULT }: AddRequest,
   job: NewJob,
 ): Word[] | ErrorReply {
-  const words: Word[] = ['XADD', queue]
+  const words: Word[] = []
   const add = (name: string, value: string | number | undefined): void => {
     if (value !== undefined && value !== '') words.push(name, String(value))
   }
@@ -99,6 +106,7 @@ function wordsOf(
 
 function addedBy(reply: Reply, { delayMs, at, every }: NewJob): AddedJob {
   if (reply.kind === 'error') return reply
+  if (reply.kind === 'null') return missingPartition
   const [entry, isDuplicate] = itemsOf(reply)
   if (entry !== undefined) return { entry: textIn(entry), duplicate: numberIn(isDuplicate) === 1 }
   return {
@@ -113,94 +121,103 @@ export function addJobs(
   request: AddRequest,
   done: (added: AddedJob[]) => void,
 ): ErrorReply | null {
-  const { jobs, producer, rememberMs } = request
+  const { queue, jobs, producer, rememberMs } = request
   if (jobs.length > BATCH_JOBS_MAX) return tooLarge
   const fault =
     rangeFault('the time to remember in ms', rememberMs, 1) ??
     rangeFault('the sequence', producer?.sequence, 1, Number.MAX_SAFE_INTEGER - jobs.length)
   if (fault !== null) return fault
-  const each = jobs.map(job => faultOf(job) ?? wordsOf(request, job))
-  const valid = each.filter(words => Array.isArray(words))
+  const added: AddedJob[] = []
+  const valid: Valid[] = []
+  for (const [place, job] of jobs.entries()) {
+    const words = faultOf(job) ?? wordsOf(request, job)
+    if (isError(words)) added[place] = words
+    else valid.push({ job, words, place })
+  }
   const bytes = valid
-    .flat()
+    .flatMap(({ words }) => words)
     .reduce((sum, word) => sum + WORD_FRAME_BYTES + Buffer.byteLength(word), 0)
-  if (bytes > limits.transactionBytesMax) return tooLarge
-  const batch = new Batch(commands, valid, producer, replies =>
-    done(
-      each.map((words, i) =>
-        isError(words) ? words : addedBy(replies.shift() as Reply, jobs[i] as NewJob),
-      ),
-    ),
-  )
-  commands.soon(() => batch.send())
+  if (bytes + valid.length * (HEAD_BYTES + Buffer.byteLength(queue)) > limits.transactionBytesMax)
+    return tooLarge
+  const attempt = (layout: Layout, end: Done<null>): void =>
+    new Adding(commands, layout, producer, added).send(valid, end)
+  const finish: Done<null> = error => {
+    if (error !== null) for (const { place } of valid) added[place] = error
+    done(added)
+  }
+  // A shard remembers WRONGTYPE as the reply to a mark.
+  commands.soon(() => new Locator(commands, queue).using(attempt, finish, !!producer))
   return null
 }
 
-/** Commands on one key. Those without a reply are sent again, unless they may have run and have no producer. */
-class Batch {
+class Adding {
   readonly #commands: JobCommands
-  readonly #all: readonly Argv[]
+  readonly #layout: Layout
   readonly #producer: ProducerMark | undefined
-  readonly #done: (replies: Reply[]) => void
-  readonly #replies: Reply[] = []
-  readonly #endsAt: Ms
-  #isInDoubt = false
+  readonly #added: AddedJob[]
 
+  /** @param added gets the outcome of each job */
   constructor(
     commands: JobCommands,
-    all: readonly Word[][],
+    layout: Layout,
     producer: ProducerMark | undefined,
-    done: (replies: Reply[]) => void,
+    added: AddedJob[],
   ) {
     this.#commands = commands
-    this.#all = all.map(words => commands.argvOf(words))
+    this.#layout = layout
     this.#producer = producer
-    this.#done = done
-    this.#endsAt = commands.ports.clock.monotonic() + PERSIST_MS
+    this.#added = added
   }
 
-  send(): void {
-    const { caller, ports } = this.#commands
-    const sent = this.#replies.length
-    const rest = this.#all.slice(sent)
-    const leader = rest[0] === undefined ? NO_NODE : ports.forwarder.leaderOf(rest[0])
-    if (leader === NO_NODE) {
-      this.#take(noLeader)
-      return
-    }
-    const mark = Buffer.from(caller.database === 0 ? [] : [DATABASE_MARK, caller.database])
-    const bytes = Buffer.concat(rest.flatMap(({ buffer }) => [mark, buffer]))
-    const producer = this.#producer && {
-      ...this.#producer,
-      sequence: this.#producer.sequence + sent,
-    }
-    const pipeline = {
-      commands: writeTransaction([], rest.length, bytes),
-      isTransaction: false,
-      protocol: 3,
-      producer,
-    } as const
-    this.#commands.track<Reply>(
-      end =>
-        ports.forwarder.pipeline(caller, leader, pipeline, false, reply =>
-          ports.clock.soon(() => end(reply)),
-        ),
-      reply => this.#take(reply),
+  /** @param done gets WRONGTYPE if all jobs have */
+  send(jobs: readonly Valid[], done: Done<null>): void {
+    const layout = this.#layout
+    const { length } = layout.keys
+    const producer = this.#producer
+    // A repetition must choose alike, at whichever node.
+    const first = producer
+      ? layout.indexOf(producer.id) + (producer.sequence % length)
+      : this.#commands.ports.random.below(length)
+    const shares = Map.groupBy(jobs, ({ job: { order, id, every }, place }) => {
+      const word = order || id || every?.name
+      return word === undefined ? (first + place) % length : layout.indexOf(word)
+    })
+    inEach<null>(
+      layout,
+      (_, end, index) => this.#sendTo(index, shares.get(index) ?? [], () => end(null)),
+      () => {
+        const outcomes = jobs.map(({ place }) => this.#added[place])
+        done(outcomes.every(isWrongType) ? (outcomes[0] ?? null) : null)
+      },
     )
   }
 
-  #take(reply: Reply): void {
-    const outcome = isError(reply) ? null : outcomeOf(reply)
-    const error = isError(reply) ? reply : noLeader
-    // A refusal of the repetition does not tell what became of the first attempt.
-    for (const each of outcome?.replies ?? [])
-      this.#replies.push(this.#isInDoubt && isError(each) ? inDoubt : each)
-    this.#isInDoubt ||= outcome?.isInDoubt ?? error.text.startsWith('INDOUBT')
-    const mayRepeat = isFailover(error) && (!this.#isInDoubt || this.#producer !== undefined)
-    const hasTime = this.#commands.ports.clock.monotonic() < this.#endsAt
-    if (this.#replies.length < this.#all.length && mayRepeat && hasTime)
-      this.#commands.after(RETRY_MS, () => this.send())
-    else
-      this.#done(this.#all.map((_, i) => this.#replies[i] ?? (this.#isInDoubt ? inDoubt : error)))
+  #sendTo(index: number, jobs: readonly Valid[], done: () => void, isMended = false): void {
+    const [commands, layout] = [this.#commands, this.#layout]
+    const key = layout.keys[index] as string
+    const isPlain = layout.partitions === 0
+    const head = isPlain ? ['XADD', key] : ['XADD', key, 'NOMKSTREAM']
+    // Builds without partitions know only consecutive sequences.
+    const all = jobs.map(({ words, place }, i) => ({
+      words: [...head, ...words],
+      offset: isPlain ? i : place,
+    }))
+    new Batch(commands, all, this.#producer, replies => {
+      const missed = jobs.filter((_, i) => replies[i]?.kind === 'null')
+      for (const [i, { job, place }] of jobs.entries()) {
+        const added = addedBy(replies[i] as Reply, job)
+        this.#added[place] = isError(added)
+          ? added
+          : { ...added, entry: layout.qualify(index, added.entry) }
+      }
+      if (missed.length === 0 || isMended) return done()
+      mend(commands, layout.name, key, now => {
+        if (now === null) for (const { place } of missed) this.#added[place] = queueDeleted
+        // A job must not follow later ones of its order.
+        if (now instanceof Layout && missed.length === jobs.length)
+          this.#sendTo(index, jobs, done, true)
+        else done()
+      })
+    }).send()
   }
 }

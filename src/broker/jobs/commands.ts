@@ -6,33 +6,44 @@ import type { Database } from '../../base/database.ts'
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import { clientErrorOf } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
-import { JOBS_LEVEL } from '../../base/level.ts'
-import type { Ms } from '../../base/types.ts'
+import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import type { Ms, ShardId, Slot } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import type { Value } from '../../machine/keys/value.ts'
 import { type ErrorReply, internalError, type Reply } from '../../machine/replies/reply.ts'
 import { COMMANDS_MAX } from '../forwarding/bounds.ts'
 import type { Forwarder } from '../forwarding/forwarder.ts'
 import type { Cancel, ForwardCaller } from '../forwarding/port.ts'
 import type { ManagedGroup } from '../managed-group.ts'
 import type { BrokerPorts } from '../ports.ts'
+import type { KnownLayout } from './layout.ts'
 
 /** Waits that a node forwards. The rest is room for acks, here and at a leader that several nodes ask. */
 const FORWARDED_WAITS_MAX = COMMANDS_MAX / 4
 /** A wait that finds no room asks again after this time. */
 const POLL_MS: Ms = 1_000
 const OLDER_BUILD = /^ERR n\d+ runs an older build/
+/** The queue was deleted, or another worker is making it again. */
+const UNSET =
+  /^(?:NOGROUP|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$|ERR Unrecognized XCLAIM option 'OWNED')/
 export const RETRY_MS: Ms = 100
 /** How long a unary call tries to get through. It outlasts an election after a hung leader. */
 export const PERSIST_MS: Ms = 8_000
 
 export type JobCaller = ForwardCaller & { readonly database: Database }
 export type Word = string | Uint8Array
-type Done = (reply: Reply) => void
+/** Is called once, never within the call, and not after a cancel. */
+export type Done<T> = (outcome: T | ErrorReply) => void
 
 export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'random' | 'health'> & {
   readonly clock: Clock
   readonly faults: Faults
   readonly forwarder: Forwarder
+  readonly layouts: Map<string, KnownLayout>
   readonly forwardedWaits: Set<object>
+  /** What this node's replica has, if it has one. It may lag. */
+  localValue(key: string, database: Database): Value | null
+  ownerOf(slot: Slot): ShardId
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
 }
 
@@ -46,6 +57,21 @@ export function isTransient({ text }: ErrorReply): boolean {
 /** Whether the error comes from a change of the leader, or from the way to it. */
 export function isFailover({ text }: ErrorReply): boolean {
   return /^(?:CLUSTERDOWN|MASTERDOWN|INDOUBT|UNBLOCKED|TRYAGAIN(?! the quota)) /.test(text)
+}
+
+export function isUnset({ text }: ErrorReply): boolean {
+  return UNSET.test(text)
+}
+
+export function isWrongType(
+  outcome: unknown,
+): outcome is ErrorReply & { text: `WRONGTYPE${string}` } {
+  return isError(outcome) && outcome.text.startsWith('WRONGTYPE')
+}
+
+/** Passes an error to `fail`, and anything else to `next`. */
+export function onSuccess<T>(fail: Done<never>, next: (value: T) => void): Done<T> {
+  return outcome => (isError(outcome) ? fail(outcome) : next(outcome))
 }
 
 /** No callback runs within the method that took it, or after `close`. */
@@ -67,19 +93,23 @@ export class JobCommands {
     return this.ports.directory.map().level >= JOBS_LEVEL
   }
 
+  get knowsPartitions(): boolean {
+    return this.ports.directory.map().level >= PARTITIONS_LEVEL
+  }
+
   argvOf(words: readonly Word[]): Argv {
     const argv = Argv.from(words)
     argv.database = this.caller.database
     return argv
   }
 
-  run(words: readonly Word[], done: Done): Cancel {
+  run(words: readonly Word[], done: Done<Reply>): Cancel {
     const argv = this.argvOf(words)
     return this.track(end => this.ports.forwarder.atLeader(this.caller, argv, end), done)
   }
 
   /** For a command that is safe to repeat. */
-  persist(words: readonly Word[], done: Done, since = this.ports.clock.monotonic()): void {
+  persist(words: readonly Word[], done: Done<Reply>, since = this.ports.clock.monotonic()): void {
     this.run(words, reply => {
       const hasTime = this.ports.clock.monotonic() - since < PERSIST_MS
       if (reply.kind === 'error' && isFailover(reply) && hasTime)
@@ -89,7 +119,7 @@ export class JobCommands {
   }
 
   /** Runs a command that may block. Without room it runs in its other form, and finding nothing takes a while. */
-  wait(wordsOf: (blocks: boolean) => readonly Word[], done: Done): Cancel {
+  wait(wordsOf: (blocks: boolean) => readonly Word[], done: Done<Reply>): Cancel {
     const { forwarder, forwardedWaits: waits, self } = this.ports
     const argv = this.argvOf(wordsOf(true))
     const isForwarded = forwarder.leaderOf(argv) !== self

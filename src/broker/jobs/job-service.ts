@@ -1,64 +1,66 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
+import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
-import { JOB_STATES, type JobState, WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { Listed } from '../../machine/stream/jobs/listing.ts'
+import { type ErrorReply, fail, wrongType } from '../../machine/replies/reply.ts'
+import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type AddedJob, type AddRequest, addJobs } from './adding.ts'
-import { type JobCaller, JobCommands, type JobPorts } from './commands.ts'
-import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
+import { type Done, type JobCaller, JobCommands, type JobPorts } from './commands.ts'
+import { type ConfigureRequest, configure, type LocateRequest, locate } from './configuring.ts'
+import { deleteQueue } from './deletion.ts'
+import { describe, type QueueDescription } from './description.ts'
+import { deleteGroup, redrive, seek } from './groups.ts'
+import type { Layout } from './layout.ts'
+import { explained, Locator } from './locator.ts'
+import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
+import type { JobInfo } from './replies.ts'
 import {
+  countFault,
+  groupFault,
+  levelFault,
   nameFault,
-  needsUpgrade,
-  type QueueSettings,
   rangeFault,
   settingsFault,
-  setUp,
 } from './settings.ts'
+import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
 import { type Overrun, WorkSession } from './work/work-session.ts'
 
-/** A trim touches no record, so a wait looks again this often. */
-const RECHECK_MS: Ms = 3_000
-const PAGE_JOBS_DEFAULT = 100
-/** Empty pages that one call of `list` passes over. */
-const EMPTY_PAGES_MAX = 50
+export type { Done, JobList, QueueDescription }
+
+const REDRIVE_JOBS_DEFAULT = 100
 
 const tooLong = fail(`ERR an id, a name or a page token has at most ${limits.keyBytesMax} bytes`)
+const keepsWorkers = fail(`ERR the group ${WORKERS} is deleted only with its queue`)
 
-/** Is called once, never within the call, and not after a cancel. */
-export type Done<T> = (outcome: T | ErrorReply) => void
 export type OfQueue = { readonly queue: string }
-export type OfJob = OfQueue & { readonly by: 'id' | 'entry' | 'schedule'; readonly name: string }
+export type OfJob = OfQueue & JobName
+type OfGroup = OfQueue & { readonly group?: string | undefined }
 export type WaitRequest = OfQueue & { readonly id: string; readonly timeoutMs?: Ms | undefined }
-export type ListRequest = OfQueue & {
-  readonly listed: Listed
-  readonly pageSize?: number | undefined
-  readonly pageToken?: string | undefined
-}
-export type JobList = { readonly jobs: readonly JobInfo[]; readonly nextPageToken: string }
-export type QueueDescription = {
-  readonly counts: Readonly<Record<JobState | 'schedules', number>>
-  /** Null: nobody has set the queue up. */
-  readonly settings:
-    | { readonly [Name in keyof QueueSettings]-?: NonNullable<QueueSettings[Name]> }
-    | null
-}
+export type ListRequest = OfQueue & PageRequest
 
 export class JobService {
   readonly #ports: JobPorts
   readonly #workers = new Set<WorkSession>()
+  readonly #backlogs = new Backlogs()
 
-  constructor(ports: Omit<JobPorts, 'forwardedWaits'>) {
-    this.#ports = { ...ports, forwardedWaits: new Set() }
+  constructor(ports: Omit<JobPorts, 'forwardedWaits' | 'layouts'>) {
+    this.#ports = { ...ports, forwardedWaits: new Set(), layouts: new Map() }
+  }
+
+  get #level(): number {
+    return this.#ports.directory.map().level
   }
 
   work(caller: JobCaller, open: WorkOpen, client: WorkClient): WorkSession | ErrorReply {
-    const fault = openFault(open, this.#ports.directory.map().level)
-    return fault ?? new WorkSession(this.#ports, caller, open, client, this.#workers)
+    const shared = { sessions: this.#workers, backlogs: this.#backlogs }
+    return (
+      openFault(open, this.#level) ?? new WorkSession(this.#ports, caller, open, client, shared)
+    )
   }
 
   /** The handlers of this node's workers that still run after they were cancelled. */
@@ -74,91 +76,116 @@ export class JobService {
   }
 
   /** Null: its state is unknown. */
-  get(caller: JobCaller, { queue, by, name }: OfJob, done: Done<JobInfo | null>): Cancel {
-    return this.#call(caller, { queue }, lengthFault(name), done, (commands, end) =>
-      commands.persist(['XJOB', 'GET', queue, by, name], reply =>
-        end(isError(reply) ? reply : jobIn(reply)),
-      ),
+  get(caller: JobCaller, job: OfJob, done: Done<JobInfo | null>): Cancel {
+    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
+      new Lookups(commands, layout).get(job, end),
     )
   }
 
   /** After the timeout the job may have any state. */
   wait(caller: JobCaller, request: WaitRequest, done: Done<JobInfo | null>): Cancel {
-    const { queue, id, timeoutMs } = request
-    const { clock } = this.#ports
-    const endsAt = clock.monotonic() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    const { id, timeoutMs } = request
+    const endsAt = this.#ports.clock.monotonic() + (timeoutMs ?? Number.POSITIVE_INFINITY)
     const fault = lengthFault(id) ?? rangeFault('the timeout in ms', timeoutMs, 0)
-    return this.#call(caller, request, fault, done, (commands, end) => {
-      const wordsOf = (blocks: boolean): string[] => {
-        const ms = blocks ? Math.min(RECHECK_MS, Math.ceil(endsAt - clock.monotonic())) : 1
-        return ['XJOB', 'WAIT', queue, id, String(Math.max(1, ms))]
-      }
-      const take = (reply: Reply): void => {
-        if (reply.kind !== 'null-array') end(isError(reply) ? reply : withoutData(jobIn(reply)))
-        else if (clock.monotonic() < endsAt) block()
-        else commands.persist(['XJOB', 'GET', queue, 'ID', id], take)
-      }
-      const block = (): Cancel =>
-        commands.wait(wordsOf, reply =>
-          isError(reply) ? commands.persist(wordsOf(false), take) : take(reply),
-        )
-      block()
-    })
-  }
-
-  list(caller: JobCaller, request: ListRequest, done: Done<JobList>): Cancel {
-    const { queue, listed, pageSize, pageToken = '' } = request
-    const count = String(pageSize || PAGE_JOBS_DEFAULT)
-    return this.#call(caller, request, lengthFault(pageToken), done, (commands, end) => {
-      const read = (cursor: string, left: number): void =>
-        commands.persist(['XJOB', 'LIST', queue, listed, cursor || '0', count], reply => {
-          const [next, found] = itemsOf(reply)
-          const jobs = itemsOf(found).flatMap(each => jobIn(each) ?? [])
-          const nextPageToken = textIn(next) === '0' ? '' : textIn(next)
-          if (jobs.length === 0 && nextPageToken !== '' && left > 0) read(nextPageToken, left - 1)
-          else end(isError(reply) ? reply : { jobs, nextPageToken })
-        })
-      read(pageToken, EMPTY_PAGES_MAX)
-    })
-  }
-
-  retry(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#change('RETRY', caller, job, done)
-  }
-
-  remove(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#change('REMOVE', caller, job, done)
-  }
-
-  /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
-  #change(action: string, caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#call(caller, job, lengthFault(job.name), done, (commands, end) =>
-      commands.run(['XJOB', action, job.queue, job.by, job.name], reply =>
-        end(isError(reply) ? reply : numberIn(reply) === 1),
-      ),
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      new Lookups(commands, layout).wait(id, endsAt, end),
     )
   }
 
-  configure(
+  list(caller: JobCaller, request: ListRequest, done: Done<JobList>): Cancel {
+    const fault = lengthFault(request.pageToken ?? '')
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      new Lookups(commands, layout).list(request, end),
+    )
+  }
+
+  retry(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
+    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
+      new Lookups(commands, layout).change('RETRY', job, end),
+    )
+  }
+
+  remove(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
+    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
+      new Lookups(commands, layout).change('REMOVE', job, end),
+    )
+  }
+
+  configure(caller: JobCaller, request: ConfigureRequest, done: Done<null>): Cancel {
+    const { queue, settings, partitions } = request
+    const fault = settingsFault(settings) ?? countFault(queue, partitions, this.#level)
+    return this.#call(caller, request, fault, done, (commands, end) =>
+      configure(commands, request, end),
+    )
+  }
+
+  describe(
     caller: JobCaller,
-    request: OfQueue & { readonly settings: QueueSettings },
-    done: Done<null>,
+    request: OfQueue & { readonly allowPartial?: boolean | undefined },
+    done: Done<QueueDescription>,
   ): Cancel {
-    return this.#call(caller, request, settingsFault(request.settings), done, (commands, end) =>
-      commands.persist(['XJOB', 'DESCRIBE', request.queue], reply => {
-        const hasDefaults = descriptionIn(reply).settings === null
-        const plan = { ...request, group: WORKERS, pins: true, hasDefaults }
-        if (isError(reply)) end(reply)
-        else setUp(commands, plan, outcome => end(isError(outcome) ? outcome : null))
+    return this.#onLayout(caller, request, null, done, (commands, layout, end) =>
+      describe(commands, layout, request.allowPartial === true, end),
+    )
+  }
+
+  /** Libraries ask after WRONGTYPE, which must remain the answer at any level and with any rights. */
+  locate(caller: JobCaller, request: LocateRequest, done: Done<string[]>): Cancel {
+    const { queue, partitions } = request
+    const fault = nameFault(queue) ?? countFault(queue, partitions, this.#level)
+    return this.#begin(caller, fault, done, (commands, end) =>
+      locate(commands, request, found => {
+        if (!isError(found)) end(found?.keys.slice(0, found.partitions) ?? [])
+        else end(partitions === undefined ? explained(wrongType, found) : found)
       }),
     )
   }
 
-  describe(caller: JobCaller, request: OfQueue, done: Done<QueueDescription>): Cancel {
-    return this.#call(caller, request, null, done, (commands, end) =>
-      commands.persist(['XJOB', 'DESCRIBE', request.queue], reply =>
-        end(isError(reply) ? reply : descriptionIn(reply)),
-      ),
+  redrive(
+    caller: JobCaller,
+    request: OfGroup & { readonly count?: number | undefined },
+    done: Done<number>,
+  ): Cancel {
+    const [group, count] = [request.group || WORKERS, request.count || REDRIVE_JOBS_DEFAULT]
+    const fault = groupFault(group) ?? rangeFault('the count', count, 1, limits.deliveryTasksMax)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      redrive(commands, layout, group, count, end),
+    )
+  }
+
+  seek(caller: JobCaller, request: OfGroup & { readonly time: Ms }, done: Done<null>): Cancel {
+    const { group = '', time } = request
+    const fault = groupFault(group) ?? rangeFault('the time in Unix ms', time, 0, TIME_MAX)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      seek(commands, layout, group, time, end),
+    )
+  }
+
+  delete(caller: JobCaller, request: OfGroup, done: Done<boolean>): Cancel {
+    const { group } = request
+    if (group === undefined)
+      return this.#onLayout(
+        caller,
+        request,
+        levelFault(this.#level, PARTITIONS_LEVEL),
+        done,
+        deleteQueue,
+      )
+    const fault = group === WORKERS ? keepsWorkers : groupFault(group)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      deleteGroup(commands, layout, group, end),
+    )
+  }
+
+  #onLayout<T>(
+    caller: JobCaller,
+    request: OfQueue,
+    fault: ErrorReply | null,
+    done: Done<T>,
+    attempt: (commands: JobCommands, layout: Layout, end: Done<T>) => void,
+  ): Cancel {
+    return this.#call(caller, request, fault, done, (commands, end) =>
+      new Locator(commands, request.queue).using(attempt.bind(null, commands), end),
     )
   }
 
@@ -167,43 +194,26 @@ export class JobService {
     { queue }: OfQueue,
     fault: ErrorReply | null,
     done: Done<T>,
-    begin: (commands: JobCommands, end: Done<T>) => void,
+    begin: Begin<T>,
   ): Cancel {
+    const refusal = nameFault(queue) ?? fault ?? levelFault(this.#level, JOBS_LEVEL)
+    return this.#begin(caller, refusal, done, begin)
+  }
+
+  #begin<T>(caller: JobCaller, refusal: ErrorReply | null, done: Done<T>, begin: Begin<T>): Cancel {
     const end: Done<T> = outcome => {
       commands.close()
       done(outcome)
     }
     const commands = new JobCommands(this.#ports, caller, end)
-    const refusal = nameFault(queue) ?? fault ?? (commands.isUpgraded ? null : needsUpgrade)
     if (refusal === null) begin(commands, end)
     else commands.soon(() => end(refusal))
     return () => commands.close()
   }
 }
 
+type Begin<T> = (commands: JobCommands, end: Done<T>) => void
+
 function lengthFault(text: string): ErrorReply | null {
   return text.length > limits.keyBytesMax ? tooLong : null
-}
-
-function withoutData(job: JobInfo | null): JobInfo | null {
-  return job && { ...job, data: undefined }
-}
-
-function descriptionIn(reply: Reply): QueueDescription {
-  const named = namedIn(reply)
-  const number = (name: string): number => numberIn(named.get(name))
-  const byState = Object.fromEntries(JOB_STATES.map(state => [state, number(state)]))
-  const settings = {
-    leaseMs: number('lease'),
-    maxDeliveries: number('maxdeliveries'),
-    backoffMs: [number('backoff-min'), number('backoff-max')],
-    rate: [number('rate-count'), number('rate-ms')],
-    keepFinished: number('maxlen'),
-    timeoutMs: number('timeout'),
-    paused: number('paused') === 1,
-  } as const
-  return {
-    counts: { ...(byState as Record<JobState, number>), schedules: number('recurring') },
-    settings: number('managed') === 1 ? settings : null,
-  }
 }

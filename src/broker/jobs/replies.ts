@@ -33,7 +33,7 @@ export function numberIn(reply: Reply | undefined): number {
   return reply?.kind === 'integer' ? Number(reply.value) : 0
 }
 
-function bytesIn(reply: Reply | undefined): Buffer {
+export function bytesIn(reply: Reply | undefined): Buffer {
   if (reply === undefined || !('bytes' in reply)) return NO_BYTES
   return Buffer.from(reply.bytes.buffer, reply.bytes.byteOffset, reply.bytes.length)
 }

@@ -1,10 +1,12 @@
-// The settings of a queue, and the commands that set it up.
+// The settings of a queue, and the checks of what callers send.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { JOBS_LEVEL } from '../../base/level.ts'
+import { type Level, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
+import { canHavePartitions, PARTITIONS_MAX } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import { ATTEMPT_TEXT_MAX } from '../../machine/stream/delivery/attempts.ts'
 import { companionOf } from '../../machine/stream/delivery/companions.ts'
 import {
   conflictOf,
@@ -12,9 +14,8 @@ import {
   NUMBER_MAX,
 } from '../../machine/stream/delivery/group-settings.ts'
 import { NO_LIMIT, RETAINED_MAX } from '../../machine/stream/delivery/stream-delivery.ts'
-import { JOB_FIELDS, WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { JobCommands, Word } from './commands.ts'
-import { numberIn } from './replies.ts'
+import { GROUPS_MAX, WORKERS } from '../../machine/stream/jobs/format.ts'
+import { badPartitionedName } from '../../machine/stream/jobs/partition-list.ts'
 
 export const LEASE_MS_DEFAULT: Ms = 30_000
 
@@ -27,20 +28,12 @@ export type QueueSettings = {
   readonly keepFinished?: number | undefined
   readonly timeoutMs?: Ms | undefined
   readonly paused?: boolean | undefined
+  readonly retentionMs?: Ms | undefined
+  readonly groups?: readonly string[] | undefined
 }
 
-/** With their options of XGROUP CFGSET, and their defaults. */
-const GROUP_SETTINGS = [
-  ['leaseMs', 'LEASE', LEASE_MS_DEFAULT],
-  ['maxDeliveries', 'MAXDELIVERIES', 5],
-  ['backoffMs', 'BACKOFF', [1_000, 60_000]],
-  ['rate', 'RATE', [0, 0]],
-] as const
-/** Each run of a worker is a new consumer, so the group must forget old ones. */
-const FIXED_DEFAULTS = ['ORDERBY', JOB_FIELDS.order, 'CONSUMERTTL', '3600000']
-
-export const needsUpgrade = fail(
-  `${NOT_UPGRADED.text()}: this needs cluster version ${JOBS_LEVEL}. See \`slotcast ctl upgrade\``,
+const noRate = fail(
+  'ERR a partitioned queue cannot have a rate, because no shard sees all its deliveries',
 )
 const badName = fail(
   'ERR the name of a queue must not be empty or over 64 KiB, and may have a } only with a hash tag',
@@ -66,6 +59,30 @@ export function rangeFault(
   return fits ? null : fail(`ERR ${name} must be a whole number from ${min} to ${max}`)
 }
 
+export function levelFault(level: Level, needed: Level): ErrorReply | null {
+  if (level >= needed) return null
+  return fail(
+    `${NOT_UPGRADED.text()}: this needs cluster version ${needed}. See \`slotcast ctl upgrade\``,
+  )
+}
+
+export function countFault(
+  queue: string,
+  partitions: number | undefined,
+  level: Level,
+): ErrorReply | null {
+  if (partitions === undefined) return null
+  return (
+    rangeFault('the number of partitions', partitions, 1, PARTITIONS_MAX) ??
+    (canHavePartitions(latin1Of(queue)) ? levelFault(level, PARTITIONS_LEVEL) : badPartitionedName)
+  )
+}
+
+export function groupFault(group: string): ErrorReply | null {
+  const fits = group !== '' && Buffer.byteLength(group) <= ATTEMPT_TEXT_MAX
+  return fits ? null : fail(`ERR the name of a group has 1 to ${ATTEMPT_TEXT_MAX} bytes`)
+}
+
 /** Checked beforehand, because it takes several commands to set them. */
 export function settingsFault(settings: QueueSettings): ErrorReply | null {
   const { backoffMs: [backoffMin, backoffMax] = [0, 0], rate: [rateCount, rateMs] = [0, 0] } =
@@ -80,71 +97,31 @@ export function settingsFault(settings: QueueSettings): ErrorReply | null {
     rangeFault('the period of the rate in ms', rateMs, 0, NUMBER_MAX.rateMs) ??
     rangeFault('the number of kept jobs', settings.keepFinished, NO_LIMIT, RETAINED_MAX) ??
     rangeFault('the time limit in ms', settings.timeoutMs, 0) ??
+    rangeFault('the retention in ms', settings.retentionMs, 0) ??
+    rangeFault('the number of groups', settings.groups?.length, 0, GROUPS_MAX) ??
+    settings.groups?.map(groupFault).find(fault => fault !== null) ??
     (conflict === null ? null : fail(`ERR ${conflict}`))
   )
 }
 
-export type SetUp = {
-  readonly queue: string | Buffer
-  readonly group: string
-  readonly settings: QueueSettings
-  /** Whether the given settings stay when a worker starts without them. */
-  readonly pins: boolean
-  /** Whether the group's other settings get their defaults. */
-  readonly hasDefaults: boolean
+export function partitionedFault({ rate }: QueueSettings): ErrorReply | null {
+  return rate?.[0] ? noRate : null
 }
 
-function groupWords({ settings, pins, hasDefaults }: SetUp, isUpgraded: boolean): string[] {
-  const given = settings.paused === undefined ? [] : ['PAUSE', settings.paused ? '-1' : '0']
-  const defaults = [...FIXED_DEFAULTS]
-  for (const [name, option, usual] of GROUP_SETTINGS) {
-    const words = settings[name] === undefined ? defaults : given
-    for (const word of [option, settings[name] ?? usual].flat()) words.push(String(word))
+/** The stored settings after a change. */
+export function merged(stored: QueueSettings, change: QueueSettings): QueueSettings {
+  const given = Object.entries(change).filter(([, value]) => value !== undefined)
+  const groups = [...new Set([...(stored.groups ?? []), ...(change.groups ?? [])])]
+  const replaced = change.retentionMs === undefined ? {} : { keepFinished: undefined }
+  return { ...stored, ...replaced, ...Object.fromEntries(given), groups }
+}
+
+/** Any client can write their key, so anything else counts as no settings. */
+export function storedSettingsIn(text: string): QueueSettings {
+  try {
+    const settings: QueueSettings = JSON.parse(text || '{}')
+    return (settingsFault(settings) ?? partitionedFault(settings)) === null ? settings : {}
+  } catch {
+    return {}
   }
-  if (pins) given.unshift('PIN')
-  if (isUpgraded) defaults.unshift('DEFAULTS')
-  return hasDefaults ? [...given, ...defaults] : given
-}
-
-/** Only a worker sets the default, which deletes finished entries. */
-function streamWords(
-  { settings: { keepFinished, timeoutMs }, pins }: SetUp,
-  isUpgraded: boolean,
-): string[] {
-  const words =
-    pins && keepFinished === undefined ? [] : ['MAXLEN', String(keepFinished ?? 0), 'ACKED']
-  if (!isUpgraded) return words
-  if (timeoutMs !== undefined) words.push('JOBTIMEOUT', String(timeoutMs))
-  if (pins || keepFinished === undefined) words.push(pins ? 'PIN' : 'DEFAULTS')
-  return [...words, 'WITHDELETED']
-}
-
-/** Creates and configures a queue. @param done gets the error, or a warning, which may be empty */
-export function setUp(
-  commands: JobCommands,
-  plan: SetUp,
-  done: (outcome: ErrorReply | string) => void,
-): void {
-  const { queue, group } = plan
-  const { isUpgraded } = commands
-  const step = ([words = [], ...rest]: readonly Word[][]): void =>
-    commands.persist(words, reply => {
-      if (reply.kind === 'error' && !reply.text.startsWith('BUSYGROUP')) done(reply)
-      else if (rest.length > 0) step(rest)
-      else done(numberIn(reply) > 0 ? noteDeletion(commands, plan) : '')
-    })
-  step([
-    ['XGROUP', 'CREATE', queue, group, '0', 'MKSTREAM'],
-    ['XGROUP', 'CFGSET', queue, group, ...groupWords(plan, isUpgraded)],
-    ['XCFGSET', queue, ...streamWords(plan, isUpgraded)],
-  ])
-}
-
-function noteDeletion({ ports, caller }: JobCommands, { queue, settings }: SetUp): string {
-  const kept = settings.keepFinished ?? 0
-  ports.logger.warn(
-    { queue: String(queue), kept, client: caller.address },
-    'new settings delete finished jobs',
-  )
-  return `finished jobs are being deleted, because this worker keeps ${kept}. Configure the queue to keep more`
 }

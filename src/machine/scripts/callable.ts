@@ -2,7 +2,14 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
-import { EXTENTS_LEVEL, JOBS_LEVEL, LEVELS, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
+import {
+  EXTENTS_LEVEL,
+  JOBS_LEVEL,
+  LEVELS,
+  type Level,
+  PARTITIONS_LEVEL,
+  REDIS_8_LEVEL,
+} from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
 import { isRedis8Name, readTable } from '../commands/command-info.ts'
@@ -79,13 +86,16 @@ const table = new CommandTable([
   spublish,
 ])
 
+const OF_PARTITIONS = ['CREATE', 'DROP', 'KEYS', 'PARTITIONS']
+
 /** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()
 const bySpec = new Map<CommandSpec, ResolvedCommand>()
 
 /** Whether `argv` names a command that came after `level`. To a script of that level it must stay unknown. */
 export function isLater(argv: Argv, level: Level): boolean {
-  if (level < JOBS_LEVEL && argv.is(0, 'XJOB')) return true
+  if (level < PARTITIONS_LEVEL && argv.is(0, 'XJOB'))
+    return level < JOBS_LEVEL || (argv.count > 1 && OF_PARTITIONS.some(name => argv.is(1, name)))
   if (level < EXTENTS_LEVEL && argv.is(0, 'XINFO')) return argv.count > 1 && argv.is(1, 'STORAGE')
   if (level >= REDIS_8_LEVEL || argv.length(0) > NAME_BYTES_MAX) return false
   return isOfFunctions(argv) || isRedis8Name(argv.latin1(0).toLowerCase())

@@ -16,6 +16,7 @@ import { Wait } from '../../base/wait.ts'
 import type { BlockingCommands, Feed } from '../ports.ts'
 import type { ProposalBuffer } from '../proposal-buffer.ts'
 import type { BlockedWrite } from './blocked-write.ts'
+import type { Hints } from './hints.ts'
 import type { WaitQueue } from './wait-queue.ts'
 import type { Waiter, Waiters } from './waiters.ts'
 
@@ -27,6 +28,7 @@ export class Retries<R> {
   /** Null: no command of this machine waits. */
   readonly #blocking: BlockingCommands<R> | null
   readonly #buffer: ProposalBuffer<R>
+  readonly #hints: Hints<R> | null
   /** Since the last turn a waiter was proposed together with a command that feeds it. */
   #hasFollowed = false
   #isHeld = false
@@ -40,7 +42,9 @@ export class Retries<R> {
     blocking: BlockingCommands<R> | null,
     buffer: ProposalBuffer<R>,
     isServed: (key: string) => boolean = always,
+    hints: Hints<R> | null = null,
   ) {
+    this.#hints = hints
     this.#isServed = isServed
     this.#waiters = waiters
     this.#blocking = blocking
@@ -76,12 +80,14 @@ export class Retries<R> {
       }
     for (const queue of queues.ready) {
       const { name } = queue
-      while (
-        name === null
-          ? runNext(queue, now)
-          : leads && this.#proposeNext(queue, this.#blocking.servable(queue.key, name, now))
-      )
-        if (!hasTime()) return true
+      if (this.#hints?.covers(queue)) this.#hints.changed(queue, now)
+      else
+        while (
+          name === null
+            ? runNext(queue, now)
+            : leads && this.#proposeNext(queue, this.#blocking.servable(queue.key, name, now))
+        )
+          if (!hasTime()) return true
       queues.ready.delete(queue)
     }
     return false
@@ -157,19 +163,21 @@ export class Retries<R> {
       }
   }
 
+  /** It also passes the feed on to queues that take hints. */
   #firstFedBy({ key, queue: name }: Feed): Waiter<R> | null {
     if (!this.#isServed(key)) return null
     const { queues } = this.#waiters
     if (typeof name === 'string') return queues.find(key, name)?.firstIdle() ?? null
     let left = QUEUES_ASKED_MAX
+    let first: Waiter<R> | null = null
     for (const queue of queues.on(key)) {
       if (left === 0) break
       left -= 1
       if (queue.name === null || !name(queue.name)) continue
-      const waiter = queue.firstIdle()
-      if (waiter !== null) return waiter
+      if (this.#hints?.covers(queue)) this.#hints.fed(queue)
+      else first ??= queue.firstIdle()
     }
-    return null
+    return first
   }
 }
 

@@ -1,17 +1,24 @@
 // One delivery of a job to a worker. Its token has all that a later call needs, at whichever node.
 //
-//   token := number of the queue / ID of the entry / delivery / deadline / what makes it unique
+//   token  := stream / ID of the entry / delivery / deadline / what makes it unique, after _ if it runs alone
+//   stream := number of the queue, and with partitions: . index . count
 
+import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 
 export type CancelReason = 'timeout' | 'removed' | 'lost'
 
-const TOKEN = /^(\d{1,3})\/(\d{1,20}-\d{1,20})\/(\d{1,19})\/(\d{1,15})\/(\w{1,32})$/
+/** `count` is 0 in a queue without partitions. */
+export type StreamPlace = Readonly<Record<'queue' | 'index' | 'count', number>>
+
+const TOKEN =
+  /^(\d{1,3})(?:\.(\d\d?)\.(\d\d?))?\/(\d{1,20}-\d{1,20})\/(\d{1,19})\/(\d{1,15})\/(\w{1,32})$/
 
 export class Attempt {
   readonly token: string
-  readonly queue: number
+  readonly place: StreamPlace
+  readonly runsAlone: boolean
   readonly entry: string
   /** Digits, since a count may be too large for a number. */
   readonly delivery: string
@@ -29,14 +36,21 @@ export class Attempt {
 
   /** @param queues how many the worker has */
   static of(token: string, queues: number): Attempt | null {
-    const [, queue, entry = '', delivery = '', deadline, mark = ''] = TOKEN.exec(token) ?? []
-    const attempt = new Attempt(Number(queue), entry, delivery, Number(deadline), mark)
-    return attempt.queue < queues && attempt.token === token ? attempt : null
+    const [, queue, index = 0, count = 0, entry = '', delivery = '', deadline, mark = ''] =
+      TOKEN.exec(token) ?? []
+    const place = { queue: Number(queue), index: Number(index), count: Number(count) }
+    const fits =
+      place.queue < queues && place.index < (place.count || 1) && place.count <= PARTITIONS_MAX
+    const attempt = new Attempt(place, entry, delivery, Number(deadline), mark)
+    return fits && attempt.token === token ? attempt : null
   }
 
-  constructor(queue: number, entry: string, delivery: string, deadline: Ms, mark: string) {
-    this.token = `${queue}/${entry}/${delivery}/${deadline}/${mark}`
-    this.queue = queue
+  constructor(place: StreamPlace, entry: string, delivery: string, deadline: Ms, mark: string) {
+    const { queue, index, count } = place
+    const stream = count === 0 ? queue : `${queue}.${index}.${count}`
+    this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
+    this.place = place
+    this.runsAlone = mark.startsWith('_')
     this.entry = entry
     this.delivery = delivery
     this.deadline = deadline

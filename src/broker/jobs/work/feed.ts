@@ -1,6 +1,6 @@
-// Gets a worker its jobs from one queue, with one command at a time.
+// Gets a worker its jobs from one stream, with one command at a time.
 //
-//   set-up -> replay -> ready <-> dry
+//   set-up -> replay -> ready
 //
 // A replay finds the jobs whose delivery was lost on its way, so it follows each read that has failed or was cancelled.
 
@@ -8,20 +8,29 @@ import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
-import { RETRY_MS, type Word } from '../commands.ts'
+import {
+  type Done,
+  isTransient,
+  isUnset,
+  isWrongType,
+  onSuccess,
+  RETRY_MS,
+  type Word,
+} from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
-import { setUp } from '../settings.ts'
-import { isUnset, type QueueLink } from './link.ts'
+import { setUp } from '../set-up.ts'
+import { type Backlog, type BacklogReader, type Backlogs, POLL_MS } from './backlog.ts'
+import type { QueueLink } from './link.ts'
 
 const READ_JOBS_MAX = 1_000
 /** Many gRPC clients accept at most 4 MiB. */
 const READ_BYTES_MAX = String(1024 * 1024)
 /** No entry is idle for so long. The reply has the delivery counts all the same. */
 const CLAIM_NOTHING = String(Number.MAX_SAFE_INTEGER)
-/** How often a worker on several queues reads an empty one below JOBS_LEVEL. */
-const POLL_MS: Ms = 250
 /** Then other workers are faster, or the group holds all its new entries back. */
 const EMPTY_READS_MAX = 3
+/** A slower read gives its places to other streams. Jobs that it brings later go back if they find none. */
+const OVERDUE_MS: Ms = 1_000
 
 export type ReadEntry = {
   readonly entry: string
@@ -30,50 +39,127 @@ export type ReadEntry = {
   readonly delivery: string
   /** That of the queue; 0: none. */
   readonly timeoutMs: Ms
+  /** A last attempt, for a worker that has other streams. A stream itself sees to its own jobs. */
+  readonly runsAlone: boolean
+  /** About how many jobs wait behind it, if the reply tells. */
+  readonly left: number | undefined
 }
 
-export class Feed {
-  phase: 'set-up' | 'replay' | 'ready' | 'dry' | 'ended'
-  /** A command or the pause after an error is under way. */
+/** The queue of a feed. */
+export interface FeedHost {
+  /** Null: the worker has no other stream, so a read may keep its places until a job comes. */
+  readonly backlogs: Backlogs | null
+  /** Places of the worker that reads have taken. */
+  reserved: number
+  /** @returns false: the queue cannot have any, or has them already */
+  lookForPartitions(wrongType: ErrorReply): boolean
+  /** Makes a missing partition. `done` is not called if the feed is retired instead. */
+  mend(key: Buffer, done: Done<null>): void
+}
+
+export class Feed implements BacklogReader {
+  phase: 'set-up' | 'replay' | 'ready' | 'ended'
+  /** A command or a pause is under way. */
   isBusy = false
   readonly #link: QueueLink
+  readonly #queue: FeedHost
   readonly #deliver: (entries: readonly ReadEntry[]) => void
+  #backlog: Backlog | null = null
+  /** Frees the places of the read in flight. */
+  #endRead: ((left: number) => void) | null = null
   #cancelWait: Cancel | null = null
   #replayedTo = '0'
   #emptyReads = 0
   #isDraining = false
 
-  constructor(link: QueueLink, deliver: (entries: readonly ReadEntry[]) => void) {
+  constructor(
+    link: QueueLink,
+    queue: FeedHost,
+    phase: Feed['phase'],
+    deliver: (entries: readonly ReadEntry[]) => void,
+  ) {
     this.#link = link
+    this.#queue = queue
     this.#deliver = deliver
-    this.phase = link.host.open.resumes ? 'replay' : 'set-up'
+    this.phase = phase
   }
 
-  /** Takes the next step that needs no room in the worker. */
+  get isPreparing(): boolean {
+    return this.phase === 'set-up' || this.phase === 'replay'
+  }
+
+  /** Whether it awaits a reply that should come at once. */
+  get isAsking(): boolean {
+    return this.isBusy && this.#cancelWait === null
+  }
+
+  get mayRead(): boolean {
+    return this.phase === 'ready' && !this.isBusy
+  }
+
+  /** About how many jobs a read would get now. */
+  get available(): number {
+    return this.mayRead ? (this.#backlog?.estimate ?? READ_JOBS_MAX) : 0
+  }
+
+  /** Takes the next step that needs no room in the worker. It must not be busy. */
   prepare(): void {
-    if (this.isBusy) return
     if (this.phase === 'replay') this.#replay()
-    else if (this.#isDraining) this.phase = 'ended'
+    else if (this.#isDraining) this.retire()
     else if (this.phase === 'set-up') this.#setUp()
-    else if (this.phase === 'dry') this.#peek()
   }
 
-  /** @param waits the worker has no other queue, so this one may keep its room until a job comes */
-  read(room: number, waits: boolean): void {
+  read(room: number): void {
     const { commands } = this.#link.host
     const { isUpgraded } = commands
+    const backlog = this.#backlog
     const count = Math.min(room, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
     const take = this.#begin(reply => {
       const entries = this.#entriesIn(reply, isUpgraded)
-      // A short read may have ended at its bound on bytes, so only an empty one gives way to later queues.
-      if (!waits && entries.length === 0) this.phase = 'dry'
-      this.#emptyReads = this.phase === 'dry' ? this.#emptyReads + 1 : 0
-      if (this.#emptyReads > EMPTY_READS_MAX) this.#rest(RETRY_MS)
+      // Without a count, only an empty read tells that nothing is left.
+      this.#endRead?.(entries.at(-1)?.left ?? entries.length)
+      this.#emptyReads = backlog !== null && entries.length === 0 ? this.#emptyReads + 1 : 0
+      const excess = this.#emptyReads - EMPTY_READS_MAX
+      if (excess > 0) this.#rest(Math.min(RETRY_MS, 2 ** excess))
       this.#deliver(entries)
     })
-    if (waits) this.#cancelWait = commands.wait(blocks => this.#words(options, blocks), take)
-    else commands.run(this.#words(options, false), take)
+    if (backlog === null)
+      this.#cancelWait = commands.wait(blocks => this.#words(options, blocks), take)
+    else {
+      this.#reserve(backlog, count)
+      commands.run(this.#words(options, false), take)
+    }
+  }
+
+  #reserve(backlog: Backlog, count: number): void {
+    const { host } = this.#link
+    const stop = host.commands.after(OVERDUE_MS, () => {
+      this.#endRead?.(0)
+      host.proceed()
+    })
+    this.#queue.reserved += count
+    backlog.beginRead(this, count)
+    this.#endRead = left => {
+      stop()
+      this.#endRead = null
+      this.#queue.reserved -= count
+      backlog.endRead(count, left)
+    }
+  }
+
+  offer(): void {
+    if (this.mayRead) this.#link.host.offer()
+  }
+
+  /** After a failover nothing is in doubt, so the backlog alone tries again. */
+  peekFailed(error: ErrorReply | null): void {
+    if (error === null) this.#link.succeeded()
+    else if (isTransient(error)) this.#link.failed(error)
+    else if (this.mayRead) {
+      this.#fail(error)
+      this.#link.host.proceed()
+    }
   }
 
   drain(): void {
@@ -85,15 +171,37 @@ export class Feed {
     if (this.phase === 'ready') this.phase = 'replay'
   }
 
+  /** Replies that still come are ignored. */
+  retire(): void {
+    this.#cancelWait?.()
+    this.#leaveBacklog()
+    this.phase = 'ended'
+  }
+
+  #leaveBacklog(): void {
+    this.#endRead?.(0)
+    this.#backlog?.leave(this)
+    this.#backlog = null
+  }
+
   #setUp(): void {
     const link = this.#link
+    const { key } = link
     const { commands, open } = link.host
-    const plan = { ...open, queue: link.key, pins: false, hasDefaults: true }
+    const isPartition = link.partition !== null
+    const plan = { ...open, key, isPartition, pins: false, hasDefaults: true }
     const take = this.#begin<string>(warning => {
       if (warning !== '') link.warn(warning)
       this.phase = 'replay'
     })
-    setUp(commands, plan, take)
+    setUp(commands, plan, outcome => {
+      if (isPartition && this.phase !== 'ended' && isError(outcome) && isUnset(outcome))
+        this.#queue.mend(
+          key,
+          onSuccess(take, () => setUp(commands, plan, take)),
+        )
+      else take(outcome)
+    })
   }
 
   #replay(): void {
@@ -107,20 +215,17 @@ export class Feed {
     const take = this.#begin(reply => {
       const entries = this.#entriesIn(reply, isUpgraded)
       this.#replayedTo = entries.at(-1)?.entry ?? '0'
-      if (entries.length === 0) this.phase = 'ready'
+      if (entries.length === 0) this.#getReady()
       this.#deliver(entries.filter(isLost))
     })
     commands.run(this.#words(options, false, this.#replayedTo), take)
   }
 
-  #peek(): void {
-    const { commands } = this.#link.host
-    const take = this.#begin<Reply | null>(reply => {
-      if (reply?.kind !== 'null-array') this.phase = 'ready'
-    })
-    this.#cancelWait = commands.isUpgraded
-      ? commands.wait(blocks => this.#words(['PEEK'], blocks), take)
-      : commands.after(POLL_MS, () => take(null))
+  #getReady(): void {
+    const { key, host } = this.#link
+    this.phase = 'ready'
+    this.#backlog ??= this.#queue.backlogs?.open(host.commands, key, host.open.group) ?? null
+    this.#backlog?.join(this)
   }
 
   #words(options: readonly string[], blocks: boolean, after = '>'): Word[] {
@@ -143,6 +248,7 @@ export class Feed {
   #begin<T = Reply>(take: (outcome: T) => void): (outcome: T | ErrorReply) => void {
     this.isBusy = true
     return outcome => {
+      if (this.phase === 'ended') return
       this.isBusy = false
       this.#cancelWait = null
       if (isError(outcome)) this.#fail(outcome)
@@ -155,6 +261,8 @@ export class Feed {
   }
 
   #fail(error: ErrorReply): void {
+    this.#leaveBacklog()
+    if (isWrongType(error) && this.#queue.lookForPartitions(error)) return
     const delay = this.#link.failed(error)
     // What a last replay would have found returns when its lease ends.
     if (delay === null || this.#isDraining) {
@@ -181,8 +289,15 @@ export class Feed {
     const link = this.#link
     const local = withLease ? null : link.localGroup()
     return itemsOf(itemsOf(reply)[1]).map(item => {
-      const [id, fields, third, fourth, timeout] = itemsOf(item)
-      const read = { entry: textIn(id), fields, delivery: '', timeoutMs: numberIn(timeout) }
+      const [id, fields, third, fourth, timeout, left, alone] = itemsOf(item)
+      const read = {
+        entry: textIn(id),
+        fields,
+        delivery: '',
+        timeoutMs: numberIn(timeout),
+        runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,
+        left: left && numberIn(left),
+      }
       if (withLease && third?.kind === 'integer') {
         link.leaseMs = numberIn(fourth)
         read.delivery = String(third.value)

@@ -2,13 +2,16 @@
 
 import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
+import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
 import type { EntryField } from '../replies.ts'
 import {
+  countFault,
+  levelFault,
   nameFault,
-  needsUpgrade,
+  partitionedFault,
   type QueueSettings,
   rangeFault,
   settingsFault,
@@ -27,6 +30,8 @@ export type WorkOpen = {
   readonly held: readonly string[]
   readonly resumes: boolean
   readonly keys?: readonly Uint8Array[]
+  readonly partitions?: readonly number[]
+  readonly relocates?: boolean
 }
 
 export type Outcome =
@@ -59,6 +64,7 @@ export type NodeFrame = {
   /** 0: no ping. */
   pingMs: Ms
   ready: boolean
+  partitions: number[]
   readonly warnings: string[]
 }
 
@@ -72,7 +78,7 @@ export interface WorkClient {
 }
 
 export function openFault(
-  { queues, keys = [], group, worker, concurrency, settings, held }: WorkOpen,
+  { queues, keys = [], partitions = [], group, worker, concurrency, settings, held }: WorkOpen,
   level: Level,
 ): ErrorReply | null {
   if (queues.length === 0 || queues.length > QUEUES_MAX || new Set(queues).size < queues.length)
@@ -87,12 +93,20 @@ export function openFault(
   if (
     held.length > 2 * CONCURRENCY_MAX ||
     (held.length > 0 && worker === '') ||
-    held.some(token => Attempt.of(token, queues.length) === null)
+    held.some(token => Attempt.of(token, queues.length) === null) ||
+    new Set(held.map(token => token.split('/', 1)[0])).size > QUEUES_MAX * PARTITIONS_MAX
   )
     return fail('ERR held tokens must come from an earlier call with the same queues and worker')
-  if (settings.timeoutMs && level < JOBS_LEVEL) return needsUpgrade
+  if (partitions.length > 0 && partitions.length !== queues.length)
+    return fail('ERR partitions needs a number for each queue')
+  if (settings.retentionMs !== undefined || settings.groups?.length)
+    return fail('ERR a worker cannot set the retention or the groups: configure the queue')
+  const faultOf = (queue: string, i: number): ErrorReply | null =>
+    nameFault(queue) ??
+    (partitions[i] ? (countFault(queue, partitions[i], level) ?? partitionedFault(settings)) : null)
   return (
-    queues.map(nameFault).find(fault => fault !== null) ??
+    (settings.timeoutMs ? levelFault(level, JOBS_LEVEL) : null) ??
+    queues.map(faultOf).find(fault => fault !== null) ??
     rangeFault('the concurrency', concurrency, 1, CONCURRENCY_MAX) ??
     settingsFault(settings)
   )

@@ -1,6 +1,7 @@
 // The jobs that a worker runs: their time limits, their cancellations, and what their outcomes mean.
 
 import { limits } from '../../../base/limits.ts'
+import { entryIn } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import {
   JOB_FIELDS,
@@ -10,11 +11,10 @@ import {
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES } from '../replies.ts'
 import { Attempt, type CancelReason } from './attempt.ts'
-import type { Feed, ReadEntry } from './feed.ts'
+import type { ReadEntry } from './feed.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
-import type { QueueLink } from './link.ts'
-import { isAck, type Outbox } from './outbox.ts'
-import type { Renewals } from './renewals.ts'
+import { isAck } from './outbox.ts'
+import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 const TIMER_MS_MAX: Ms = 2 ** 31 - 1
 /** The outcome of a job from an earlier call may follow in the next frame. */
@@ -27,19 +27,13 @@ const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
 /** A failure settles an entry that was deleted. */
 const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
 
-export type WorkedQueue = {
-  readonly link: QueueLink
-  readonly feed: Feed
-  readonly outbox: Outbox
-  readonly renewals: Renewals
-}
-
 export class HeldJobs {
   readonly byToken = new Map<string, Attempt>()
   readonly #commands: JobCommands
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
   #marks: number
+  #lastAttempt: Attempt | null = null
 
   /** @param out the next frame to the worker */
   constructor(commands: JobCommands, queues: readonly WorkedQueue[], out: () => NodeFrame) {
@@ -49,8 +43,13 @@ export class HeldJobs {
     this.#marks = commands.ports.random.below(2 ** 30)
   }
 
-  #queueOf({ queue }: Attempt): WorkedQueue {
-    return this.#queues[queue] as WorkedQueue
+  /** Whether the worker must get no other job. */
+  get hasLastAttempt(): boolean {
+    return this.#lastAttempt?.isLeased === true
+  }
+
+  #streamOf({ place }: Attempt): WorkedStream {
+    return (this.#queues[place.queue] as WorkedQueue).streamAt(place)
   }
 
   /** Takes over the attempts of earlier calls. */
@@ -62,30 +61,29 @@ export class HeldJobs {
     for (const attempt of attempts.sort((a, b) => Number(a.delivery) - Number(b.delivery))) {
       this.#note(attempt)
       this.#hold(attempt, Math.max(ADOPTED_GRACE_MS, attempt.deadline - now))
-      this.#queueOf(attempt).renewals.add(attempt)
+      this.#streamOf(attempt).renewals.add(attempt)
     }
   }
 
-  /** @param hasRoom false: the job goes back */
-  deliver(queue: number, read: ReadEntry, hasRoom: boolean): void {
+  /** @param hasRoom false: the job goes back @returns whether the worker gets it */
+  deliver({ place, link, outbox }: WorkedStream, read: ReadEntry, hasRoom: boolean): boolean {
     const { clock } = this.#commands.ports
     const { known, others: fields } = fieldsIn(read.fields)
     const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
     const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
     this.#marks += 1
     const attempt = new Attempt(
-      queue,
+      place,
       read.entry,
       read.delivery,
       deadline,
-      this.#marks.toString(36),
+      (read.runsAlone ? '_' : '') + this.#marks.toString(36),
     )
-    const { link, outbox } = this.#queueOf(attempt)
     const data = known.get(JOB_FIELDS.data)
     this.#note(attempt)
     if (data === undefined || !hasRoom) {
       outbox.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
-      return
+      return false
     }
     const keepResult = known.has(JOB_FIELDS.keepResult)
     attempt.mayKeepResult = keepResult
@@ -99,17 +97,18 @@ export class HeldJobs {
     this.#out().jobs.push({
       token,
       queue: link.name,
-      entry,
+      entry: entryIn(link.partition, entry),
       id,
       data,
       delivery,
       keepResult,
       fields,
     })
+    return true
   }
 
   #note(attempt: Attempt): void {
-    const { attempts } = this.#queueOf(attempt).link
+    const { attempts } = this.#streamOf(attempt).link
     const earlier = attempts.get(attempt.entry)
     if (earlier?.isLeased === true) this.cancel(earlier, 'lost')
     attempts.set(attempt.entry, attempt)
@@ -117,6 +116,7 @@ export class HeldJobs {
 
   #hold(attempt: Attempt, leftMs: Ms): void {
     this.byToken.set(attempt.token, attempt)
+    if (attempt.runsAlone) this.#lastAttempt = attempt
     if (attempt.deadline === 0) return
     attempt.stopTimer = this.#commands.after(Math.min(leftMs, TIMER_MS_MAX), () =>
       leftMs > TIMER_MS_MAX ? this.#hold(attempt, leftMs - TIMER_MS_MAX) : this.#timeOut(attempt),
@@ -126,7 +126,7 @@ export class HeldJobs {
   /** The failure is stored first, or the worker could release the job by a later call, and it would not count. */
   #timeOut(attempt: Attempt): void {
     if (!attempt.isLeased) return
-    const { outbox, link } = this.#queueOf(attempt)
+    const { outbox, link } = this.#streamOf(attempt)
     attempt.isLeased = false
     outbox.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
     link.host.proceed()
@@ -134,7 +134,7 @@ export class HeldJobs {
 
   cancel(attempt: Attempt, reason: CancelReason): void {
     const { token, entry } = attempt
-    const { attempts } = this.#queueOf(attempt).link
+    const { attempts } = this.#streamOf(attempt).link
     if (reason === 'lost') {
       attempt.isLeased = false
       if (attempts.get(entry) === attempt) attempts.delete(entry)
@@ -150,13 +150,13 @@ export class HeldJobs {
     const now = this.#commands.ports.clock.monotonic()
     if (attempt === undefined || now - attempt.renewedAt < freshMs) return
     attempt.renewedAt = now
-    this.#queueOf(attempt).renewals.add(attempt)
+    this.#streamOf(attempt).renewals.add(attempt)
   }
 
   noteProgress(token: string, value: Uint8Array): void {
     const attempt = this.byToken.get(token)
     if (attempt === undefined) return
-    const { link, renewals } = this.#queueOf(attempt)
+    const { link, renewals } = this.#streamOf(attempt)
     // A copy, or it would keep its whole frame in memory.
     if (value.length <= PROGRESS_BYTES_MAX) renewals.add(attempt, Buffer.from(value))
     else
@@ -177,7 +177,7 @@ export class HeldJobs {
     attempt.stopTimer?.()
     attempt.isLeased = false
     const outcome = reason === 'removed' ? REMOVED : this.#fitting(attempt, given)
-    if (counts) this.#queueOf(attempt).outbox.add(attempt, outcome, confirm)
+    if (counts) this.#streamOf(attempt).outbox.add(attempt, outcome, confirm)
     else confirm()
     return true
   }
@@ -188,7 +188,7 @@ export class HeldJobs {
     const { length } = outcome.result
     if (length <= RESULT_BYTES_MAX) return { kind: 'done', result: Buffer.from(outcome.result) }
     const reason = `it has ${length} bytes, and the limit is ${RESULT_BYTES_MAX}`
-    this.#queueOf(attempt).link.warn(
+    this.#streamOf(attempt).link.warn(
       `job ${attempt.entry} is done, but its result is dropped: ${reason}`,
     )
     return { kind: 'doneWithoutResult', reason }

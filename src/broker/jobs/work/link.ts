@@ -1,9 +1,10 @@
-// What the parts of a worker's session share for one of its queues.
+// What the parts of a worker's session share for one stream: a queue, or a partition.
 
-import type { Ms } from '../../../base/types.ts'
+import { slotOf } from '../../../base/slot.ts'
+import type { Ms, ShardId, Slot } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import type { ManagedGroup } from '../../managed-group.ts'
-import { isFailover, isTransient, type JobCommands, RETRY_MS } from '../commands.ts'
+import { isFailover, isTransient, isUnset, type JobCommands, RETRY_MS } from '../commands.ts'
 import { LEASE_MS_DEFAULT, latin1Of } from '../settings.ts'
 import type { Attempt } from './attempt.ts'
 import type { WorkOpen } from './frames.ts'
@@ -11,14 +12,15 @@ import type { WorkOpen } from './frames.ts'
 const RETRY_MS_MAX: Ms = 2_000
 /** A failover that takes longer is worth a warning. */
 const QUIET_MS: Ms = 5_000
-/** The queue was deleted, or another worker is making it again. */
-const UNSET =
-  /^(?:NOGROUP|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$|ERR Unrecognized XCLAIM option 'OWNED')/
 
 export interface LinkHost {
   readonly commands: JobCommands
   readonly open: WorkOpen
+  /** The minute of the last warning of each kind. */
+  readonly warned: Map<string, number>
   warn(text: string): void
+  /** A stream may have jobs. */
+  offer(): void
   /** No retry can help. */
   giveUp(error: ErrorReply): void
   /** No leader has been reached for a while. */
@@ -27,27 +29,35 @@ export interface LinkHost {
   proceed(): void
 }
 
-export function isUnset({ text }: ErrorReply): boolean {
-  return UNSET.test(text)
-}
-
 export class QueueLink {
   readonly host: LinkHost
   readonly name: string
   readonly key: Buffer
+  readonly partition: number | null
   /** As last heard; 0: leases do not end. */
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
   readonly attempts = new Map<string, Attempt>()
   /** Monotonic; null: the last command has succeeded. */
   #failingSince: Ms | null = null
-  #warned = ''
+  readonly #slot: Slot
 
-  constructor(host: LinkHost, name: string, key: Uint8Array | string = name) {
+  constructor(
+    host: LinkHost,
+    name: string,
+    key: Uint8Array | string = name,
+    partition: number | null = null,
+  ) {
+    this.partition = partition
     this.host = host
     this.name = name
     this.key = Buffer.from(key)
+    this.#slot = slotOf(this.key)
     this.leaseMs = host.open.settings.leaseMs ?? LEASE_MS_DEFAULT
+  }
+
+  get shard(): ShardId {
+    return this.host.commands.ports.ownerOf(this.#slot)
   }
 
   get isFailing(): boolean {
@@ -83,15 +93,17 @@ export class QueueLink {
     const now = this.host.commands.ports.clock.monotonic()
     this.#failingSince ??= now
     const lasted = now - this.#failingSince
-    if (lasted >= QUIET_MS || !(isFailover(error) || isUnset(error))) this.#warnOf(error, now)
+    if (lasted >= QUIET_MS || !(isFailover(error) || isUnset(error))) this.warnOf(error)
     if (lasted >= QUIET_MS && isFailover(error)) this.host.stalled(error)
     return Math.min(RETRY_MS + lasted / 8, RETRY_MS_MAX)
   }
 
-  /** Once a minute for each kind of error. */
-  #warnOf({ text }: ErrorReply, now: Ms): void {
-    const mark = `${text.split(' ', 1)} ${Math.floor(now / 60_000)}`
-    if (mark !== this.#warned) this.warn(`${text} (still trying)`)
-    this.#warned = mark
+  /** Once a minute for each queue and kind of error. */
+  warnOf({ text }: ErrorReply): void {
+    const { commands, warned } = this.host
+    const minute = Math.floor(commands.ports.clock.monotonic() / 60_000)
+    const kind = `${text.split(' ', 1)} ${this.name}`
+    if (minute !== warned.get(kind)) this.warn(`${text} (still trying)`)
+    warned.set(kind, minute)
   }
 }

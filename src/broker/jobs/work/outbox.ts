@@ -2,10 +2,10 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import type { Word } from '../commands.ts'
+import { isUnset, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
-import { isUnset, type QueueLink } from './link.ts'
+import type { QueueLink } from './link.ts'
 
 /** Each nack has a reason of its own, and so takes a command. */
 const COMMANDS_MAX = 32

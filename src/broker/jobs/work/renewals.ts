@@ -1,10 +1,10 @@
 // Renews the leases of a worker's jobs in one queue, and stores their progress.
 
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
-import type { Word } from '../commands.ts'
+import { isUnset, type Word } from '../commands.ts'
 import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason } from './attempt.ts'
-import { isUnset, type QueueLink } from './link.ts'
+import type { QueueLink } from './link.ts'
 
 const JOBS_MAX = 1_000
 

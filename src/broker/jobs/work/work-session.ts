@@ -1,21 +1,22 @@
-// One call of JobService.Work: decides which queue is read next, and when the call ends.
+// One call of JobService.Work: takes the worker's frames, and decides when the call ends.
 //
 // A call that breaks returns no jobs, since they may still run. The worker names them in its next one.
 
 import type { Database } from '../../../base/database.ts'
+import { entryIn } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
 import { rangeFault } from '../settings.ts'
-import type { CancelReason } from './attempt.ts'
-import { Feed, type ReadEntry } from './feed.ts'
+import type { Attempt, CancelReason } from './attempt.ts'
+import type { Backlogs } from './backlog.ts'
+import type { ReadEntry } from './feed.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
-import { HeldJobs, type WorkedQueue } from './held-jobs.ts'
-import { type LinkHost, QueueLink } from './link.ts'
-import { Outbox } from './outbox.ts'
-import { Renewals } from './renewals.ts'
+import { HeldJobs } from './held-jobs.ts'
+import { Intake } from './intake.ts'
+import { type QueueHost, WorkedQueue, type WorkedStream } from './worked-queue.ts'
 
 /** A worker learns of a removal by a renewal, so long leases are renewed this often too. */
 const PING_MS_MAX: Ms = 2_000
@@ -26,7 +27,9 @@ const SILENCE_MS_MIN: Ms = 1_500
 const WARNINGS_MAX = 8
 /** Approximate memory of a job that is held or being settled. */
 const ATTEMPT_BYTES = 400
+const STREAM_BYTES = 1_500
 
+const hasPartitions = fail('TRYAGAIN The queue has partitions, so any node will do')
 const unknownToken = fail(
   'ERR an outcome needs the token of a job that this call has sent, or that `held` has named, and comes once',
 )
@@ -38,9 +41,13 @@ export type Overrun = Readonly<Record<'queue' | 'group' | 'worker' | 'entry', st
   readonly overMs: Ms
 }
 
-export class WorkSession implements LinkHost {
+export class WorkSession implements QueueHost {
   readonly commands: JobCommands
   readonly open: WorkOpen
+  readonly backlogs: Backlogs
+  readonly streams: WorkedStream[] = []
+  readonly warned = new Map<string, number>()
+  readonly #intake: Intake
   readonly #client: WorkClient
   readonly #all: Set<WorkSession>
   readonly #queues: readonly WorkedQueue[]
@@ -48,47 +55,44 @@ export class WorkSession implements LinkHost {
   #frame: NodeFrame | null = null
   #ping: { readonly ms: Ms; readonly cancel: Cancel } | null = null
   #isReady = false
-  #isDraining = false
   /** The worker sends nothing more. */
   #hasLeft = false
   /** What the call ends with, once the running jobs are settled. */
   #error: ErrorReply | null = null
 
-  /** @param all has this session until it is closed */
+  /** @param shared has this session until it is closed */
   constructor(
     ports: JobPorts,
     caller: JobCaller,
     open: WorkOpen,
     client: WorkClient,
-    all: Set<WorkSession>,
+    shared: { readonly sessions: Set<WorkSession>; readonly backlogs: Backlogs },
   ) {
     const worker =
       open.worker || `${caller.address}-${Buffer.from(ports.random.bytes(4)).toString('hex')}`
     this.open = { ...open, group: open.group || WORKERS, worker, held: [], keys: [] }
     this.commands = new JobCommands(ports, caller, error => this.#end(error))
     this.#client = client
-    this.#all = all.add(this)
-    this.#queues = open.queues.map((name, i) => {
-      const link = new QueueLink(this, name, open.keys?.[i])
-      const feed = new Feed(link, entries => this.#deliver(i, entries))
-      const renewals = new Renewals(link, (attempt, reason) => this.#held.cancel(attempt, reason))
-      return { link, feed, renewals, outbox: new Outbox(link) }
-    })
+    this.#all = shared.sessions.add(this)
+    this.backlogs = shared.backlogs
+    this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
     this.#held = new HeldJobs(this.commands, this.#queues, () => this.#out())
+    this.#intake = new Intake(this.commands, open.concurrency, this.#queues, this.#held)
     this.#held.adopt(open.held)
+    for (const queue of this.#queues) queue.start()
   }
 
   /** Of results and reasons that have not reached their queues. */
   get outcomeBytes(): number {
-    return this.#queues.reduce((sum, { outbox }) => sum + outbox.bytes, 0)
+    return this.streams.reduce((sum, { outbox }) => sum + outbox.bytes, 0)
   }
 
   get memoryBytes(): number {
-    const count = this.#queues.reduce(
+    const count = this.streams.reduce(
       (sum, { outbox }) => sum + outbox.count,
       this.#held.byToken.size,
     )
-    return this.outcomeBytes + count * ATTEMPT_BYTES
+    return this.outcomeBytes + count * ATTEMPT_BYTES + this.streams.length * STREAM_BYTES
   }
 
   /** The session begins with the first frame, which may be empty. */
@@ -98,7 +102,7 @@ export class WorkSession implements LinkHost {
     for (const token of running) held.renew(token, (this.#ping?.ms ?? 0) / 2)
     for (const { token, value } of progress) held.noteProgress(token, value)
     // The last progress of a job goes ahead of its outcome.
-    if (progress.length > 0) for (const { renewals } of this.#queues) renewals.flush()
+    if (progress.length > 0) for (const { renewals } of this.streams) renewals.flush()
     for (const { token, outcome } of outcomes) {
       const fault =
         outcome.kind === 'released' ? rangeFault('the delay in ms', outcome.delayMs, 0) : null
@@ -119,19 +123,20 @@ export class WorkSession implements LinkHost {
   close(): void {
     this.#all.delete(this)
     this.commands.close()
+    for (const queue of this.#queues) queue.retire()
   }
 
   *overruns(): Generator<Overrun> {
     const { group, worker, queues } = this.open
     const { caller, ports } = this.commands
-    for (const { cancelled, queue, entry } of this.#held.byToken.values()) {
+    for (const { cancelled, place, entry } of this.#held.byToken.values()) {
       if (cancelled === null) continue
       const names = {
         database: caller.database,
-        queue: queues[queue] as string,
+        queue: queues[place.queue] as string,
         group,
         worker,
-        entry,
+        entry: entryIn(place.count === 0 ? null : place.index, entry),
       }
       yield { ...names, reason: cancelled.reason, overMs: ports.clock.monotonic() - cancelled.at }
     }
@@ -151,66 +156,58 @@ export class WorkSession implements LinkHost {
   /** This node may be the one that is cut off. */
   stalled({ text }: ErrorReply): void {
     const why = this.commands.ports.health()
-    if (why !== null) this.#end(fail(`CLUSTERDOWN Try another node, because ${why} (${text})`))
+    if (why !== null && this.#queues.some(({ isUnreachable }) => isUnreachable))
+      this.#end(fail(`CLUSTERDOWN Try another node, because ${why} (${text})`))
   }
 
   proceed(): void {
     if (!this.#all.has(this)) return
-    const queues = this.#queues
     // Outcomes go first, so that they share a log entry with the read that takes their places.
-    for (const { renewals, outbox, feed } of queues) {
+    for (const { renewals, outbox } of this.streams) {
       renewals.flush()
       outbox.flush()
-      // A replay could not tell a job that is being released from its next delivery.
-      const mustWait = feed.phase === 'replay' && outbox.count > 0
-      if (!this.#client.isFull && !mustWait) feed.prepare()
     }
-    if (!this.#isDraining) this.#read()
+    if (!this.#client.isFull) for (const queue of this.#queues) queue.prepare()
+    this.offer()
     if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()
-    if (
-      !this.#isReady &&
-      !this.#isDraining &&
-      queues.every(({ feed }) => feed.phase !== 'set-up')
-    ) {
+    if (this.#intake.isDraining) {
+      const isSettled = this.streams.every(
+        ({ feed, outbox }) => feed.phase === 'ended' && outbox.count === 0,
+      )
+      if (isSettled && (this.#hasLeft || this.#held.byToken.size === 0)) this.#end(this.#error)
+    } else if (!this.#isReady && this.#queues.every(({ isSetUp }) => isSetUp)) {
       this.#isReady = true
       this.#out().ready = true
     }
-    const isSettled = queues.every(
-      ({ feed, outbox }) => feed.phase === 'ended' && outbox.count === 0,
-    )
-    if (isSettled && (this.#hasLeft || this.#held.byToken.size === 0)) this.#end(this.#error)
   }
 
-  get #room(): number {
-    return this.#isDraining ? 0 : this.open.concurrency - this.#held.byToken.size
+  offer(): void {
+    if (!this.#client.isFull) this.#intake.read()
   }
 
-  /** One read at a time has all the room, and goes to the first queue that may have jobs. */
-  #read(): void {
-    const queues = this.#queues
-    if (this.#room <= 0 || this.#client.isFull) return
-    if (queues.some(({ feed }) => feed.isBusy && feed.phase === 'ready')) return
-    const next = queues.find(({ feed, link, outbox }) => {
-      if (feed.phase === 'dry') return false
-      return !link.isFailing || (feed.phase === 'ready' && outbox.count === 0)
-    })
-    if (next?.feed.phase === 'ready' && next.outbox.count <= this.open.concurrency)
-      next.feed.read(this.#room, queues.length === 1)
-  }
-
-  #deliver(queue: number, entries: readonly ReadEntry[]): void {
-    for (const entry of entries) this.#held.deliver(queue, entry, this.#room > 0)
+  deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
+    this.#intake.deliver(stream, entries)
     this.#send()
   }
 
+  cancel(attempt: Attempt, reason: CancelReason): void {
+    this.#held.cancel(attempt, reason)
+  }
+
+  relocated(queue: WorkedQueue): void {
+    const { relocates, partitions: [known = 0] = [] } = this.open
+    this.#out().partitions = this.#queues.map(({ partitions }) => partitions)
+    if (relocates && known === 0 && queue === this.#queues[0]) this.#end(hasPartitions)
+  }
+
   #drain(): void {
-    this.#isDraining = true
-    for (const { feed } of this.#queues) feed.drain()
+    this.#intake.isDraining = true
+    for (const queue of this.#queues) queue.drain()
   }
 
   get #pingMs(): Ms {
     let ms = PING_MS_MAX
-    for (const { link } of this.#queues)
+    for (const { link } of this.streams)
       if (link.leaseMs > 0) ms = Math.min(ms, link.leaseMs / PINGS_PER_LEASE)
     return Math.max(PING_MS_MIN, Math.floor(ms))
   }
@@ -230,6 +227,7 @@ export class WorkSession implements LinkHost {
       jobs: [],
       pingMs: 0,
       ready: false,
+      partitions: [],
       warnings: [],
     }
     return this.#frame

@@ -1,14 +1,15 @@
 // What a node that serves workers needs of XREADGROUP and XCLAIM. A worker has the right to no other reads.
 
 import type { Argv } from '../../../base/argv.ts'
+import { PARTITIONS_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext } from '../../command.ts'
 import { parseInteger } from '../../integers.ts'
 import { array, fail, integer, type Reply } from '../../replies/reply.ts'
 import { allowanceOf, readyCountOf } from '../delivery/allowance.ts'
-import { mustFinish } from '../delivery/last-attempt.ts'
+import { mustFinish, runsAlone } from '../delivery/last-attempt.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
-import type { Group } from '../groups/group.ts'
+import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
 import { PROGRESS_BYTES_MAX } from '../jobs/format.ts'
@@ -21,27 +22,54 @@ const badRenewal = fail(
   `ERR RENEW takes an ID, a delivery count and a progress of at most ${PROGRESS_BYTES_MAX} bytes for each entry`,
 )
 
-/** XREADGROUP PEEK: whether a read may find something. */
-export function mayDeliver({ stream, group }: FoundGroup, name: string, at: ApplyContext): boolean {
-  const consumer = group.consumer(name)
-  if (allowanceOf(group, consumer, at.now) === 0) return false
-  if (consumer !== null && mustFinish(group, consumer, at)) return false
-  const hasNew = stream.length > 0 && compareIds(stream.topId(), group.lastId) > 0
-  return hasNew || (group.management !== null && readyCountOf(group, at.now) > 0)
+/** An estimate that reads no block, so that all replicas agree on it. It is 0 only if there is none. */
+function unreadCountOf({ stream, group }: FoundGroup): number {
+  if (stream.length === 0 || compareIds(stream.topId(), group.lastId) <= 0) return 0
+  const lag = Number(stream.entriesAdded) - Number(group.entriesRead ?? 0)
+  return Math.max(1, Math.min(lag, stream.length))
 }
 
-/** XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the queue's time limit. */
-export function withLeases({ stream, group }: FoundGroup, entries: Reply): Reply {
+/** XREADGROUP PEEK: about how many entries a read may find. @param consumer null: any */
+export function deliverableOf(
+  found: FoundGroup,
+  consumer: Consumer | null,
+  at: ApplyContext,
+): number {
+  const { group } = found
+  if (consumer !== null && mustFinish(group, consumer, at)) return 0
+  const ready = group.management === null ? 0 : readyCountOf(group, at.now)
+  return Math.min(allowanceOf(group, consumer, at.now), unreadCountOf(found) + ready)
+}
+
+/** Whether only a change, and not time, can give the group something to deliver. */
+export function isDry(found: FoundGroup): boolean {
+  const { releasedCount, management } = found.group
+  return unreadCountOf(found) + releasedCount + (management?.lanes?.readyCount ?? 0) === 0
+}
+
+/**
+ * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the queue's time limit. The
+ * last one also has what PEEK would count, and 1 if it must run alone.
+ */
+export function withLeases(found: FoundGroup, entries: Reply, at: ApplyContext): Reply {
   if (entries.kind !== 'array') return entries
+  const { stream, group } = found
   const lease = integer(group.management?.settings.lease ?? 0)
   const timeout = integer(stream.queue?.timeout ?? 0)
   const { pending } = group
+  const last = at.level < PARTITIONS_LEVEL ? -1 : entries.items.length - 1
   return array(
-    entries.items.map(entry => {
+    entries.items.map((entry, i) => {
       const [id, fields] = entry.kind === 'array' ? entry.items : []
       if (id?.kind !== 'id' || fields === undefined) return entry
       const deliveries = pending.seek(id.id) ? pending.wide(PENDING_COUNT) : 0
-      return array([id, fields, integer(deliveries), lease, timeout])
+      const items = [id, fields, integer(deliveries), lease, timeout]
+      if (i === last)
+        items.push(
+          integer(deliverableOf(found, null, at)),
+          integer(Number(runsAlone(group, id.id, at))),
+        )
+      return array(items)
     }),
   )
 }

@@ -26,7 +26,7 @@ import { NO_LIMIT } from '../delivery/stream-delivery.ts'
 import { foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
-import { JOB_STATES, WORKERS } from '../jobs/format.ts'
+import { GROUPS_MAX, JOB_STATES, WORKERS } from '../jobs/format.ts'
 import {
   endedJobOf,
   type FoundJob,
@@ -40,6 +40,7 @@ import { decodeRecord, type JobPlace, readRecord, recordKeyOf } from '../jobs/re
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
 import { nameReply } from './group-lookup.ts'
+import { queueCommands } from './xjob-queues.ts'
 
 const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
 const PLACE_BYTES_MAX = 64
@@ -109,7 +110,7 @@ function jobReply(job: FoundJob | null, { room }: ApplyContext): Reply {
   })
 }
 
-function describe(queue: JobQueue): Reply {
+function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Reply {
   const stream = queue.streamAt('queue')
   const management = queue.group?.management
   const settings = management?.settings
@@ -125,10 +126,16 @@ function describe(queue: JobQueue): Reply {
     'rate-ms': settings?.rateMs,
     timeout: stream?.queue?.timeout,
     maxlen: stream?.delivery?.retention.maxLength ?? NO_LIMIT,
+    maxage: stream?.delivery?.retention.maxAge ?? NO_LIMIT,
   }
-  return mapOf(
-    Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
-  )
+  const groups = (stream?.groups.managed ?? [])
+    .flatMap(([name]) => (name === WORKERS ? [] : name))
+    .slice(0, GROUPS_MAX)
+  for (const name of groups) room.item(name.length)
+  return mapOf({
+    ...Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
+    groups: array(groups.map(name => nameReply(name))),
+  })
 }
 
 function reading<A extends { readonly key: string }>(
@@ -220,14 +227,23 @@ export const xjob = container(
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),
+    ...queueCommands,
   ],
   [
+    'CREATE <key> <partitions> <settings>',
+    '    Write the list of partitions of a queue, and its settings unless they are empty.',
     'DESCRIBE <key>',
     '    Show the counts of jobs by state, and the settings of the queue.',
+    'DROP <key> <BEGIN | END>',
+    '    Mark a partitioned queue as being deleted, or delete its list.',
     'GET <key> <ID id | ENTRY entry | SCHEDULE name>',
     '    Show a job, or null if its state is unknown.',
+    'KEYS <key> <cursor>',
+    '    List the keys of a queue or a partition. The first and last cursor is 0.',
     'LIST <key> <state> <cursor> <count>',
     '    List jobs that are delayed, waiting, running, done, dead or recurring. The first and last cursor is 0.',
+    'PARTITIONS <key>',
+    '    Show the number of partitions, and the stored settings.',
     'REMOVE <key> <ID id | ENTRY entry | SCHEDULE name>',
     '    Delete a job, and free its id.',
     'RETRY <key> <ID id | ENTRY entry>',

@@ -6,10 +6,10 @@
 // or waits again. Groups and streams with settings are read by managed-reading.ts.
 
 import { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../base/level.ts'
 import { optionAt } from '../../../base/read-options.ts'
 import { Wait } from '../../../base/wait.ts'
-import { groupQueue } from '../../blocking-queues.ts'
+import { groupQueue, peekQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -18,6 +18,7 @@ import {
   array,
   type ErrorReply,
   fail,
+  integer,
   invalidStreamId,
   NULL,
   NULL_ARRAY,
@@ -35,7 +36,7 @@ import { equalIds, MAX_ID, type StreamId } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
-import { mayDeliver, withLeases } from './job-leases.ts'
+import { deliverableOf, isDry, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
@@ -224,12 +225,33 @@ function peek(
   const tasks = new TaskBudget()
   for (const { key, stream, group } of sources)
     trimAndReschedule(stepOn(state, key, stream, at, tasks), group)
-  const ready = sources.filter(source => mayDeliver(source, args.consumer, at))
-  if (ready.length > 0)
-    return { kind: 'pairs', items: ready.flatMap(({ key }) => [keyReply(key), array([])]) }
-  return args.timeout === null
-    ? NULL_ARRAY
-    : new Wait(args.keys.slice(), args.timeout, groupQueue(args.group))
+  const items = sources.flatMap(source => {
+    const count = deliverableOf(source, source.group.consumer(args.consumer), at)
+    const told = at.level < PARTITIONS_LEVEL ? [] : [integer(count)]
+    return count === 0 ? [] : [keyReply(source.key), array(told)]
+  })
+  return items.length > 0 ? { kind: 'pairs', items } : (peekWait(args) ?? NULL_ARRAY)
+}
+
+function peekWait({ keys, timeout, group }: XreadgroupArgs): Wait | null {
+  return timeout === null ? null : new Wait(keys.slice(), timeout, peekQueue(group))
+}
+
+/** PEEK makes no consumer, so it can begin to wait without a log entry. */
+function waits(state: Keyspace, args: XreadgroupArgs): Wait | null {
+  if (!args.peeks || args.keys.length > 1 || args.after[0] !== 'new') return null
+  const stream = state.inspect(args.keys[0] as string)
+  if (stream?.type !== 'stream') return null
+  const group = stream.groups.get(args.group)
+  return group !== undefined && isDry({ stream, group }) ? peekWait(args) : null
+}
+
+/** The reply to a PEEK that has waited. @param count infinite if the group is gone, which the next read tells */
+export function peekHint(key: string, count: number): Reply {
+  return {
+    kind: 'pairs',
+    items: [keyReply(key), array([integer(Number.isFinite(count) ? count : 1)])],
+  }
 }
 
 function readAll(
@@ -252,7 +274,7 @@ function readAll(
     if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
     items.push(
       at.asked ? keyReply(source.key) : NULL,
-      args.withLease ? withLeases(source, entries) : entries,
+      args.withLease ? withLeases(source, entries, at) : entries,
     )
     if (source.group.isAwaited) {
       // Another reader waits for entries to claim. Now there are some.
@@ -303,6 +325,7 @@ export const xreadgroup = command('xreadgroup', {
     return optionAt(argv, 'RESUME', streams) > 0 ? DELIVERY_LEVEL : FIRST_LEVEL
   },
   bounded,
+  waits,
   forecast: (state, _argv, at, args) => forecastGroupRead(state, args, at),
   apply: applyXreadgroup,
 })

@@ -35,6 +35,14 @@ export function isLastAttempt(group: Group, id: StreamId, at: ApplyContext): boo
   return isLast && hasLostLease(management, id)
 }
 
+/** Whether the current delivery of the leased entry `id` is such an attempt. */
+export function runsAlone(group: Group, id: StreamId, at: ApplyContext): boolean {
+  const management = managementOf(group, at)
+  if (management === null) return false
+  const isLast = deliveriesOf(group, id) >= management.settings.maxDeliveries
+  return isLast && hasLostLease(management, id)
+}
+
 /** Whether the entry that is first in line must be delivered alone. */
 export function goesAlone(group: Group, at: ApplyContext): boolean {
   const first = managementOf(group, at) === null ? null : group.order.firstReady(at.now)
@@ -71,7 +79,5 @@ function workOf(group: Group, management: Management, consumer: Consumer): Strea
 export function mustFinish(group: Group, consumer: Consumer, at: ApplyContext): boolean {
   const management = managementOf(group, at)
   const id = management === null ? null : workOf(group, management, consumer)
-  if (management === null || id === null) return false
-  const isLast = deliveriesOf(group, id) >= management.settings.maxDeliveries
-  return (isLast && hasLostLease(management, id)) || goesAlone(group, at)
+  return id !== null && (runsAlone(group, id, at) || goesAlone(group, at))
 }

@@ -4,6 +4,7 @@ import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import type { Value } from '../../keys/value.ts'
 import {
   array,
   bulk,
@@ -75,10 +76,14 @@ export function addOnce(state: Keyspace, job: NewJob, now: Ms, append: () => Rep
 const PLACE = /^(?:later:)?\d+-\d+$/
 const PLACE_BYTES_MAX = 64
 
+export function holdsPlace(value: Value | null): boolean {
+  if (!(value instanceof Text)) return false
+  return value.length <= PLACE_BYTES_MAX && PLACE.test(value.view().latin1Slice())
+}
+
 /** The caller may have no right to read this key, so it gets nothing but a place. */
 function placeIn(value: Text): Reply {
-  const isPlace = value.length <= PLACE_BYTES_MAX && PLACE.test(value.view().latin1Slice())
-  return isPlace ? bulk(value.bytes()) : text('')
+  return holdsPlace(value) ? bulk(value.bytes()) : text('')
 }
 
 /** @param place its stream must exist */

@@ -4,6 +4,8 @@ import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
 
 /** The group whose progress is a job's state. */
 export const WORKERS = 'workers'
+/** Further groups that Configure stores, and that XJOB DESCRIBE names. */
+export const GROUPS_MAX = 32
 
 export const JOB_FIELDS = {
   data: 'data',

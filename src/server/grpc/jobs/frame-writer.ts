@@ -9,13 +9,13 @@ import { durationOrNone } from './messages.ts'
 const TAGS_BYTES = 64
 
 export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
-  const { cancelled, warnings, ready, pingMs } = frame
+  const { cancelled, warnings, ready, pingMs, partitions } = frame
   for (const token of frame.confirmed) {
     writer.reserve(TAGS_BYTES + token.length)
     writer.text(1, token)
   }
   for (const job of frame.jobs) writeJob(writer, job)
-  if (ready || cancelled.length + warnings.length + pingMs > 0) {
+  if (ready || cancelled.length + warnings.length + partitions.length + pingMs > 0) {
     const rest = { ...frame, confirmed: [], jobs: [], ping: durationOrNone(pingMs) }
     const bytes = JobServiceWorkResponse.encode(rest).finish()
     writer.reserve(bytes.length)

@@ -36,6 +36,8 @@ export function settingsOf(given: wire.QueueSettings | undefined): QueueSettings
     keepFinished: keepFinished === undefined ? undefined : Number(keepFinished),
     timeoutMs: msOf(given.timeout),
     paused,
+    retentionMs: msOf(given.retention),
+    groups: given.groups,
   }
 }
 
@@ -66,13 +68,19 @@ export function jobMessageOf(job: JobInfo): wire.Job {
   }
 }
 
+function countsMessageOf(counts: QueueDescription['counts']): wire.JobCounts {
+  const wide = Object.fromEntries(Object.entries(counts).map(([name, n]) => [name, BigInt(n)]))
+  return wide as Record<keyof typeof counts, bigint>
+}
+
 export function descriptionMessageOf({
+  partitions,
   counts,
   settings,
 }: QueueDescription): JobServiceDescribeResponse {
-  const wide = Object.fromEntries(Object.entries(counts).map(([name, n]) => [name, BigInt(n)]))
   return {
-    counts: wide as Record<keyof typeof counts, bigint>,
+    counts: countsMessageOf(counts),
+    partitions: partitions.map(each => ({ ...each, counts: countsMessageOf(each.counts) })),
     settings:
       settings === null
         ? undefined
@@ -87,6 +95,8 @@ export function descriptionMessageOf({
             keepFinished: BigInt(settings.keepFinished),
             timeout: durationOrNone(settings.timeoutMs),
             paused: settings.paused,
+            retention: durationOrNone(settings.retentionMs),
+            groups: [...settings.groups],
           },
   }
 }

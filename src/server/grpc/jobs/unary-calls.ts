@@ -89,9 +89,34 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
       onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done)),
       removed => ({ removed }),
     ),
+    ...queueHandlers({ jobs }),
+  }
+}
+
+function queueHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
+  return {
+    locate: unary(
+      (caller, request: wire.JobServiceLocateRequest, done) => jobs.locate(caller, request, done),
+      (keys: string[]) => ({ keys }),
+    ),
+    redrive: unary(
+      (caller, request: wire.JobServiceRedriveRequest, done) => jobs.redrive(caller, request, done),
+      (count: number) => ({ count }),
+    ),
+    seek: unary(
+      (caller, { time, ...request }: wire.JobServiceSeekRequest, done: Done<null>) =>
+        time === undefined
+          ? 'time is required'
+          : jobs.seek(caller, { ...request, time: msOf(time) ?? 0 }, done),
+      () => ({}),
+    ),
+    delete: unary(
+      (caller, request: wire.JobServiceDeleteRequest, done) => jobs.delete(caller, request, done),
+      (deleted: boolean) => ({ deleted }),
+    ),
     configure: unary(
-      (caller, { queue, settings }: wire.JobServiceConfigureRequest, done: Done<null>) =>
-        jobs.configure(caller, { queue, settings: settingsOf(settings) }, done),
+      (caller, { settings, ...request }: wire.JobServiceConfigureRequest, done: Done<null>) =>
+        jobs.configure(caller, { ...request, settings: settingsOf(settings) }, done),
       () => ({}),
     ),
     describe: unary(

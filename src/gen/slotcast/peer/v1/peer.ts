@@ -833,6 +833,8 @@ export interface ForwardedRequest {
   producerEpoch: number;
   /** The sequence of the first command. Each further one has the next. */
   firstSequence: bigint;
+  /** If the sequences have gaps: what each command adds to the first, as 16 bits, little-endian. Sent from level 12 on. */
+  sequenceOffsets: Buffer;
 }
 
 /** The reply to a forwarded command, or an item of it. */
@@ -4438,6 +4440,7 @@ function createBaseForwardedRequest(): ForwardedRequest {
     producerId: "",
     producerEpoch: 0,
     firstSequence: 0n,
+    sequenceOffsets: Buffer.alloc(0),
   };
 }
 
@@ -4490,6 +4493,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         throw new globalThis.Error("value provided for field message.firstSequence of type uint64 too large");
       }
       writer.uint32(112).uint64(message.firstSequence);
+    }
+    if (message.sequenceOffsets.length !== 0) {
+      writer.uint32(122).bytes(message.sequenceOffsets);
     }
     return writer;
   },
@@ -4619,6 +4625,14 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
             message.firstSequence = reader.uint64() as bigint;
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.sequenceOffsets = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4671,6 +4685,11 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         : isSet(object.first_sequence)
         ? BigInt(object.first_sequence)
         : 0n,
+      sequenceOffsets: isSet(object.sequenceOffsets)
+        ? Buffer.from(bytesFromBase64(object.sequenceOffsets))
+        : isSet(object.sequence_offsets)
+        ? Buffer.from(bytesFromBase64(object.sequence_offsets))
+        : Buffer.alloc(0),
     };
   },
 
@@ -4718,6 +4737,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     if (message.firstSequence !== 0n) {
       obj.firstSequence = message.firstSequence.toString();
     }
+    if (message.sequenceOffsets.length !== 0) {
+      obj.sequenceOffsets = base64FromBytes(message.sequenceOffsets);
+    }
     return obj;
   },
 
@@ -4744,6 +4766,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     message.firstSequence = (object.firstSequence !== undefined && object.firstSequence !== null)
       ? BigInt(object.firstSequence)
       : 0n;
+    message.sequenceOffsets = object.sequenceOffsets ?? Buffer.alloc(0);
     return message;
   },
 };

@@ -1,0 +1,169 @@
+// Creates and configures whole queues. The list of partitions is written first, and whoever misses one makes it.
+
+import { isError } from '../../machine/command.ts'
+import { fail } from '../../machine/replies/reply.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { beingDeleted } from '../../machine/stream/jobs/partition-list.ts'
+import { type Done, isWrongType, type JobCommands, onSuccess } from './commands.ts'
+import { inAll } from './fan-out.ts'
+import { Layout } from './layout.ts'
+import { isDeleting, Locator } from './locator.ts'
+import { namedIn, numberIn } from './replies.ts'
+import { setUp } from './set-up.ts'
+import { merged, partitionedFault, type QueueSettings, settingsFault } from './settings.ts'
+
+export const queueDeleted = fail('ERR the partitioned queue was deleted')
+
+export type ConfigureRequest = {
+  readonly queue: string
+  readonly settings: QueueSettings
+  readonly partitions?: number | undefined
+}
+export type LocateRequest = Omit<ConfigureRequest, 'settings'> & {
+  readonly missing?: string | undefined
+}
+
+function apply(
+  commands: JobCommands,
+  layout: Layout,
+  given: QueueSettings,
+  done: Done<null>,
+): void {
+  const isPartition = layout.partitions > 0
+  const each = (key: string, end: Done<string>): void =>
+    commands.persist(
+      ['XJOB', 'DESCRIBE', key],
+      onSuccess(end, reply => {
+        const hasDefaults = numberIn(namedIn(reply).get('managed')) === 0
+        const settings = hasDefaults && isPartition ? layout.settings : given
+        setUp(
+          commands,
+          { key, isPartition, settings, group: WORKERS, pins: true, hasDefaults },
+          end,
+        )
+      }),
+    )
+  inAll(
+    layout,
+    each,
+    onSuccess(done, () => done(null)),
+  )
+}
+
+/** Writes the list, unless it exists. @param settings null: the stored ones stay */
+export function store(
+  commands: JobCommands,
+  { name, partitions }: Pick<Layout, 'name' | 'partitions'>,
+  settings: QueueSettings | null,
+  done: Done<Layout>,
+): void {
+  const text = settings === null ? '' : JSON.stringify(settings)
+  commands.persist(['XJOB', 'CREATE', name, String(partitions), text], reply =>
+    done(new Locator(commands, name).take(reply) ?? queueDeleted),
+  )
+}
+
+export function configure(
+  commands: JobCommands,
+  request: ConfigureRequest,
+  done: Done<null>,
+): void {
+  const { queue: name, settings, partitions } = request
+  const ofPartitions = (): void =>
+    new Locator(commands, name).read(found => {
+      const before = found instanceof Layout ? found : new Layout(name)
+      const all = merged(before.settings, settings)
+      const wanted = { name, partitions: partitions ?? before.partitions }
+      const fault = partitionedFault(settings) ?? settingsFault(all)
+      // XJOB CREATE tells better what has taken the name.
+      if (isError(found) && !isWrongType(found)) done(found)
+      else if (fault !== null || wanted.partitions === 0) done(fault ?? queueDeleted)
+      else
+        store(
+          commands,
+          wanted,
+          all,
+          onSuccess(done, layout => apply(commands, layout, settings, done)),
+        )
+    })
+  const attempt = (layout: Layout, end: Done<null>): void =>
+    layout.partitions > 0 ? ofPartitions() : apply(commands, layout, settings, end)
+  if (partitions === undefined) new Locator(commands, name).using(attempt, done)
+  else ofPartitions()
+}
+
+function make(commands: JobCommands, { settings }: Layout, key: string, done: Done<string>): void {
+  const plan = { key, settings, isPartition: true, group: WORKERS, pins: true, hasDefaults: true }
+  setUp(commands, plan, done)
+}
+
+/**
+ * Makes the partition `key` if the queue still has it. It was missed before the list is read, and a deletion marks the
+ * list first, so no deleted partition comes back.
+ *
+ * @param done gets the queue as it is now; null: it is deleted
+ */
+export function mend(
+  commands: JobCommands,
+  name: string,
+  key: string,
+  done: Done<Layout | null>,
+): void {
+  new Locator(commands, name).read(
+    onSuccess(done, layout => {
+      if (layout === null || isDeleting(layout)) done(null)
+      else if (layout.partitions === 0 || !layout.keys.includes(key)) done(layout)
+      else
+        make(
+          commands,
+          layout,
+          key,
+          onSuccess(done, () => done(layout)),
+        )
+    }),
+  )
+}
+
+/** The queue with exactly so many partitions. It is created if it is missing, and otherwise needs no right to. */
+export function declare(
+  commands: JobCommands,
+  name: string,
+  partitions: number,
+  done: Done<Layout>,
+): void {
+  const create = (layout: Layout): void =>
+    inAll<string>(
+      layout,
+      (key, end) => make(commands, layout, key, end),
+      onSuccess(done, () => done(layout)),
+    )
+  const take: Done<Layout | null> = found => {
+    if (isError(found) && !isWrongType(found)) done(found)
+    else if (found instanceof Layout && found.partitions === partitions)
+      done(isDeleting(found) ? beingDeleted : found)
+    else store(commands, { name, partitions }, null, onSuccess(done, create))
+  }
+  new Locator(commands, name).lookUp(take)
+}
+
+/** @param done null: there is no such queue */
+export function locate(
+  commands: JobCommands,
+  request: LocateRequest,
+  done: Done<Layout | null>,
+): void {
+  const { queue, partitions, missing } = request
+  if (missing)
+    mend(
+      commands,
+      queue,
+      missing,
+      onSuccess(done, layout => {
+        if (partitions === undefined) done(layout ?? queueDeleted)
+        else declare(commands, queue, partitions, done)
+      }),
+    )
+  else if (partitions !== undefined) declare(commands, queue, partitions, done)
+  else if (commands.knowsPartitions) new Locator(commands, queue).lookUp(done)
+  else commands.soon(() => done(null))
+}

@@ -1,0 +1,53 @@
+// Deletes a queue with all its keys. The list of partitions goes last, so that a deletion can be repeated.
+
+import { type Done, type JobCommands, onSuccess } from './commands.ts'
+import { inAll } from './fan-out.ts'
+import { Layout } from './layout.ts'
+import { bytesIn, itemsOf, numberIn, textIn } from './replies.ts'
+
+/** A pass may miss keys that are added or moved meanwhile. Producers may refill a plain queue for ever. */
+const PASSES_MAX = 3
+
+/** @param done whether there was a key */
+function sweep(commands: JobCommands, key: string, done: Done<boolean>): void {
+  const page = (cursor: string, pass: number, hadKeys: boolean): void =>
+    commands.persist(
+      ['XJOB', 'KEYS', key, cursor],
+      onSuccess(done, reply => {
+        const [next, found] = itemsOf(reply)
+        const keys = itemsOf(found).map(bytesIn)
+        const hasKeys = hadKeys || keys.length > 0
+        const goOn = (): void => {
+          if (textIn(next) !== '0') page(textIn(next), pass, hasKeys)
+          else if (hasKeys && pass < PASSES_MAX) page('0', pass + 1, false)
+          else done(pass > 1)
+        }
+        if (keys.length === 0) goOn()
+        else commands.persist(['UNLINK', ...keys], onSuccess(done, goOn))
+      }),
+    )
+  page('0', 1, false)
+}
+
+export function deleteQueue(commands: JobCommands, layout: Layout, done: Done<boolean>): void {
+  const { name } = layout
+  const drop = (step: string, then: (partitions: number) => void): void =>
+    commands.persist(
+      ['XJOB', 'DROP', name, step],
+      onSuccess(done, reply => then(numberIn(reply))),
+    )
+  const sweepAll = (partitions: number): void =>
+    inAll<boolean>(
+      new Layout(name, partitions),
+      (key, end) => sweep(commands, key, end),
+      onSuccess(done, () => drop('END', () => done(true))),
+    )
+  if (layout.partitions === 0) sweep(commands, name, done)
+  // A shard that is down, or a missing right, should not leave half a queue.
+  else
+    inAll<unknown>(
+      layout,
+      (key, end) => commands.persist(['XJOB', 'KEYS', key, String(Number.MAX_SAFE_INTEGER)], end),
+      onSuccess(done, () => drop('BEGIN', count => (count === 0 ? done(false) : sweepAll(count)))),
+    )
+}

@@ -1,0 +1,67 @@
+// The counts and settings of a queue, over all its streams.
+
+import { isError } from '../../machine/command.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
+import { JOB_STATES, type JobState } from '../../machine/stream/jobs/format.ts'
+import type { Done, JobCommands } from './commands.ts'
+import { failureAmong, inEach } from './fan-out.ts'
+import type { Layout } from './layout.ts'
+import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
+import type { QueueSettings } from './settings.ts'
+
+type Figures = ReadonlyMap<string, Reply>
+export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
+
+export type QueueDescription = {
+  readonly counts: JobCounts
+  /** Null: nobody has set the queue up. */
+  readonly settings:
+    | { readonly [Name in keyof QueueSettings]-?: NonNullable<QueueSettings[Name]> }
+    | null
+  /** `error` is empty if the partition has answered. */
+  readonly partitions: readonly { key: string; counts: JobCounts; error: string }[]
+}
+
+export function describe(
+  commands: JobCommands,
+  layout: Layout,
+  allowPartial: boolean,
+  done: Done<QueueDescription>,
+): void {
+  const isPartial = allowPartial && layout.partitions > 0
+  const ask = (key: string, end: Done<Reply>): unknown =>
+    commands[isPartial ? 'run' : 'persist'](['XJOB', 'DESCRIBE', key], end)
+  inEach<Reply>(layout, ask, replies => {
+    const all = replies.map(namedIn)
+    const managed = all.find(each => numberIn(each.get('managed')) === 1)
+    const partitions = replies.slice(0, layout.partitions).map((reply, i) => ({
+      key: layout.keys[i] as string,
+      counts: countsIn(all.slice(i, i + 1)),
+      error: isError(reply) ? reply.text : '',
+    }))
+    const failure = isPartial && !replies.every(isError) ? null : failureAmong(layout, replies)
+    const settings = managed === undefined ? null : settingsIn(managed)
+    done(failure ?? { counts: countsIn(all), settings, partitions })
+  })
+}
+
+function countsIn(all: readonly Figures[]): JobCounts {
+  const sum = (name: string): number => all.reduce((n, each) => n + numberIn(each.get(name)), 0)
+  const byState = Object.fromEntries(JOB_STATES.map(state => [state, sum(state)]))
+  return { ...(byState as Record<JobState, number>), schedules: sum('recurring') }
+}
+
+function settingsIn(figures: Figures): QueueDescription['settings'] {
+  const number = (name: string): number => numberIn(figures.get(name))
+  return {
+    leaseMs: number('lease'),
+    maxDeliveries: number('maxdeliveries'),
+    backoffMs: [number('backoff-min'), number('backoff-max')],
+    rate: [number('rate-count'), number('rate-ms')],
+    keepFinished: number('maxlen'),
+    timeoutMs: number('timeout'),
+    paused: number('paused') === 1,
+    retentionMs: Math.max(0, number('maxage')),
+    groups: itemsOf(figures.get('groups')).map(textIn),
+  }
+}

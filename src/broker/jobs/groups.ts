@@ -1,0 +1,85 @@
+// Redrives, moves and deletes a group in all streams of its queue.
+
+import type { Ms } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
+import { MAX_ID } from '../../machine/stream/stream-id.ts'
+import { type Done, isUnset, type JobCommands, onSuccess } from './commands.ts'
+import { store } from './configuring.ts'
+import { inAll } from './fan-out.ts'
+import type { Layout } from './layout.ts'
+import { numberIn } from './replies.ts'
+import { addGroup } from './set-up.ts'
+
+const noQueue = fail('ERR no such key: the queue or one of its partitions does not exist')
+
+/** The count in `reply`. A missing group has nothing to count. */
+function countIn(reply: Reply): number | ErrorReply {
+  return isError(reply) && !isUnset(reply) ? reply : numberIn(reply)
+}
+
+export function redrive(
+  commands: JobCommands,
+  { keys }: Layout,
+  group: string,
+  most: number,
+  done: Done<number>,
+): void {
+  const from = (index: number, moved: number): void => {
+    const key = keys[index]
+    if (key === undefined || moved >= most) done(moved)
+    else
+      commands.run(['XGROUP', 'REDRIVE', key, group, 'COUNT', String(most - moved)], reply => {
+        const count = countIn(reply)
+        if (!isError(count)) from(index + 1, moved + count)
+        // Callers repeat a call that is refused, as if it had done nothing.
+        else
+          done(
+            moved === 0
+              ? count
+              : fail(`ERR the redrive stopped after ${moved} jobs: ${count.text}`),
+          )
+      })
+  }
+  from(0, 0)
+}
+
+export function seek(
+  commands: JobCommands,
+  layout: Layout,
+  group: string,
+  time: Ms,
+  done: Done<null>,
+): void {
+  const after = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
+  const each = (key: string, end: Done<unknown>): void =>
+    addGroup(commands, key, group, [after], made => {
+      if (made === false) commands.persist(['XGROUP', 'SETID', key, group, after], end)
+      else end(isError(made) && isUnset(made) ? noQueue : made)
+    })
+  inAll(
+    layout,
+    each,
+    onSuccess(done, () => done(null)),
+  )
+}
+
+export function deleteGroup(
+  commands: JobCommands,
+  layout: Layout,
+  group: string,
+  done: Done<boolean>,
+): void {
+  const { settings } = layout
+  const each = (key: string, end: Done<number>): void =>
+    commands.persist(['XGROUP', 'DESTROY', key, group], reply => end(countIn(reply)))
+  const destroy = (): void =>
+    inAll(
+      layout,
+      each,
+      onSuccess(done, all => done(all.includes(1))),
+    )
+  const groups = settings.groups?.filter(name => name !== group)
+  if (groups?.length === settings.groups?.length) destroy()
+  else store(commands, layout, { ...settings, groups }, onSuccess(done, destroy))
+}

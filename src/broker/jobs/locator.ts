@@ -1,0 +1,129 @@
+// Finds out whether a queue has partitions. What the node knows stands in while the shard of the name is down.
+
+import { settingsKeyOf } from '../../base/partitions.ts'
+import type { Ms } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
+import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
+import { type Done, isFailover, isWrongType, type JobCommands } from './commands.ts'
+import { type KnownLayout, Layout } from './layout.ts'
+import { itemsOf, numberIn, textIn } from './replies.ts'
+import { latin1Of } from './settings.ts'
+
+const LAYOUTS_MAX = 256
+/** How long a known layout waits to be confirmed. */
+const CONFIRM_MS: Ms = 250
+/** After that has failed, it is used without asking for so long. */
+const UNCONFIRMED_MS: Ms = 2_000
+
+export function isDeleting(layout: Layout): boolean {
+  return layout.settingsText === DELETING
+}
+
+export class Locator {
+  readonly #commands: JobCommands
+  readonly #name: string
+  readonly #id: string
+  readonly #known: Map<string, KnownLayout>
+
+  constructor(commands: JobCommands, name: string) {
+    this.#commands = commands
+    this.#name = name
+    this.#id = `${commands.caller.database} ${name}`
+    this.#known = commands.ports.layouts
+  }
+
+  /** Costs no command, and may be out of date. Null: the node knows nothing. */
+  guess(): Layout | null {
+    const { database } = this.#commands.caller
+    const known = this.#known.get(this.#id)
+    if (known !== undefined) return known.layout
+    const key = latin1Of(this.#name)
+    const value = this.#commands.ports.localValue(key, database)
+    const count = partitionCountOf(key, value)
+    if (count === 0) return value?.type === 'stream' ? new Layout(this.#name) : null
+    const settings = settingsIn(this.#commands.ports.localValue(settingsKeyOf(key), database))
+    return this.#keep(count, Buffer.from(settings, 'latin1').toString())
+  }
+
+  /** Asks the leader of the name. Null: there is no such key. */
+  read(done: Done<Layout | null>): void {
+    this.#commands.persist(['XJOB', 'PARTITIONS', this.#name], reply => done(this.take(reply)))
+  }
+
+  /** @param reply of XJOB PARTITIONS or CREATE */
+  take(reply: Reply): Layout | null | ErrorReply {
+    const [count, settings] = itemsOf(reply)
+    if (numberIn(count) > 0) return this.#keep(numberIn(count), textIn(settings))
+    // A user without the right to ask must still reach a plain queue that has taken the name.
+    if (!isError(reply) || !isFailover(reply)) this.#known.delete(this.#id)
+    if (isError(reply)) return reply
+    return count === undefined ? null : new Layout(this.#name)
+  }
+
+  /** Like `read`, but with what is known if the leader is slow. @param assumed partitions, if the node knows none */
+  lookUp(done: Done<Layout | null>, assumed = 0): void {
+    const { clock } = this.#commands.ports
+    const layout = this.guess() ?? new Layout(this.#name, assumed)
+    const known = this.#known.get(this.#id)
+    if (layout.partitions === 0) this.read(done)
+    else if (clock.monotonic() < (known?.trustedUntil ?? 0)) this.#commands.soon(() => done(layout))
+    else {
+      const trust = (): void => {
+        cancel()
+        if (known !== undefined) known.trustedUntil = clock.monotonic() + UNCONFIRMED_MS
+        done(layout)
+      }
+      const stop = this.#commands.after(CONFIRM_MS, trust)
+      const cancel = this.#commands.run(['XJOB', 'PARTITIONS', this.#name], reply => {
+        if (isError(reply) && isFailover(reply)) return
+        stop()
+        done(this.take(reply))
+      })
+    }
+  }
+
+  /**
+   * Runs `attempt` on the queue's layout. A plain queue needs no further command, and so no further right.
+   *
+   * @param asksFirst `attempt` cannot be repeated after WRONGTYPE
+   */
+  using<T>(
+    attempt: (layout: Layout, done: Done<T>) => void,
+    done: Done<T>,
+    asksFirst = false,
+  ): void {
+    const plain = new Layout(this.#name)
+    const guessed = this.guess()
+    const look = (refusal: ErrorReply | null): void =>
+      this.lookUp(found => {
+        if (found instanceof Layout && found.partitions > 0) attempt(found, done)
+        else if (refusal !== null) done(isError(found) ? explained(refusal, found) : refusal)
+        else if (isError(found) && isFailover(found)) done(found)
+        else tryPlain()
+      })
+    const tryPlain = (): void =>
+      attempt(plain, outcome => (isWrongType(outcome) ? look(outcome) : done(outcome)))
+    if (!this.#commands.knowsPartitions) attempt(plain, done)
+    else if (guessed === null ? asksFirst : guessed.partitions > 0) look(null)
+    else tryPlain()
+  }
+
+  #keep(count: number, settings: string): Layout {
+    const id = this.#id
+    const before = this.#known.get(id)?.layout
+    const isSame = before?.partitions === count && before.settingsText === settings
+    const layout = isSame ? before : new Layout(this.#name, count, settings)
+    this.#known.delete(id)
+    this.#known.set(id, { layout, trustedUntil: 0 })
+    if (this.#known.size > LAYOUTS_MAX) this.#known.delete(this.#known.keys().next().value ?? '')
+    return layout
+  }
+}
+
+/** What to report if the lookup after WRONGTYPE has failed. */
+export function explained(wrongType: ErrorReply, error: ErrorReply): ErrorReply {
+  return /^NOPERM .*xjob/.test(error.text)
+    ? fail(`${wrongType.text}. If it is a partitioned queue: ${error.text}`)
+    : error
+}

@@ -1,0 +1,225 @@
+// One queue of a worker: finds its streams, and follows it when it is deleted or made again.
+
+import { partitionKeyOf } from '../../../base/partitions.ts'
+import type { Ms } from '../../../base/types.ts'
+import { isError } from '../../../machine/command.ts'
+import type { ErrorReply } from '../../../machine/replies/reply.ts'
+import { type Done, isTransient, onSuccess } from '../commands.ts'
+import { declare, mend, queueDeleted } from '../configuring.ts'
+import type { Layout } from '../layout.ts'
+import { explained, isDeleting, Locator } from '../locator.ts'
+import { latin1Of, partitionedFault } from '../settings.ts'
+import type { Attempt, CancelReason, StreamPlace } from './attempt.ts'
+import type { Backlogs } from './backlog.ts'
+import { Feed, type FeedHost, type ReadEntry } from './feed.ts'
+import { type LinkHost, QueueLink } from './link.ts'
+import { Outbox } from './outbox.ts'
+import { Renewals } from './renewals.ts'
+
+/** Partitions of one shard that a worker sets up at a time. Many workers may start at once. */
+const PREPARING_MAX = 2
+/** The worker then goes on without the partitions that have not answered. */
+const PATIENCE_MS: Ms = 3_000
+/** How often a worker asks for a partitioned queue that was deleted. */
+const POLL_MS: Ms = 500
+
+export type WorkedStream = {
+  readonly place: StreamPlace
+  readonly link: QueueLink
+  readonly outbox: Outbox
+  readonly renewals: Renewals
+  feed: Feed
+}
+
+export interface QueueHost extends LinkHost {
+  readonly backlogs: Backlogs
+  /** Those of all queues, and those that only earlier jobs belong to. */
+  readonly streams: WorkedStream[]
+  deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void
+  cancel(attempt: Attempt, reason: CancelReason): void
+  /** The number of partitions of `queue` has changed. */
+  relocated(queue: WorkedQueue): void
+}
+
+export class WorkedQueue implements FeedHost {
+  /** As far as the worker knows. */
+  partitions: number
+  /** Empty while they are looked for. */
+  streams: readonly WorkedStream[] = []
+  /** The stream that was read last. */
+  turn = 0
+  reserved = 0
+  readonly #host: QueueHost
+  readonly #number: number
+  /** To the key with its name. */
+  readonly #link: QueueLink
+  readonly #byPlace = new Map<number, WorkedStream>()
+  #isPatient = true
+  #isDraining = false
+  #isDeleted = false
+
+  constructor(host: QueueHost, number: number, key: Uint8Array | undefined) {
+    this.#host = host
+    this.#number = number
+    this.#link = new QueueLink(host, host.open.queues[number] as string, key)
+    this.partitions = host.open.partitions?.[number] ?? 0
+  }
+
+  get backlogs(): Backlogs | null {
+    return this.partitions > 0 || this.#host.open.queues.length > 1 ? this.#host.backlogs : null
+  }
+
+  get isSetUp(): boolean {
+    const count = this.streams.filter(({ feed }) => feed.phase !== 'set-up').length
+    return this.#isDeleted || (count > 0 && (count === this.streams.length || !this.#isPatient))
+  }
+
+  /** Whether it is about to have jobs that go before those of later queues. */
+  get isPreparing(): boolean {
+    if (this.streams.length === 0) return !this.#isDeleted && !this.#link.isFailing
+    return (
+      this.#isPatient && this.streams.some(({ feed, link }) => feed.isPreparing && !link.isFailing)
+    )
+  }
+
+  get isUnreachable(): boolean {
+    const { streams } = this
+    return streams.length === 0 ? this.#link.isFailing : streams.every(({ link }) => link.isFailing)
+  }
+
+  start(): void {
+    const { commands, open } = this.#host
+    const guessed = this.#mayHavePartitions && new Locator(commands, this.#link.name).guess()
+    if (this.partitions > 0 || (guessed && guessed.partitions > 0))
+      this.#locate(null, !open.resumes)
+    else this.#use(0)
+  }
+
+  streamAt({ index, count }: Omit<StreamPlace, 'queue'>): WorkedStream {
+    const host = this.#host
+    const id = count * count + index
+    const known = this.#byPlace.get(id)
+    if (known !== undefined) return known
+    const { name } = this.#link
+    const key = count > 0 && partitionKeyOf({ queue: latin1Of(name), index, count })
+    const link = key ? new QueueLink(host, name, Buffer.from(key, 'latin1'), index) : this.#link
+    const stream = {
+      link,
+      place: { queue: this.#number, index, count },
+      outbox: new Outbox(link),
+      renewals: new Renewals(link, (attempt, reason) => host.cancel(attempt, reason)),
+      feed: new Feed(link, this, 'ended', () => {}),
+    }
+    this.#byPlace.set(id, stream)
+    host.streams.push(stream)
+    return stream
+  }
+
+  prepare(): void {
+    let busy: number[] | null = null
+    for (const { feed, outbox, link } of this.streams) {
+      // A replay could not tell a job that is being released from its next delivery.
+      if (feed.isBusy || (feed.phase === 'replay' && outbox.count > 0)) continue
+      if (this.#isDraining) feed.prepare()
+      else if (feed.isPreparing) {
+        const { shard } = link
+        busy ??= this.streams.flatMap(each =>
+          each.feed.isPreparing && each.feed.isAsking ? each.link.shard : [],
+        )
+        if (busy.filter(each => each === shard).length >= PREPARING_MAX) continue
+        busy.push(shard)
+        feed.prepare()
+      }
+    }
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    for (const { feed } of this.streams) feed.drain()
+  }
+
+  retire(): void {
+    for (const { feed } of this.streams) feed.retire()
+    this.streams = []
+  }
+
+  lookForPartitions(wrongType: ErrorReply): boolean {
+    if (this.partitions > 0 || !this.#mayHavePartitions) return false
+    this.retire()
+    this.#locate(wrongType, false)
+    return true
+  }
+
+  mend(key: Buffer, done: Done<null>): void {
+    const { streams } = this
+    const take = onSuccess<Layout | null>(done, layout => {
+      if (streams !== this.streams) return
+      if (layout?.partitions === this.partitions) done(null)
+      else this.#follow(layout)
+    })
+    mend(this.#host.commands, this.#link.name, key.toString(), take)
+  }
+
+  get #mayHavePartitions(): boolean {
+    const { key, name } = this.#link
+    return this.#host.commands.knowsPartitions && key.equals(Buffer.from(name))
+  }
+
+  /** @param wrongType what has led here, if anything */
+  #locate(wrongType: ErrorReply | null, creates: boolean): void {
+    const { commands } = this.#host
+    const { name } = this.#link
+    const take: Done<Layout | null> = found => {
+      const isGuess = wrongType === null && this.partitions === 0
+      if (!isError(found)) {
+        if (wrongType === null || found?.partitions !== 0) return this.#follow(found)
+        this.#host.giveUp(wrongType)
+      } else if (isGuess && !isTransient(found)) this.#use(0)
+      else {
+        const delay = this.#link.failed(wrongType === null ? found : explained(wrongType, found))
+        if (delay !== null) commands.after(delay, () => this.#locate(wrongType, creates))
+      }
+      this.#host.proceed()
+    }
+    if (creates && this.partitions > 0) declare(commands, name, this.partitions, take)
+    else new Locator(commands, name).lookUp(take, this.partitions)
+  }
+
+  #follow(layout: Layout | null): void {
+    const host = this.#host
+    const partitions = layout?.partitions ?? this.partitions
+    const fault = partitions > 0 ? partitionedFault(host.open.settings) : null
+    this.retire()
+    this.#link.succeeded()
+    if (fault !== null) host.giveUp(fault)
+    else if (partitions !== this.partitions) {
+      this.partitions = partitions
+      host.relocated(this)
+    }
+    if (layout === null ? partitions > 0 : isDeleting(layout)) {
+      this.#isDeleted = true
+      this.#link.warnOf(queueDeleted)
+      host.commands.after(POLL_MS, () => this.#locate(null, false))
+    } else this.#use(partitions)
+    host.proceed()
+  }
+
+  #use(count: number): void {
+    if (this.#isDraining) return
+    const host = this.#host
+    const { commands, open } = host
+    const phase = open.resumes && !this.#isDeleted ? 'replay' : 'set-up'
+    this.#isDeleted = false
+    this.streams = Array.from({ length: count || 1 }, (_, index) => {
+      const stream = this.streamAt({ index, count })
+      stream.feed = new Feed(stream.link, this, phase, entries => host.deliver(stream, entries))
+      return stream
+    })
+    if (count === 0) return
+    this.turn = commands.ports.random.below(count)
+    commands.after(PATIENCE_MS, () => {
+      this.#isPatient = false
+      host.proceed()
+    })
+  }
+}
