@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.ts'
 import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
 import type { Prng } from './prng.ts'
 
-const QUEUES = ['urgent', 'mail']
+const PARTITIONED = 'orders'
 const SECOND = 1_000_000
 const JOBS_MAX = 150
 /** A node gives up before. */
@@ -23,6 +23,7 @@ export class JobServiceLoad {
   readonly #workers: SimWorker[] = []
   /** By their data. */
   readonly #jobs = new Map()
+  readonly #queues = ['urgent', 'mail']
   #names = 0
   #isStopped = false
   #isOver = false
@@ -42,11 +43,17 @@ export class JobServiceLoad {
   start(): void {
     for (const place of [0, 1]) this.#startWorker(place)
     this.#produce()
+    const request = { queue: PARTITIONED, partitions: this.#prng.between(1, 6), settings: {} }
+    this.#ask('configure', request, () => {
+      this.#queues.push(PARTITIONED)
+      for (const place of [2, 3]) this.#startWorker(place)
+      return true
+    })
   }
 
   #startWorker(place: number): void {
     const open = {
-      queues: QUEUES.slice(place),
+      queues: [['urgent', 'mail'], ['mail'], [PARTITIONED], [PARTITIONED, 'urgent']][place],
       worker: `w${++this.#names}`,
       concurrency: 3,
       settings: SETTINGS,
@@ -91,8 +98,8 @@ export class JobServiceLoad {
     const prng = this.#prng
     if (this.#isStopped || this.#jobs.size >= JOBS_MAX) return
     if (prng.chance(0.1)) prng.pick(this.#workers).reopen()
-    if (prng.chance(0.03)) this.#startWorker(prng.below(2))
-    const queue = prng.pick(QUEUES)
+    if (prng.chance(0.03)) this.#startWorker(prng.below(this.#workers.length))
+    const queue = prng.pick(this.#queues)
     const sequence = this.#jobs.size + 1
     const jobs = Array.from({ length: prng.between(1, 4) }, (_, i) => {
       const id = prng.chance(0.7) ? `job${sequence + i}` : ''
@@ -151,7 +158,7 @@ export class JobServiceLoad {
     const jobs = [...this.#jobs.values()]
     const isOpen = job => job.isAdded && !job.hasEnded && (job.id !== '' || job.results.size === 0)
     const deadline = scheduler.now + (clocksJump ? 5 * SECOND : ENDS_WITHIN)
-    for (const queue of QUEUES) this.#findDead(queue)
+    for (const queue of this.#queues) this.#findDead(queue)
     while (jobs.some(isOpen) && scheduler.now < deadline)
       scheduler.runUntil(scheduler.now + SECOND / 5)
     for (const job of jobs) {

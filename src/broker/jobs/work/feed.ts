@@ -4,7 +4,7 @@
 //
 // A replay finds the jobs whose delivery was lost on its way, so it follows each read that has failed or was cancelled.
 
-import type { Ms } from '../../../base/types.ts'
+import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
@@ -51,6 +51,8 @@ export interface FeedHost {
   readonly backlogs: Backlogs | null
   /** Places of the worker that reads have taken. */
   reserved: number
+  /** A read from `shard` is overdue, so those of its other partitions would be too. */
+  doubt(shard: ShardId): void
   /** @returns false: the queue cannot have any, or has them already */
   lookForPartitions(wrongType: ErrorReply): boolean
   /** Makes a missing partition. `done` is not called if the feed is retired instead. */
@@ -135,7 +137,7 @@ export class Feed implements BacklogReader {
   #reserve(backlog: Backlog, count: number): void {
     const { host } = this.#link
     const stop = host.commands.after(OVERDUE_MS, () => {
-      this.#endRead?.(0)
+      this.#queue.doubt(this.#link.shard)
       host.proceed()
     })
     this.#queue.reserved += count
@@ -146,6 +148,12 @@ export class Feed implements BacklogReader {
       this.#queue.reserved -= count
       backlog.endRead(count, left)
     }
+  }
+
+  /** No read takes places until a PEEK has been answered. */
+  doubt(): void {
+    if (this.#endRead === null) this.#backlog?.endRead(0, 0)
+    else this.#endRead(0)
   }
 
   offer(): void {

@@ -1,7 +1,7 @@
 // One queue of a worker: finds its streams, and follows it when it is deleted or made again.
 
 import { partitionKeyOf } from '../../../base/partitions.ts'
-import type { Ms } from '../../../base/types.ts'
+import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { type Done, isTransient, onSuccess } from '../commands.ts'
@@ -141,6 +141,10 @@ export class WorkedQueue implements FeedHost {
   retire(): void {
     for (const { feed } of this.streams) feed.retire()
     this.streams = []
+  }
+
+  doubt(shard: ShardId): void {
+    for (const { feed, link } of this.streams) if (link.shard === shard) feed.doubt()
   }
 
   lookForPartitions(wrongType: ErrorReply): boolean {
