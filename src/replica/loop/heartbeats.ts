@@ -4,9 +4,20 @@
 // the leader is alive and what is committed, and its answer only that the follower is alive. Such answers wait for the
 // next whole turn. All other heartbeats are messages of their own, and are answered at once: those that confirm reads
 // (raft.md 7), and those to followers that lack entries (raft.md 3.7).
+//
+// Most nodes of a large cluster are learners of the meta shard. They never campaign, so they get heartbeats only as
+// often as in an idle cluster, if possible in the envelope with the leader's status.
 
+import type { Clock } from '../../base/clock.ts'
 import { generationOf, nodeOf, type ReplicaId, replicaId } from '../../base/replica-id.ts'
-import type { NodeId, ShardId, Term } from '../../base/types.ts'
+import {
+  type Index,
+  META_SHARD,
+  type Ms,
+  type NodeId,
+  type ShardId,
+  type Term,
+} from '../../base/types.ts'
 import { makeMessage } from '../../raft/core.ts'
 import type { Message } from '../../raft/message.ts'
 import type { CoalescedHeartbeats } from '../ports.ts'
@@ -18,6 +29,8 @@ type Member = Pick<Replica<unknown>, 'receive' | 'tryIdleHeartbeat' | 'raft'>
 
 const SHARD_SPAN = 2 ** 16
 const GENERATION_SPAN = 2 ** 18
+/** The part of an election timeout after which a learner of the meta shard gets the next heartbeat. */
+const LEARNER_PAUSE = 0.45
 
 /** A shard and the generations of two replicas as one number of 52 bits. Between founders it is the shard. */
 function pairOf(shard: ShardId, leader: ReplicaId, follower: ReplicaId): number {
@@ -43,8 +56,20 @@ export class Heartbeats {
     NodeId,
     { readonly answered: readonly number[]; readonly tick: number }
   >()
+  /** For each learner of the meta shard: its last heartbeat. */
+  readonly #told = new Map<NodeId, { readonly commit: Index; readonly at: Ms }>()
+  readonly #clock: Clock
+  readonly #electionMs: Ms
 
-  constructor(self: NodeId, outbox: Outbox, replicas: ReadonlyMap<ShardId, Member>) {
+  constructor(
+    self: NodeId,
+    outbox: Outbox,
+    replicas: ReadonlyMap<ShardId, Member>,
+    clock: Clock,
+    electionMs: Ms,
+  ) {
+    this.#clock = clock
+    this.#electionMs = electionMs
     this.#self = self
     this.#outbox = outbox
     this.#replicas = replicas
@@ -57,11 +82,23 @@ export class Heartbeats {
   unlinked(peer: NodeId): void {
     this.#answers.delete(peer)
     this.#last.delete(peer)
+    this.#told.delete(peer)
   }
 
   /** Sends a heartbeat to a follower that has all entries of its leader. */
   send(shard: ShardId, message: Message): void {
+    if (shard === META_SHARD && this.#skipsLearner(message)) return
     if (!this.#coalesce(shard, message)) this.#outbox.message(shard, message)
+  }
+
+  #skipsLearner({ to, commit }: Message): boolean {
+    if (!this.#replicas.get(META_SHARD)?.raft.conf.learners.includes(to)) return false
+    const [peer, at] = [nodeOf(to), this.#clock.monotonic()]
+    const last = this.#told.get(peer)
+    const isRecent = last?.commit === commit && at - last.at < LEARNER_PAUSE * this.#electionMs
+    if (isRecent && !this.#outbox.hasStatusFor(peer)) return true
+    this.#told.set(peer, { commit, at })
+    return false
   }
 
   /**

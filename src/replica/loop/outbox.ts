@@ -84,6 +84,11 @@ export class Outbox {
     return outgoing.draft
   }
 
+  /** Whether the next `flush` sends this node's status to `peer`. */
+  hasStatusFor(peer: NodeId): boolean {
+    return Boolean(this.#outgoing.get(peer)?.draft?.condition)
+  }
+
   /** The coalesced heartbeats in the envelope that the next `flush` sends to `peer`. */
   heartbeatsTo(peer: NodeId): NonNullable<Draft['heartbeats']> {
     const draft = this.to(peer)

@@ -181,6 +181,12 @@ export class StatusExchange {
     return leads.every(({ shard }) => this.#ports.leaders.of(shard) === from)
   }
 
+  /** Whether `from` tells of a new leadership, or of trouble or its end. */
+  isNews(from: NodeId, { condition, leads }: Envelope): boolean {
+    const staysFit = condition === 'fit' && this.#ports.conditions.rankOf(from) === 0
+    return (condition !== null && !staysFit) || (leads.length > 0 && !this.knowsLeads(from, leads))
+  }
+
   /** Takes what `from` leads, after Raft's messages of the same envelope. */
   receiveLeads(from: NodeId, leads: readonly Lead[]): void {
     for (const lead of leads) {

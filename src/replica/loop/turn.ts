@@ -146,7 +146,13 @@ export class Turn implements Host, NetworkListener {
       now,
     )
     this.#status = new StatusExchange(ports, this.outbox, this.#replicas, options.announceTicks)
-    this.#heartbeats = new Heartbeats(options.self, this.outbox, this.#replicas)
+    this.#heartbeats = new Heartbeats(
+      options.self,
+      this.outbox,
+      this.#replicas,
+      clock,
+      options.electionTicks * options.tickMs,
+    )
     this.#timer = clock.after(options.tickMs, () => this.#onTick())
   }
 
@@ -230,7 +236,9 @@ export class Turn implements Host, NetworkListener {
       return
     }
     this.#inbox.push({ from, envelope, heardAt: null })
-    if (hasOnly(envelope, RAFT_PARTS)) this.#runSoon()
+    // Every peer repeats its status. The next sweep is soon enough to act on that.
+    const parts = this.#status.isNews(from, envelope) ? RAFT_PARTS : RAFT_PARTS | PART.status
+    if (hasOnly(envelope, parts)) this.#runSoon()
     else this.schedule()
   }
 
