@@ -9,6 +9,8 @@ import type { CallOptions, ExecuteOptions, Executor } from './executor.ts'
 import { Adder } from './jobs/adder.ts'
 import type { JobHandler } from './jobs/job.ts'
 import { JobCalls } from './jobs/job-calls.ts'
+import { Locator } from './jobs/locator.ts'
+import { NodeTurns } from './jobs/node-search.ts'
 import { Queue, type QueueHost, type QueueOptions } from './jobs/queue.ts'
 import type { WorkOptions } from './jobs/work-options.ts'
 import { Worker } from './jobs/worker.ts'
@@ -62,6 +64,7 @@ export class Client implements Executor {
   readonly #requests: Requests
   readonly #readers = new Set<{ stop(): Promise<void> }>()
   readonly #workers = new Set<Worker>()
+  readonly #workerTurns = new NodeTurns()
   readonly #jobs: QueueHost
   #isClosed = false
 
@@ -97,13 +100,10 @@ export class Client implements Executor {
     this.sortedSets = new SortedSets(this)
     this.strings = new Strings(this)
     this.#requests = new Requests(this, this.streams, settings)
-    this.#jobs = {
-      client: this,
-      propagator,
-      // The other half is left to the application's other calls.
-      adder: new Adder(this, () => this.#dispatcher.open < settings.maxQueued / 2),
-      calls: new JobCalls(this.#clusterMap, settings),
-    }
+    const calls = new JobCalls(this.#clusterMap, settings, name => locator.keysOf(name).length > 0)
+    const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
+    const adder = new Adder(this, locator, settings, () => this.#dispatcher.open)
+    this.#jobs = { client: this, propagator, adder, calls, locator }
   }
 
   /** Waits for the first slot map: from the node that is asked first or, soon after, from any seed. */
@@ -178,6 +178,7 @@ export class Client implements Executor {
     const source = {
       clusterMap: this.#clusterMap,
       settings: this.#settings,
+      turns: this.#workerTurns,
       queues: queues.map(each => (each instanceof Queue ? each : this.queue(each))),
     }
     const ended = (): void => {

@@ -190,6 +190,41 @@ describe('the end of a worker', TOGETHER, () => {
   })
 })
 
+describe('partitions', TOGETHER, () => {
+  test('concurrent adds keep their order, for a user with only the keys of the queue', async t => {
+    const rights = '~parts ~parts:* +cluster|shards +xadd +xjob|partitions'.split(' ')
+    await client.command('ACL', 'SETUSER', 'parts', 'on', '>pw', ...rights)
+    const own = await connect(url.replace('//', '//parts:pw@'), { connectMs: 30_000 })
+    t.after(() => own.close())
+    const numbers = Array.from({ length: 600 }, (_, n) => n)
+    for (const partitions of [2, 3]) {
+      const queue = client.queue('parts', { partitions })
+      await queue.configure({})
+      const add = n => own.queue('parts').add(n, { order: 'a', ...(n % 2 ? {} : { id: `${n}` }) })
+      await Promise.all(numbers.map(add))
+      assert.deepEqual(await Array.fromAsync(queue.list('waiting'), job => job.data), numbers)
+      assert.equal(await queue.delete(), true)
+      assert.deepEqual((await queue.describe()).partitions, [])
+    }
+  })
+
+  test('wrong arguments create no queue, and a worker ends on a wrong count', async () => {
+    for (const partitions of [0, 1.5, '4', null, 2 ** 32])
+      assert.throws(() => client.queue('unmade', { partitions }), usage(/^partitions/))
+    const queue = client.queue('unmade', { partitions: 2 })
+    await assert.rejects(queue.configure({ groups: 'a' }), usage(/array/))
+    await assert.rejects(queue.configure({ partitions: 2 }), usage(/client\.queue/))
+    await assert.rejects(queue.seek('a', new Date('never')), usage(/^time/))
+    await assert.rejects(queue.deleteGroup(), usage(/^group/))
+    await assert.rejects(queue.delete('job-1'), usage(/options/))
+    assert.throws(() => queue.work(assert.fail, { retentionMs: 1 }), usage(/configure/))
+    assert.equal(await client.command('EXISTS', 'unmade'), 0)
+    await assert.rejects(queue.deadLetters({ after: '1-0' }), usage(/^after/))
+    const worker = client.queue('unmade', { partitions: 3 }).work(assert.fail)
+    await assert.rejects(worker.done, /2 partitions/)
+  })
+})
+
 describe('wrong options', TOGETHER, () => {
   test('wrong arguments are refused before anything is stored', async () => {
     const queue = client.queue('wrong')

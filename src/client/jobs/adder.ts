@@ -2,16 +2,22 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
+import { entryIn } from '../../base/partitions.ts'
 import { AbortedError, ReplyError, SlotcastError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
+import type { ClientSettings } from '../options.ts'
 import { Fifo } from '../session/fifo.ts'
 import { SHARD_WINDOW } from '../session/window.ts'
 import { companionKeyOf } from '../typed/companion-key.ts'
+import type { Locator } from './locator.ts'
 import type { AddedJob, PreparedJob } from './new-job.ts'
+import { type Partition, Partitioner } from './partitioner.ts'
 import { reasonOf } from './payload.ts'
 
 /** Of the data that one `addMany` has on its way. One job may exceed it. */
 const OPEN_LENGTH_MAX = 4 * 1024 * 1024
+/** Partitions have a window at each of their shards. So many keep one process busy. */
+const WINDOWS_MAX = 4
 const CROWDED_MS = 10
 /**
  * XADD JOB or, below cluster version 11, what release 0.3 does. A second command after a refusal would let later jobs
@@ -43,19 +49,43 @@ export class AddManyError extends SlotcastError {
 
 export class Adder {
   readonly #executor: Executor
+  readonly #locator: Locator
+  readonly #partitioner: Partitioner
   readonly #hasRoom: () => boolean
   /** How the last job with an `id` was added. */
   #way: 'unknown' | 'script' | 'command' = 'unknown'
 
-  /** @param hasRoom whether the client can take another call of `addMany` */
-  constructor(executor: Executor, hasRoom: () => boolean) {
+  /** @param open how many commands of the client have no result */
+  constructor(executor: Executor, locator: Locator, settings: ClientSettings, open: () => number) {
     this.#executor = executor
-    this.#hasRoom = hasRoom
+    this.#locator = locator
+    this.#partitioner = new Partitioner(locator, settings, (job, partition, call) =>
+      partition === null ? this.#toStream(job, call) : this.#toPartition(job, partition, call),
+    )
+    // The other half is left to the application's other calls.
+    this.#hasRoom = () => open() + this.#partitioner.held < settings.maxQueued / 2
   }
 
-  async add(job: PreparedJob, { deadlineMs, signal }: CallOptions): Promise<AddedJob> {
+  add(job: PreparedJob, { deadlineMs, signal }: CallOptions): Promise<AddedJob> {
+    return this.#partitioner.add(job, { deadlineMs, signal } as CallOptions)
+  }
+
+  async #toPartition(
+    { to, id, prefix, words }: PreparedJob,
+    { key, index }: Partition,
+    call: CallOptions,
+  ): Promise<AddedJob | null> {
+    const once = id === undefined ? [] : ['JOB', to.rememberIdsMs]
+    const reply = await this.#executor.execute(['XADD', key, 'NOMKSTREAM', ...once, ...words], call)
+    if (reply === null) return null
+    this.#way = 'command'
+    const [entry, isDuplicate] = id === undefined ? [prefix + reply, 0] : (reply as Added)
+    const entryId = entryIn(index, entry)
+    return { id: id ?? entryId, entryId, duplicate: isDuplicate === 1 }
+  }
+
+  async #toStream(job: PreparedJob, call: CallOptions): Promise<AddedJob> {
     const { to, id, prefix, words, novelty } = job
-    const call = { deadlineMs, signal } as CallOptions
     try {
       if (id === undefined) {
         const entryId = prefix + (await this.#executor.execute(['XADD', to.name, ...words], call))
@@ -105,7 +135,8 @@ export class Adder {
     try {
       for await (const each of jobs) {
         const job = await prepare(each)
-        while (batch.goesOn() && (batch.isFull || !this.#hasRoom())) await batch.collect()
+        const { length } = this.#locator.keysOf(job.to.name)
+        while (batch.goesOn() && (batch.isFull(length) || !this.#hasRoom())) await batch.collect()
         if (!batch.goesOn()) break
         batch.push(job.dataLength, this.add(job, call))
         // It is sent again if the user may run no scripts, and later jobs must not overtake it.
@@ -132,8 +163,9 @@ class Batch {
     this.#signal = signal
   }
 
-  get isFull(): boolean {
-    return this.#open.length >= SHARD_WINDOW || this.#openLength >= OPEN_LENGTH_MAX
+  isFull(partitions: number): boolean {
+    const most = SHARD_WINDOW * Math.min(partitions || 1, WINDOWS_MAX)
+    return this.#open.length >= most || this.#openLength >= OPEN_LENGTH_MAX
   }
 
   goesOn(): boolean {

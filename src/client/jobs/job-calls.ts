@@ -13,7 +13,7 @@ import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Connection, type Method } from '../session/connection.ts'
-import { NodeSearch } from './node-search.ts'
+import { NodeSearch, NodeTurns } from './node-search.ts'
 
 /** How often open calls are checked for their deadlines, signals and silent nodes. */
 const CHECK_MS = 50
@@ -34,12 +34,19 @@ type Call<Q, A> = Plan<Q, A> & { readonly endsAt: number; lastError?: Error }
 export class JobCalls {
   readonly #clusterMap: ClusterMap
   readonly #settings: ClientSettings
+  readonly #hasPartitions: (queue: string) => boolean
+  readonly #turns = new NodeTurns()
   /** Idle ones do not keep the process alive. */
   readonly #lines = new Map<string, Line>()
   #open = 0
   #isClosed = false
 
-  constructor(clusterMap: ClusterMap, settings: ClientSettings) {
+  constructor(
+    clusterMap: ClusterMap,
+    settings: ClientSettings,
+    hasPartitions: (queue: string) => boolean,
+  ) {
+    this.#hasPartitions = hasPartitions
     this.#clusterMap = clusterMap
     this.#settings = settings
   }
@@ -79,9 +86,9 @@ export class JobCalls {
   }
 
   async #persist<Q extends OfQueue, A>(call: Call<Q, A>): Promise<A> {
-    const search = new NodeSearch(this.#clusterMap, call.request.queue)
+    const search = new NodeSearch(this.#clusterMap, this.#turns, call.request.queue)
     while (this.#endOf(call) === null) {
-      const address = search.next()
+      const address = search.next(this.#hasPartitions(call.request.queue))
       const outcome = await this.#attempt(call, address, this.#settings.silenceMs * search.patience)
       if ('answer' in outcome) {
         search.succeeded(address)

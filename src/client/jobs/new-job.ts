@@ -40,6 +40,8 @@ export type AddedJob = {
 
 export type Destination = {
   readonly name: string
+  /** The count that the handle has declared. */
+  readonly partitions: number | undefined
   readonly schema: Schema<unknown> | null
   readonly rememberIdsMs: number
   readonly propagator: Propagator | null
@@ -48,6 +50,9 @@ export type Destination = {
 export type PreparedJob = {
   readonly to: Destination
   readonly id: string | undefined
+  readonly order: string | undefined
+  /** The text that decides its partition, if any. */
+  readonly partitionBy: string | undefined
   /** What its ID begins with. */
   readonly prefix: string
   /** Those after the key and JOB. */
@@ -100,7 +105,8 @@ function withJson(to: Destination, json: string, options: JobOptions): PreparedJ
   // Another context would be other fields, which replace the schedule.
   if (every === undefined) addContextWords(words, to.propagator)
   const novelty = keepResult ? 'a result' : skipIfWaiting ? 'skipIfWaiting' : null
-  return { to, id, prefix, words, dataLength: json.length, novelty }
+  const partitionBy = order ?? id ?? every?.name
+  return { to, id, order, partitionBy, prefix, words, dataLength: json.length, novelty }
 }
 
 function check({ id, order, every, timeoutMs, keepResult, skipIfWaiting }: JobOptions): void {

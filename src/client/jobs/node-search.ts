@@ -1,4 +1,5 @@
 // Finds a node for a call of JobService. Any node serves any queue, and its leader needs no forwarding.
+// A partitioned queue has many leaders, so its calls take the nodes in turn.
 
 import { type ServiceError, status } from '@grpc/grpc-js'
 import { clientErrorOf } from '../../base/errors.ts'
@@ -11,9 +12,30 @@ import type { ClusterMap } from '../routes/cluster-map.ts'
 const AGAIN_BASE_MS = 25
 const AGAIN_CAP_MS = 1_000
 const DOUBLINGS_MAX = 3
+/** How long a node that gave no answer loses its turns. */
+const SKIP_MS = 10_000
 const OLD = 'ERR the node has no JobService: nodes must be upgraded before client libraries'
 
+export class NodeTurns {
+  readonly #failedAt = new Map<string, number>()
+  #turn = Math.floor(Math.random() * 2 ** 30)
+
+  next(addresses: readonly string[]): string {
+    for (const [address, at] of this.#failedAt)
+      if (performance.now() - at > SKIP_MS) this.#failedAt.delete(address)
+    const well = addresses.filter(address => !this.#failedAt.has(address))
+    const choice = well.length > 0 ? well : addresses
+    this.#turn += 1
+    return choice[this.#turn % choice.length] as string
+  }
+
+  failed(address: string): void {
+    this.#failedAt.set(address, performance.now())
+  }
+}
+
 export class NodeSearch {
+  readonly #turns: NodeTurns
   readonly #clusterMap: ClusterMap
   readonly #slot: number
   /** The nodes that have failed in this round, and whether that was for their age. */
@@ -21,7 +43,8 @@ export class NodeSearch {
   #failures = 0
   #rounds = 0
 
-  constructor(clusterMap: ClusterMap, queue: string) {
+  constructor(clusterMap: ClusterMap, turns: NodeTurns, queue: string) {
+    this.#turns = turns
     this.#clusterMap = clusterMap
     this.#slot = slotOfKey(queue)
   }
@@ -36,15 +59,16 @@ export class NodeSearch {
     return 2 ** Math.min(this.#rounds, DOUBLINGS_MAX)
   }
 
-  next(): string {
+  next(hasPartitions: boolean): string {
     const all = this.#clusterMap.addresses()
     if (all.every(address => this.#failed.has(address))) {
       this.#failed.clear()
       this.#rounds += 1
     }
     const leader = this.#clusterMap.leaderOf(this.#slot)
-    if (leader !== '' && !this.#failed.has(leader)) return leader
+    if (!hasPartitions && leader !== '' && !this.#failed.has(leader)) return leader
     const others = all.filter(address => !this.#failed.has(address))
+    if (hasPartitions) return this.#turns.next(others)
     return others[Math.floor(Math.random() * others.length)] as string
   }
 
@@ -67,6 +91,7 @@ export class NodeSearch {
       )
     if (metadata?.get(CODE_TRAILER).length)
       return new ReplyError(details, clientErrorOf(details).retry !== 'useless')
+    this.#turns.failed(address)
     this.#clusterMap.suspect(address, reason)
     this.#clusterMap.refresh()
     return null

@@ -1,7 +1,7 @@
 // The settings of a queue, and their message. Times are in milliseconds.
 
 import type * as wire from '../../gen/slotcast/v1/job.ts'
-import { checkFlag, checkWhole } from '../arguments.ts'
+import { checkFlag, checkText, checkWhole } from '../arguments.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
@@ -25,6 +25,10 @@ export type QueueSettings = {
   readonly timeoutMs?: number
   /** Workers get no jobs. */
   readonly paused?: boolean
+  /** Finished jobs are kept until they are this old, for `seek`. Default: 0, not by age. */
+  readonly retentionMs?: number
+  /** Groups beside `workers`, each of which gets every job. Missing ones are created, and others stay. */
+  readonly groups?: readonly string[]
 }
 
 type Rate = { readonly count: number; readonly perMs: number }
@@ -39,6 +43,7 @@ export const SETTING_NAMES = {
   timeoutMs: true,
 } as const
 export const SETTING_HINTS = {
+  partitions: 'give it to client.queue',
   attempts: 'use maxDeliveries',
   limiter: 'use rate',
   lockDuration: 'use leaseMs',
@@ -50,6 +55,10 @@ const RATE_NAMES = new OptionNames<Rate>('rate', { count: true, perMs: true })
 /** Has only the given settings. @throws UsageError */
 export function settingsMessageOf(settings: QueueSettings): wire.QueueSettings {
   const { leaseMs, maxDeliveries, backoffMs, rate, keepFinished, timeoutMs, paused } = settings
+  const { retentionMs, groups = [] } = settings
+  if (!Array.isArray(groups)) throw new UsageError('groups must be an array of names')
+  for (const group of groups) checkText('the name of a group', group ?? '')
+  checkWhole('retentionMs', retentionMs)
   checkWhole('leaseMs', leaseMs, LEASE_MS_MIN)
   checkCount('maxDeliveries', maxDeliveries, 0)
   checkWhole('timeoutMs', timeoutMs)
@@ -63,6 +72,8 @@ export function settingsMessageOf(settings: QueueSettings): wire.QueueSettings {
     keepFinished: keepFinished === Infinity ? KEEP_ALL : ifGiven(keepFinished, BigInt),
     timeout: ifGiven(timeoutMs, durationOf),
     paused,
+    retention: ifGiven(retentionMs, durationOf),
+    groups: [...groups],
   }
 }
 
@@ -77,6 +88,8 @@ export function settingsIn(message: wire.QueueSettings): Required<QueueSettings>
     keepFinished: keepFinished === KEEP_ALL ? Infinity : Number(keepFinished ?? 0),
     timeoutMs: ms(timeout),
     paused,
+    retentionMs: ms(message.retention),
+    groups: message.groups,
   }
 }
 
@@ -84,7 +97,7 @@ function ifGiven<T, U>(value: T | undefined, convert: (value: T) => U): U | unde
   return value === undefined ? undefined : convert(value)
 }
 
-function checkCount(name: string, value: number | undefined, least: number): void {
+export function checkCount(name: string, value: number | undefined, least: number): void {
   checkWhole(name, value, least)
   if ((value ?? 0) > UINT32_MAX) throw new UsageError(`${name} is too large`)
 }

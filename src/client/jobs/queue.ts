@@ -1,13 +1,15 @@
-// A queue of jobs: a stream with the group `workers` (docs/jobs.md).
+// A queue of jobs: a stream with the group `workers` (docs/jobs.md), or one for each partition (docs/partitions.md).
 
 import { randomUUID } from 'node:crypto'
+import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceListRequest,
   JobServiceService as service,
 } from '../../gen/slotcast/v1/job_service.ts'
 import { checkText, checkWhole } from '../arguments.ts'
-import { ReplyError, UsageError } from '../errors.ts'
+import { durationOf } from '../consume/duration.ts'
+import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Propagator } from '../propagator.ts'
@@ -16,8 +18,10 @@ import type { DeadLetter } from '../typed/dead-letter.ts'
 import type { Groups } from '../typed/groups.ts'
 import type { Streams } from '../typed/streams.ts'
 import type { Adder } from './adder.ts'
-import { GROUP, type JobHandler } from './job.ts'
+import { type DeadLetterOptions, deadLettersOf, type RedriveOptions, redrive } from './dead-jobs.ts'
+import type { JobHandler } from './job.ts'
 import type { JobCalls } from './job-calls.ts'
+import type { Locator } from './locator.ts'
 import {
   type AddedJob,
   type AddOptions,
@@ -29,6 +33,7 @@ import {
 } from './new-job.ts'
 import { type Schema, storedValueOf } from './payload.ts'
 import {
+  checkCount,
   type QueueSettings,
   SETTING_HINTS,
   SETTING_NAMES,
@@ -61,6 +66,8 @@ export type QueueOptions<Data, Input = Data> = {
   readonly schema?: Schema<Data, Input>
   /** How long an `id` is remembered after its first `add`, and a state after its last change. Default: one day. */
   readonly rememberIdsMs?: number
+  /** The first call creates the queue with so many partitions, or fails if the name is taken by anything else. */
+  readonly partitions?: number
 }
 
 export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResult'> & {
@@ -71,13 +78,11 @@ export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResul
 /** `data` is undefined if it is not JSON. No schema has checked it. */
 export type DeadJob = DeadLetter & { readonly data: unknown }
 
-type DeadLetterOptions = CallOptions & { readonly count?: number; readonly after?: string }
-type RedriveOptions = CallOptions & { readonly count?: number }
-
 const CALL = { deadlineMs: true, signal: true } as const
 const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
   schema: true,
   rememberIdsMs: true,
+  partitions: true,
 })
 const ONCE = { id: true, order: true, delayMs: true, at: true, timeoutMs: true } as const
 const JOB = { ...ONCE, every: true, skipIfWaiting: true, keepResult: true } as const
@@ -87,7 +92,7 @@ const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ..
 const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, signal: true })
 const CONFIGURE_NAMES = new OptionNames<QueueSettings>(
   'configure',
-  { ...SETTING_NAMES, paused: true },
+  { ...SETTING_NAMES, paused: true, retentionMs: true, groups: true },
   SETTING_HINTS,
 )
 const CALL_NAMES = new OptionNames<CallOptions>('this call', CALL)
@@ -111,13 +116,17 @@ export type QueueHost = {
   readonly propagator: Propagator | null
   readonly adder: Adder
   readonly calls: JobCalls
+  readonly locator: Locator
 }
 
 export class Queue<Data = unknown, Input = Data> {
   readonly name: string
   readonly schema: Schema<Data, unknown> | null
+  /** The option of that name. `describe` tells what the queue has. */
+  readonly partitions: number | undefined
   readonly #host: QueueHost
   readonly #destination: Destination
+  #isDeclared = false
 
   /** Made by `client.queue`. */
   constructor(host: QueueHost, name: string, options: QueueOptions<Data, Input>) {
@@ -125,14 +134,23 @@ export class Queue<Data = unknown, Input = Data> {
     if (!hasCompanions(name))
       throw new UsageError('the name of a queue may have a } only with a hash tag')
     QUEUE_NAMES.check(options)
-    const { schema = null, rememberIdsMs = DAY_MS } = options
+    const { schema = null, rememberIdsMs = DAY_MS, partitions } = options
     if (schema !== null && typeof schema['~standard']?.validate !== 'function')
       throw new UsageError('schema must be a Standard Schema, such as one of zod')
     checkWhole('rememberIdsMs', rememberIdsMs, 1)
+    checkCount('partitions', partitions, 1)
     this.name = name
+    this.partitions = partitions
     this.#host = host
     this.schema = schema
-    this.#destination = { name, schema, rememberIdsMs, propagator: host.propagator }
+    this.#destination = { name, partitions, schema, rememberIdsMs, propagator: host.propagator }
+  }
+
+  /** Creates the declared partitions, or checks their count. Adds, workers and `configure` send the count themselves. */
+  async #declare(options: CallOptions): Promise<void> {
+    if (this.partitions === undefined || this.#isDeclared) return
+    await this.#host.locator.locate(this.name, { partitions: this.partitions }, options)
+    this.#isDeclared = true
   }
 
   /**
@@ -187,6 +205,7 @@ export class Queue<Data = unknown, Input = Data> {
     WAIT_NAMES.check(options)
     checkText('id', id ?? '')
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
+    await this.#declare(options)
     return (await resultOf(this.#host.calls, this.name, id, options)) as Result
   }
 
@@ -194,6 +213,7 @@ export class Queue<Data = unknown, Input = Data> {
   async get(job: JobName, options: CallOptions = {}): Promise<JobStatus | undefined> {
     CALL_NAMES.check(options)
     const request = { queue: this.name, job: selectorOf(job) }
+    await this.#declare(options)
     const found = await this.#host.calls.repeating(service.get, request, options)
     return found.job && statusOf(found.job)
   }
@@ -217,6 +237,7 @@ export class Queue<Data = unknown, Input = Data> {
   ): AsyncGenerator<wire.Job> {
     CALL_NAMES.check(options)
     const request = { queue: this.name, which, pageSize: PAGE_JOBS, pageToken: '' }
+    await this.#declare(options)
     do {
       const page = await this.#host.calls.repeating(service.list, request, options)
       yield* page.jobs
@@ -228,6 +249,7 @@ export class Queue<Data = unknown, Input = Data> {
   async retry(job: JobName, options: CallOptions = {}): Promise<boolean> {
     CALL_NAMES.check(options)
     const request = { queue: this.name, job: selectorOf(job) }
+    await this.#declare(options)
     return (await this.#host.calls.once(service.retry, request, options)).retried
   }
 
@@ -244,6 +266,7 @@ export class Queue<Data = unknown, Input = Data> {
 
   async #remove(job: wire.JobSelector, options: CallOptions): Promise<boolean> {
     CALL_NAMES.check(options)
+    await this.#declare(options)
     return (await this.#host.calls.once(service.remove, { queue: this.name, job }, options)).removed
   }
 
@@ -251,13 +274,15 @@ export class Queue<Data = unknown, Input = Data> {
   async configure(settings: QueueSettings, options: CallOptions = {}): Promise<void> {
     CONFIGURE_NAMES.check(settings)
     CALL_NAMES.check(options)
-    const request = { queue: this.name, settings: settingsMessageOf(settings) }
+    const { name: queue, partitions } = this
+    const request = { queue, partitions, settings: settingsMessageOf(settings) }
     await this.#host.calls.repeating(service.configure, request, options)
   }
 
   async describe(options: CallOptions = {}): Promise<QueueDescription> {
     CALL_NAMES.check(options)
-    const request = { queue: this.name }
+    await this.#declare(options)
+    const request = { queue: this.name, allowPartial: false }
     return descriptionOf(await this.#host.calls.repeating(service.describe, request, options))
   }
 
@@ -269,12 +294,21 @@ export class Queue<Data = unknown, Input = Data> {
    */
   async cancel(added: string, options: CallOptions = {}): Promise<boolean> {
     CALL_NAMES.check(options)
-    if (!/^(?:later:)?\d+-\d+$/.test(added))
+    const { index, entry } = splitEntry(added)
+    if (!/^(?:later:)?\d+-\d+$/.test(entry))
       throw new UsageError(
         'cancel takes the ID that add has returned; remove takes an id, and removeSchedule a name',
       )
-    if (!added.startsWith(LATER)) return false
-    return await this.#host.client.streams.cancel(this.name, added.slice(LATER.length), options)
+    if (this.partitions !== undefined) await this.#declare(options)
+    if (!entry.startsWith(LATER)) return false
+    const { client, locator } = this.#host
+    const cancelIn = async (key: string | undefined): Promise<boolean> =>
+      key !== undefined && (await client.streams.cancel(key, entry.slice(LATER.length), options))
+    if (index === null) return await cancelIn(this.name)
+    const known = locator.keysOf(this.name)[index]
+    if (await cancelIn(known)) return true
+    const present = (await locator.locate(this.name, {}, options))[index]
+    return present !== known && (await cancelIn(present))
   }
 
   /** Starts a worker, which calls `handler` for each job until it is closed. */
@@ -285,23 +319,46 @@ export class Queue<Data = unknown, Input = Data> {
   /** The jobs that have failed for good, as `groups.deadLetters` returns them, with their data. */
   async deadLetters(options: DeadLetterOptions = {}): Promise<DeadJob[]> {
     DEAD_LETTER_NAMES.check(options)
-    const { groups } = this.#host.client
-    const letters = await groups.deadLetters(this.name, GROUP, options).catch(ifUnused([]))
+    await this.#declare(options)
+    const letters = await deadLettersOf(this.#host, this.name, options)
     return letters.map(letter => ({ ...letter, data: storedValueOf(letter.entry.bytes('data')) }))
   }
 
   /** Returns dead letters to the queue, as `groups.redrive` does. @returns how many */
   async redrive(options: RedriveOptions = {}): Promise<number> {
     REDRIVE_NAMES.check(options)
-    return await this.#host.client.groups.redrive(this.name, GROUP, options).catch(ifUnused(0))
+    await this.#declare(options)
+    return await redrive(this.#host, this.name, options)
   }
-}
 
-/** A queue has no group until its first worker starts. */
-function ifUnused<T>(nothing: T): (error: unknown) => T {
-  return error => {
-    if (error instanceof ReplyError && /^(?:NOGROUP|ERR no such key)/.test(error.message))
-      return nothing
-    throw error
+  /** Lets a group go on with the kept jobs that have arrived since `time`, a date or Unix ms. A missing group is created. */
+  async seek(group: string, time: Date | number, options: CallOptions = {}): Promise<void> {
+    CALL_NAMES.check(options)
+    checkText('group', group ?? '')
+    const ms = time?.valueOf() ?? Number.NaN
+    checkWhole('time', ms)
+    await this.#declare(options)
+    const request = { queue: this.name, group, time: durationOf(ms) }
+    await this.#host.calls.repeating(service.seek, request, options)
+  }
+
+  /** Deletes a group other than `workers`. @returns false: there was none */
+  async deleteGroup(group: string, options: CallOptions = {}): Promise<boolean> {
+    CALL_NAMES.check(options)
+    checkText('group', group ?? '')
+    await this.#declare(options)
+    const request = { queue: this.name, group }
+    return (await this.#host.calls.once(service.delete, request, options)).deleted
+  }
+
+  /** Deletes the queue with all its jobs and ids. Repeat it after an error. @returns false: there was none */
+  async delete(options: CallOptions = {}): Promise<boolean> {
+    CALL_NAMES.check(options)
+    // A repetition could delete a new queue of the same name.
+    const { deleted } = await this.#host.calls.once(service.delete, { queue: this.name }, options)
+    this.#host.locator.forget(this.name)
+    // A look at the deleted queue must not make it again.
+    this.#isDeclared = true
+    return deleted
   }
 }

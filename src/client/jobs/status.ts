@@ -45,11 +45,15 @@ export type Schedule = {
   readonly dueAt: number | undefined
 }
 
+/** `done` includes the jobs that are forgotten. */
+type Counts = Readonly<Record<JobState | 'schedules', number>>
+
 export type QueueDescription = {
-  /** `done` includes the jobs that are forgotten. */
-  readonly counts: Readonly<Record<JobState | 'schedules', number>>
+  readonly counts: Counts
   /** Null until a worker or `configure` has set up the queue. */
   readonly settings: Required<QueueSettings> | null
+  /** By their numbers; empty if the queue has none. */
+  readonly partitions: readonly { readonly key: string; readonly counts: Counts }[]
 }
 
 export function stateNumberOf(state: JobState): wire.JobState {
@@ -98,7 +102,15 @@ export function scheduleOf({ schedule, rule, data, dueTime }: wire.Job): Schedul
   }
 }
 
-export function descriptionOf({ counts, settings }: JobServiceDescribeResponse): QueueDescription {
+export function descriptionOf(response: JobServiceDescribeResponse): QueueDescription {
+  return {
+    counts: countsOf(response.counts),
+    settings: response.settings ? settingsIn(response.settings) : null,
+    partitions: response.partitions.map(({ key, counts }) => ({ key, counts: countsOf(counts) })),
+  }
+}
+
+function countsOf(counts: wire.JobCounts | undefined): Counts {
   const numbers = [...STATES, 'schedules' as const].map(name => [name, Number(counts?.[name] ?? 0)])
-  return { counts: Object.fromEntries(numbers), settings: settings ? settingsIn(settings) : null }
+  return Object.fromEntries(numbers)
 }

@@ -13,7 +13,7 @@ import { Refusals } from '../routes/refusals.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { refusalOf } from '../session/refused.ts'
 import { Attempt } from './attempt.ts'
-import { NodeSearch } from './node-search.ts'
+import { NodeSearch, type NodeTurns } from './node-search.ts'
 
 /** One result may exceed it. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024
@@ -21,6 +21,13 @@ const FRAME_BYTES_SOFT_MAX = 1024 * 1024
 const PROGRESS_MS = 100
 const WARN_AFTER_MS = 10_000
 const WARN_EVERY_MS = 60_000
+
+/** What the workers of a client share. */
+export type LinkSource = {
+  readonly clusterMap: ClusterMap
+  readonly settings: ClientSettings
+  readonly turns: NodeTurns
+}
 
 export interface LinkHost {
   arrived(attempts: readonly Attempt[]): void
@@ -38,7 +45,7 @@ function emptyFrame(): JobServiceWorkRequest {
 
 export class WorkLink {
   readonly #settings: ClientSettings
-  readonly #open: WorkOpen
+  #open: WorkOpen
   readonly #host: LinkHost
   readonly #search: NodeSearch
   readonly #refusals: Refusals
@@ -50,6 +57,8 @@ export class WorkLink {
   #call: HeartbeatCall<JobServiceWorkRequest, JobServiceWorkResponse> | null = null
   /** The present call has sent a frame. */
   #isHeard = false
+  /** The node ends the present call, because the first queue has turned out to have partitions. */
+  #isRelocating = false
   #wasReady = false
   #isPinged = false
   #isScheduled = false
@@ -60,11 +69,11 @@ export class WorkLink {
   #connectTimer: NodeJS.Timeout | undefined
   #progressTimer: NodeJS.Timeout | undefined
 
-  constructor(clusterMap: ClusterMap, settings: ClientSettings, open: WorkOpen, host: LinkHost) {
+  constructor({ clusterMap, settings, turns }: LinkSource, open: WorkOpen, host: LinkHost) {
     this.#settings = settings
     this.#open = open
     this.#host = host
-    this.#search = new NodeSearch(clusterMap, open.queues[0] as string)
+    this.#search = new NodeSearch(clusterMap, turns, open.queues[0] as string)
     this.#refusals = new Refusals(settings.deadlineMs)
     // Without a listener, an idle client may stop following the slot map.
     this.#unwatch = clusterMap.onTopology(() => {})
@@ -91,9 +100,10 @@ export class WorkLink {
   #connect(): void {
     if (this.#isOver) return
     const { credentials, silenceMs } = this.#settings
-    const address = this.#search.next()
+    const address = this.#search.next(Boolean(this.#open.partitions[0]))
     const heartbeatMs = (silenceMs * this.#search.patience) / 2
     this.#isHeard = false
+    this.#isRelocating = false
     this.#call = new HeartbeatCall(address, credentials, JobServiceService.work, heartbeatMs, {
       received: frame => this.#received(address, frame),
       broke: reason => this.#broke(address, reason),
@@ -105,6 +115,10 @@ export class WorkLink {
   #received(address: string, frame: JobServiceWorkResponse): void {
     if (!this.#isHeard) this.#refusals.record(address, null)
     this.#isHeard = true
+    if (frame.partitions.length > 0) {
+      this.#isRelocating ||= !this.#open.partitions[0] && Boolean(frame.partitions[0])
+      this.#open = { ...this.#open, partitions: frame.partitions }
+    }
     if (frame.ready) {
       this.#wasReady = true
       this.#warnAt = null
@@ -133,6 +147,10 @@ export class WorkLink {
   #broke(address: string, reason: Error): void {
     this.#call = null
     const isDrained = this.#isDraining && this.#held.size === 0
+    if (this.#isRelocating && !isDrained) {
+      this.#connect()
+      return
+    }
     // Only a call that has failed has a status.
     const fault = isDrained && !('code' in reason) ? null : this.#faultOf(address, reason)
     if (fault !== null || isDrained) {

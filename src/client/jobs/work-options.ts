@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { WorkOpen } from '../../gen/slotcast/v1/work.ts'
-import { checkWhole } from '../arguments.ts'
+import { checkText, checkWhole } from '../arguments.ts'
 import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Job } from './job.ts'
@@ -18,7 +18,12 @@ const CONCURRENCY_MAX = 65_536
 const HOST_LENGTH_MAX = 64
 
 /** A worker sets its queue's settings as it starts. Absent ones get their defaults, unless `configure` has set them. */
-export type WorkOptions<Data = unknown> = Omit<QueueSettings, 'paused'> & {
+export type WorkOptions<Data = unknown> = Omit<
+  QueueSettings,
+  'paused' | 'retentionMs' | 'groups'
+> & {
+  /** Each group gets every job, but only `workers`, the default, decides a job's state. */
+  readonly group?: string
   /** How many jobs this worker runs at a time. Default: 1. */
   readonly concurrency?: number
   /** Called when the handler throws. Default: `console.error`. */
@@ -27,14 +32,22 @@ export type WorkOptions<Data = unknown> = Omit<QueueSettings, 'paused'> & {
 
 const NAMES = new OptionNames<WorkOptions>(
   'work',
-  { concurrency: true, onFailure: true, ...SETTING_NAMES },
-  SETTING_HINTS,
+  { group: true, concurrency: true, onFailure: true, ...SETTING_NAMES },
+  {
+    ...SETTING_HINTS,
+    retentionMs: 'give it to configure',
+    groups: 'use group, or give it to configure',
+  },
 )
 
 /** @throws UsageError */
-export function openOf(queues: string[], options: WorkOptions): WorkOpen {
+export function openOf(
+  queues: readonly { readonly name: string; readonly partitions: number | undefined }[],
+  options: WorkOptions,
+): WorkOpen {
   NAMES.check(options)
-  const { concurrency = 1, onFailure } = options
+  const { concurrency = 1, group, onFailure } = options
+  checkText('group', group)
   checkWhole('concurrency', concurrency, 1)
   if (concurrency > CONCURRENCY_MAX)
     throw new UsageError(`concurrency must be at most ${CONCURRENCY_MAX}`)
@@ -42,5 +55,13 @@ export function openOf(queues: string[], options: WorkOptions): WorkOpen {
     throw new UsageError('onFailure must be a function')
   const host = hostname().slice(0, HOST_LENGTH_MAX)
   const worker = `${host}-${process.pid}-${randomBytes(4).toString('hex')}`
-  return WorkOpen.fromPartial({ queues, worker, concurrency, settings: settingsMessageOf(options) })
+  return WorkOpen.fromPartial({
+    queues: queues.map(each => each.name),
+    partitions: queues.map(each => each.partitions ?? 0),
+    relocates: true,
+    group: group ?? '',
+    worker,
+    concurrency,
+    settings: settingsMessageOf(options),
+  })
 }

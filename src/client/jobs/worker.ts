@@ -8,12 +8,11 @@ import { UnrecoverableError, UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
 import { contextOf } from '../propagator.ts'
-import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
 import { Job, type JobHandler, RetryLater } from './job.ts'
 import { decode, jsonBytesOf, reasonOf, type Schema } from './payload.ts'
-import { WorkLink, warn } from './work-link.ts'
+import { type LinkSource, WorkLink, warn } from './work-link.ts'
 import { openOf, type WorkOptions } from './work-options.ts'
 
 /** The longest delay of a timer. */
@@ -36,10 +35,12 @@ export type CloseOptions = {
 
 const CLOSE_NAMES = new OptionNames<CloseOptions>('close', { timeoutMs: true })
 
-export type WorkSource = {
-  readonly clusterMap: ClusterMap
-  readonly settings: ClientSettings
-  readonly queues: readonly { readonly name: string; readonly schema: Schema<unknown> | null }[]
+export type WorkSource = LinkSource & {
+  readonly queues: readonly {
+    readonly name: string
+    readonly partitions: number | undefined
+    readonly schema: Schema<unknown> | null
+  }[]
 }
 
 export class Worker {
@@ -62,7 +63,7 @@ export class Worker {
 
   /** Made by `queue.work` and `client.work`. */
   constructor(
-    { clusterMap, settings, queues }: WorkSource,
+    { queues, ...source }: WorkSource,
     handler: JobHandler<unknown>,
     options: WorkOptions,
     ended: () => void,
@@ -70,11 +71,11 @@ export class Worker {
     if (typeof handler !== 'function') throw new UsageError('the handler must be a function')
     this.#schemas = new Map(queues.map(({ name, schema }) => [name, schema]))
     if (this.#schemas.size < queues.length) throw new UsageError('a queue is given twice')
-    this.#link = new WorkLink(clusterMap, settings, openOf([...this.#schemas.keys()], options), {
+    this.#link = new WorkLink(source, openOf(queues, options), {
       arrived: attempts => void this.#start(attempts),
       ended: fault => this.#unlinked(fault),
     })
-    this.#settings = settings
+    this.#settings = source.settings
     this.#handler = handler
     this.#onFailure = options.onFailure
     this.#ended = this.#awaitEnd().then(ended)

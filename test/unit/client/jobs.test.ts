@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
 import { JobServiceWorkResponse } from '../../../src/gen/slotcast/v1/work.ts'
-import { eventually } from '../../support/until.ts'
+import { eventually, until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
-const { work, get, remove } = JobServiceService
+const { work, get, remove, locate } = JobServiceService
 
 test('old nodes are passed over, and named if there is no other', () =>
   PlayedCluster.run(2, async cluster => {
@@ -53,7 +53,9 @@ test('a worker takes its unconfirmed jobs from a silent node to another, in boun
         if (frame.open) say({ ready: true, jobs: i === 0 ? jobs : [], ping: { seconds: 60n } })
         if (i === 0 && frame.outcomes.at(-1)?.token === 'e')
           say({ confirmed: ['a'], ping: { nanos: 1e8 } })
-        if (frame.drain) call.end(JobServiceWorkResponse.fromPartial({ confirmed: tokens }))
+        if (!frame.drain) return
+        say({ confirmed: tokens })
+        call.end()
       }
       node.serve({ work }, { work: call => call.on('data', frame => receive(call, frame)) })
     }
@@ -68,4 +70,38 @@ test('a worker takes its unconfirmed jobs from a silent node to another, in boun
     })
     assert.deepEqual([outcomesAt(0), outcomesAt(1)], [tokens, tokens.slice(1)])
     assert.ok(frames.flat().every(frame => frame.outcomes.length <= 2))
+  }))
+
+test('the workers and calls of a partitioned queue are spread over the nodes', () =>
+  PlayedCluster.run(3, async cluster => {
+    const [workers, reads] = [[], []]
+    for (const node of cluster.nodes) {
+      const receive = (call, { open, drain }) => {
+        if (drain) call.end()
+        else if (open.partitions[0] === 2) workers.push(node.name)
+        else if (open.relocates) {
+          call.write(JobServiceWorkResponse.fromPartial({ partitions: [2] }))
+          call.end()
+        }
+      }
+      node.serve(
+        { work, get, locate },
+        {
+          work: call => call.on('data', frame => receive(call, frame)),
+          locate: (_, answer) => answer(null, { keys: ['p0', 'p1'] }),
+          get(_, answer) {
+            reads.push(node.name)
+            answer(null, {})
+          },
+        },
+      )
+    }
+    const client = await cluster.client({ silenceMs: 60_000 })
+    const queue = client.queue('q', { partitions: 2 })
+    for (const _ of cluster.nodes) {
+      client.queue('q').work(assert.fail)
+      await queue.get('a')
+    }
+    await until(() => workers.length === 3, 'the workers', 30_000)
+    for (const names of [workers, reads]) assert.deepEqual(names.sort(), ['n1', 'n2', 'n3'])
   }))

@@ -1,0 +1,134 @@
+// Asks for the keys of a queue's partitions, and remembers them.
+
+import { getOrMake } from '../../base/get-or-make.ts'
+import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
+import { AbortedError, DeadlineError, ReplyError } from '../errors.ts'
+import type { CallOptions } from '../executor.ts'
+import { slotOfKey } from '../key-slot.ts'
+import type { ClusterMap } from '../routes/cluster-map.ts'
+import type { JobCalls } from './job-calls.ts'
+
+const QUEUES_MAX = 4_096
+const TIMER_MS_MAX = 2 ** 31 - 1
+const NONE: readonly string[] = []
+
+export type Question = {
+  readonly partitions?: number | undefined
+  /** The key of a partition that an add has not found. */
+  readonly missing?: string | undefined
+  /** The reply that suggests partitions. It is thrown if there are none. */
+  readonly wrongType?: ReplyError | undefined
+}
+
+export class Locator {
+  readonly #calls: Pick<JobCalls, 'repeating'>
+  readonly #clusterMap: ClusterMap
+  readonly #deadlineMs: number
+  readonly #known = new Map<string, { readonly keys: readonly string[]; turn: number }>()
+  /** The open questions of each queue. They are asked in turn, so that no older answer replaces a newer one. */
+  readonly #asking = new Map<string, Map<string, Promise<readonly string[]>>>()
+
+  constructor(calls: Pick<JobCalls, 'repeating'>, clusterMap: ClusterMap, deadlineMs: number) {
+    this.#calls = calls
+    this.#clusterMap = clusterMap
+    this.#deadlineMs = deadlineMs
+  }
+
+  /** Empty if none are known. It is the same array until the keys change. */
+  keysOf(queue: string): readonly string[] {
+    return this.#known.get(queue)?.keys ?? NONE
+  }
+
+  /** The partition for a job that may go to any: the next one that has a leader. */
+  pick(queue: string): number | undefined {
+    const known = this.#known.get(queue)
+    if (known === undefined) return undefined
+    for (let left = known.keys.length; left >= 0; left -= 1) {
+      known.turn = (known.turn + 1) % known.keys.length
+      if (this.#clusterMap.leaderOf(slotOfKey(known.keys[known.turn] as string)) !== '') break
+      this.#clusterMap.refresh()
+    }
+    return known.turn
+  }
+
+  forget(queue: string): void {
+    this.#known.delete(queue)
+  }
+
+  async locate(queue: string, question: Question, call: CallOptions): Promise<readonly string[]> {
+    const endsAt = performance.now() + (call.deadlineMs ?? this.#deadlineMs)
+    const { wrongType } = question
+    if (call.signal?.aborted) throw new AbortedError(call.signal.reason)
+    let unwatch = (): void => {}
+    try {
+      const keys = await new Promise<readonly string[]>((resolve, reject) => {
+        unwatch = watchLookUp(queue, endsAt, call.signal, reject)
+        this.#share(queue, question, endsAt).then(resolve, reject)
+      })
+      if (keys.length === 0 && wrongType) throw wrongType
+      return keys
+    } catch (error) {
+      // Programs without partitions need neither the right nor the version, and expect WRONGTYPE.
+      if (wrongType && error instanceof ReplyError && /^NOPERM|upgraded/.test(error.message))
+        throw new ReplyError(`${wrongType.message}; if it has partitions: ${error.message}`)
+      throw error
+    } finally {
+      unwatch()
+    }
+  }
+
+  #share(queue: string, question: Question, endsAt: number): Promise<readonly string[]> {
+    const open = getOrMake(this.#asking, queue, () => new Map<string, Promise<readonly string[]>>())
+    const name = `${question.partitions} ${question.missing}`
+    const shared = open.get(name)
+    if (shared !== undefined)
+      return shared.catch(error => {
+        // The first caller may have had less time.
+        if (!(error instanceof DeadlineError && performance.now() < endsAt)) throw error
+        return this.#share(queue, question, endsAt)
+      })
+    const answer = Promise.allSettled(open.values())
+      .then(() => this.#ask(queue, question, endsAt))
+      .finally(() => {
+        open.delete(name)
+        if (open.size === 0) this.#asking.delete(queue)
+      })
+    open.set(name, answer)
+    return answer
+  }
+
+  async #ask(queue: string, question: Question, endsAt: number): Promise<readonly string[]> {
+    const { partitions, missing = '' } = question
+    const request = { queue, partitions, missing }
+    const call = { deadlineMs: endsAt - performance.now() }
+    const { keys } = await this.#calls.repeating(JobServiceService.locate, request, call)
+    // Without `missing`, the queue may be deleted. Its old keys keep adds from making a stream in its place.
+    if (keys.length === 0 && missing !== '') this.forget(queue)
+    if (keys.length === 0 || keys[0] === this.keysOf(queue)[0]) return keys
+    this.#known.set(queue, { keys, turn: Math.floor(Math.random() * keys.length) })
+    if (this.#known.size > QUEUES_MAX) this.forget(this.#known.keys().next().value as string)
+    return keys
+  }
+}
+
+export function isWrongType(error: unknown): error is ReplyError {
+  return error instanceof ReplyError && error.code === 'WRONGTYPE'
+}
+
+/** Fails a call that waits for a shared look-up, at its own deadline or signal. @returns ends that */
+export function watchLookUp(
+  queue: string,
+  endsAt: number,
+  signal: AbortSignal | undefined,
+  fail: (error: Error) => void,
+): () => void {
+  const abort = (): void => fail(new AbortedError(signal?.reason))
+  const expire = (): void =>
+    fail(new DeadlineError(`the deadline passed: no node has told the partitions of ${queue}`))
+  const timer = setTimeout(expire, Math.max(0, Math.min(endsAt - performance.now(), TIMER_MS_MAX)))
+  signal?.addEventListener('abort', abort)
+  return () => {
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', abort)
+  }
+}
