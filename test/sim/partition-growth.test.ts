@@ -64,6 +64,7 @@ class Load {
     const producer = { id: 'p', epoch: 1, sequence: first + 1 }
     const timer = scheduler.after(2_000_000, 0, 'again', () => this.produce())
     callJobs(cluster, this.#anyNode(), 'add', { queue: 'q', jobs, producer }, added => {
+      if (added.text) return assert.match(added.text, /^CLUSTERDOWN/)
       if (timer.run === null || !added.every(({ entry }) => entry)) return
       scheduler.cancel(timer)
       this.added += BATCH
@@ -88,7 +89,7 @@ test('no job is lost or added twice, and each key keeps its order', () => {
   disturb()
   site.join()
   site.join()
-  site.meta({ kind: 'REBALANCE', isOn: true })
+  site.meta({ kind: 'REBALANCE', movesSlots: true })
   const shards = () => new Set(PARTITIONS.map(key => site.ownerOf(key))).size
   for (let i = 0; i < 4; i += 1) disturb()
   site.until(
@@ -100,7 +101,7 @@ test('no job is lost or added twice, and each key keeps its order', () => {
   disturb()
   site.until('all jobs have run', () => load.entries.size === JOBS, 300_000)
   site.pass(5_000)
-  let counts
+  let counts = null
   callJobs(site.cluster, 1, 'describe', { queue: 'q' }, found => {
     counts = found.counts
   })

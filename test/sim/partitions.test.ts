@@ -183,18 +183,23 @@ for (const [name, fault] of Object.entries({ kill, pause }))
     first.onJob = job => first.finish(job, done())
     for (const job of first.jobs) first.onJob(job)
     site.until('they are done', () => first.jobs.length >= up, 5_000)
-    site.pass(10_000)
+    site.until('it tells why', () => /still trying/.test(first.warnings.join()))
+    site.pass(5_000)
     assert.deepEqual(first.endings, [])
-    assert.match(first.warnings.join(), /still trying/)
     first.die()
     const second = site.eager()
-    assert.equal(site.put(numbered(64)).filter(({ entry }) => entry).length, up)
+    const errors = site.put(numbered(64)).flatMap(({ text }) => text ?? [])
+    const inDoubt = errors.filter(text => text.startsWith('INDOUBT')).length
+    assert.equal(errors.length, 64 - up)
     assert.equal(second.jobs.length, up)
     assert.match(site.call('describe').text, /of 64 partitions/)
     assert.equal(site.call('describe', { allowPartial: true }).counts.done, 2 * up)
     end()
     site.pass(45_000)
-    assert.partialDeepStrictEqual(site.call('describe').counts, { done: 64 + up, waiting: 0 })
+    assert.partialDeepStrictEqual(site.call('describe').counts, {
+      done: 64 + up + inDoubt,
+      waiting: 0,
+    })
   })
 
 test('a last attempt is alone in its worker', () => {

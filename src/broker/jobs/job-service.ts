@@ -1,5 +1,6 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
+import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
@@ -58,9 +59,17 @@ export class JobService {
 
   work(caller: JobCaller, open: WorkOpen, client: WorkClient): WorkSession | ErrorReply {
     const shared = { sessions: this.#workers, backlogs: this.#backlogs }
-    return (
-      openFault(open, this.#level) ?? new WorkSession(this.#ports, caller, open, client, shared)
-    )
+    const fault = openFault(open, this.#level)
+    if (fault !== null) return this.#unlessStarting(fault)
+    return new WorkSession(this.#ports, caller, open, client, shared)
+  }
+
+  /** A node that is starting may not know the cluster's version yet. */
+  #unlessStarting(fault: ErrorReply): ErrorReply {
+    const why = NOT_UPGRADED.matches(fault.text) ? this.#ports.health() : null
+    return why === null
+      ? fault
+      : fail(`CLUSTERDOWN Try another node, because ${why} (${fault.text})`)
   }
 
   /** The handlers of this node's workers that still run after they were cancelled. */
@@ -132,7 +141,10 @@ export class JobService {
   /** Libraries ask after WRONGTYPE, which must remain the answer at any level and with any rights. */
   locate(caller: JobCaller, request: LocateRequest, done: Done<string[]>): Cancel {
     const { queue, partitions } = request
-    const fault = nameFault(queue) ?? countFault(queue, partitions, this.#level)
+    const fault =
+      nameFault(queue) ??
+      countFault(queue, partitions, this.#level) ??
+      (this.#ports.health() === null ? null : levelFault(this.#level, PARTITIONS_LEVEL))
     return this.#begin(caller, fault, done, (commands, end) =>
       locate(commands, request, found => {
         if (!isError(found)) end(found?.keys.slice(0, found.partitions) ?? [])
@@ -207,7 +219,10 @@ export class JobService {
     }
     const commands = new JobCommands(this.#ports, caller, end)
     if (refusal === null) begin(commands, end)
-    else commands.soon(() => end(refusal))
+    else {
+      const fault = this.#unlessStarting(refusal)
+      commands.soon(() => end(fault))
+    }
     return () => commands.close()
   }
 }
