@@ -5,6 +5,11 @@ import { Bytes, Count, Missing, pageSize, UnixMs } from './common.ts'
 
 const Rate = z.number().nullable().describe('Entries per second; null until it is measured.')
 
+const OF_PARTITIONED = {
+  partitions: Count.optional().describe('Their number, if the row is a whole partitioned queue.'),
+  missingPartitions: Count.optional().describe('The partitions that its figures leave out.'),
+}
+
 export const GroupState = z.enum(['idle', 'flowing', 'behind', 'stuck'])
 export type GroupState = z.infer<typeof GroupState>
 
@@ -25,6 +30,8 @@ export const Finding = z
       'hung-handler',
       'long-job',
       'no-worker',
+      'hot-partition',
+      'missing-partitions',
     ]),
     text: z.string().describe('What is wrong.'),
     advice: z.string().describe('What to do.'),
@@ -60,6 +67,7 @@ export const GroupSummary = z
     deliveryRate: Rate,
     deadLetters: Count,
     findings: z.array(Finding),
+    ...OF_PARTITIONED,
   })
   .meta({ id: 'GroupSummary' })
 export type GroupSummary = z.infer<typeof GroupSummary>
@@ -82,6 +90,7 @@ export const Queue = z
     deliveryRate: Rate.describe('The sum over its groups; null if it has none.'),
     shard: Count,
     node: z.string().describe('The leader of its shard.'),
+    ...OF_PARTITIONED,
   })
   .meta({ id: 'Queue' })
 export type Queue = z.infer<typeof Queue>
@@ -95,7 +104,7 @@ export const QueuePage = z.object({
 export type QueuePage = z.infer<typeof QueuePage>
 
 export const QueuesQuery = z.object({
-  match: Bytes.optional().describe('A glob pattern.'),
+  match: Bytes.optional().describe('A glob pattern. One with `{of` in it lists single partitions.'),
   type: z.enum(['stream', 'list']).optional(),
   sort: z.enum(['name', 'length', 'rate', 'bytes', 'lag']).optional(),
   count: pageSize(50, 500),

@@ -10,8 +10,11 @@ import { type GroupSurvey, lastSeen, NEVER } from './survey.ts'
 /** Steps of the history in a row in which the lag must have risen. */
 export const GROWTH_STEPS = 3
 
-/** The others are in worker-problems.ts. */
-export type GroupCause = Exclude<Cause, 'hung-handler' | 'no-worker'>
+/** The others are in worker-problems.ts and whole-group.ts. */
+export type GroupCause = Exclude<
+  Cause,
+  'hung-handler' | 'no-worker' | 'hot-partition' | 'missing-partitions'
+>
 
 export type GroupProblem = {
   readonly cause: GroupCause

@@ -13,6 +13,7 @@ import {
   type ShapeValue,
   TEXT,
   WHOLE,
+  withOptional,
   word,
 } from './shape.ts'
 
@@ -28,8 +29,10 @@ export const CAUSES = [
   'given-back',
   'no-consumer',
   'hung-handler',
+  'missing-partitions',
   'long-job',
   'no-worker',
+  'hot-partition',
   'growing-lag',
   'dead-letters',
   'paused',
@@ -38,6 +41,9 @@ export type Cause = (typeof CAUSES)[number]
 
 /** The names of the nodes whose part is not in the reply, or not all of it. */
 const missing = listOf(TEXT)
+
+/** The fields of a row that stands for a whole partitioned queue. */
+const OF_PARTITIONED = { partitions: WHOLE, missingPartitions: WHOLE }
 
 const FINDING = recordOf({
   key: NAME,
@@ -61,7 +67,7 @@ export const FINDINGS = recordOf({
 })
 export type Findings = ShapeValue<typeof FINDINGS>
 
-const QUEUE = recordOf({
+const PLAIN_QUEUE = recordOf({
   key: NAME,
   type: word<'stream' | 'list'>(),
   length: WHOLE,
@@ -81,6 +87,7 @@ const QUEUE = recordOf({
   shard: WHOLE,
   node: TEXT,
 })
+export const QUEUE = withOptional(PLAIN_QUEUE, OF_PARTITIONED)
 export type Queue = ShapeValue<typeof QUEUE>
 
 export const QUEUE_PAGE = recordOf({
@@ -91,7 +98,7 @@ export const QUEUE_PAGE = recordOf({
 })
 export type QueuePage = ShapeValue<typeof QUEUE_PAGE>
 
-const GROUP_SUMMARY = recordOf({
+const PLAIN_GROUP = recordOf({
   key: NAME,
   group: NAME,
   state: word<GroupState>(),
@@ -106,6 +113,7 @@ const GROUP_SUMMARY = recordOf({
   deadLetters: WHOLE,
   findings: listOf(FINDING),
 })
+export const GROUP_SUMMARY = withOptional(PLAIN_GROUP, OF_PARTITIONED)
 export type GroupSummary = ShapeValue<typeof GROUP_SUMMARY>
 
 export const GROUPS = recordOf({ groups: listOf(GROUP_SUMMARY), total: WHOLE })

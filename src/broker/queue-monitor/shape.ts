@@ -78,6 +78,23 @@ export function listOf<T>(shape: ReplySchema<T>): ReplySchema<readonly T[]> {
   }
 }
 
+/** The record `shape` with further fields, which may be absent. */
+export function withOptional<T, F extends Record<string, ReplySchema<unknown>>>(
+  shape: ReplySchema<T>,
+  shapes: F,
+): ReplySchema<T & { readonly [N in keyof F]?: ShapeValue<F[N]> }> {
+  const further = recordOf(shapes)
+  return {
+    write: value => ({
+      kind: 'map',
+      items: [shape.write(value), further.write(value as ShapeValue<typeof further>)].flatMap(
+        itemsOf,
+      ),
+    }),
+    read: reply => ({ ...shape.read(reply), ...further.read(reply) }),
+  }
+}
+
 function snakeCase(name: string): string {
   return name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`)
 }

@@ -56,6 +56,13 @@ export interface Queue {
     | undefined;
   /** The part of `bytes` that is only on disk: the old entries of a long stream. */
   diskBytes: bigint;
+  /**
+   * The number of partitions, if this is a whole partitioned queue. Then IDs end in `@` and their partition, the sizes
+   * include delayed jobs and dead letters, and `shard` has the list of the partitions, unless that is missing.
+   */
+  partitions: number;
+  /** The partitions that the figures leave out: they did not answer, do not exist, or the user may not read them. */
+  missingPartitions: number;
 }
 
 /** Something that is wrong with a group. */
@@ -68,7 +75,7 @@ export interface Finding {
   severity: string;
   /**
    * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`,
-   * `long-job`, `no-worker`, `growing-lag`, `dead-letters` and `paused`.
+   * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters` and `paused`.
    */
   cause: string;
   /** What is wrong. */
@@ -120,6 +127,13 @@ export interface GroupSummary {
   deadLetters: bigint;
   /** What is wrong with the group, worst first. */
   findings: Finding[];
+  /**
+   * The number of partitions, if this is the group of a whole partitioned queue. Then IDs end in `@` and their
+   * partition, and `consumers` is the largest number in any partition.
+   */
+  partitions: number;
+  /** The partitions that the figures leave out: they did not answer, lack the group, or the user may not read them. */
+  missingPartitions: number;
 }
 
 /**
@@ -213,6 +227,8 @@ function createBaseQueue(): Queue {
     lastId: "",
     deliveryRate: undefined,
     diskBytes: 0n,
+    partitions: 0,
+    missingPartitions: 0,
   };
 }
 
@@ -283,6 +299,12 @@ export const Queue: MessageFns<Queue> = {
         throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
       }
       writer.uint32(128).uint64(message.diskBytes);
+    }
+    if (message.partitions !== 0) {
+      writer.uint32(136).uint32(message.partitions);
+    }
+    if (message.missingPartitions !== 0) {
+      writer.uint32(144).uint32(message.missingPartitions);
     }
     return writer;
   },
@@ -428,6 +450,22 @@ export const Queue: MessageFns<Queue> = {
             message.diskBytes = reader.uint64() as bigint;
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.missingPartitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -486,6 +524,12 @@ export const Queue: MessageFns<Queue> = {
         : isSet(object.disk_bytes)
         ? BigInt(object.disk_bytes)
         : 0n,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : 0,
+      missingPartitions: isSet(object.missingPartitions)
+        ? globalThis.Number(object.missingPartitions)
+        : isSet(object.missing_partitions)
+        ? globalThis.Number(object.missing_partitions)
+        : 0,
     };
   },
 
@@ -539,6 +583,12 @@ export const Queue: MessageFns<Queue> = {
     if (message.diskBytes !== 0n) {
       obj.diskBytes = message.diskBytes.toString();
     }
+    if (message.partitions !== 0) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    if (message.missingPartitions !== 0) {
+      obj.missingPartitions = Math.round(message.missingPartitions);
+    }
     return obj;
   },
 
@@ -567,6 +617,8 @@ export const Queue: MessageFns<Queue> = {
     message.lastId = object.lastId ?? "";
     message.deliveryRate = object.deliveryRate ?? undefined;
     message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
+    message.partitions = object.partitions ?? 0;
+    message.missingPartitions = object.missingPartitions ?? 0;
     return message;
   },
 };
@@ -800,6 +852,8 @@ function createBaseGroupSummary(): GroupSummary {
     deliveryRate: undefined,
     deadLetters: 0n,
     findings: [],
+    partitions: 0,
+    missingPartitions: 0,
   };
 }
 
@@ -858,6 +912,12 @@ export const GroupSummary: MessageFns<GroupSummary> = {
     }
     for (const v of message.findings) {
       Finding.encode(v!, writer.uint32(106).fork()).join();
+    }
+    if (message.partitions !== 0) {
+      writer.uint32(112).uint32(message.partitions);
+    }
+    if (message.missingPartitions !== 0) {
+      writer.uint32(120).uint32(message.missingPartitions);
     }
     return writer;
   },
@@ -979,6 +1039,22 @@ export const GroupSummary: MessageFns<GroupSummary> = {
             message.findings.push(Finding.decode(reader, reader.uint32()));
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.missingPartitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1028,6 +1104,12 @@ export const GroupSummary: MessageFns<GroupSummary> = {
       findings: globalThis.Array.isArray(object?.findings)
         ? object.findings.map((e: any) => Finding.fromJSON(e))
         : [],
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : 0,
+      missingPartitions: isSet(object.missingPartitions)
+        ? globalThis.Number(object.missingPartitions)
+        : isSet(object.missing_partitions)
+        ? globalThis.Number(object.missing_partitions)
+        : 0,
     };
   },
 
@@ -1072,6 +1154,12 @@ export const GroupSummary: MessageFns<GroupSummary> = {
     if (message.findings?.length) {
       obj.findings = message.findings.map((e) => Finding.toJSON(e));
     }
+    if (message.partitions !== 0) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    if (message.missingPartitions !== 0) {
+      obj.missingPartitions = Math.round(message.missingPartitions);
+    }
     return obj;
   },
 
@@ -1099,6 +1187,8 @@ export const GroupSummary: MessageFns<GroupSummary> = {
       ? BigInt(object.deadLetters)
       : 0n;
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.partitions = object.partitions ?? 0;
+    message.missingPartitions = object.missingPartitions ?? 0;
     return message;
   },
 };

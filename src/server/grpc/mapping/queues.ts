@@ -8,6 +8,8 @@ import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
 import { key, option } from './writing.ts'
 
+const UNPARTITIONED = { partitions: 0, missingPartitions: 0 }
+
 const alone = (): boolean => true
 
 function bytesOf(name: string): Buffer {
@@ -29,6 +31,7 @@ function counts<N extends string>(
 
 function queueOf(queue: reports.Queue): messages.Queue {
   return {
+    ...UNPARTITIONED,
     ...queue,
     ...counts(queue, 'length', 'bytes', 'groupCount', 'lag', 'pending'),
     key: bytesOf(queue.key),
@@ -55,6 +58,7 @@ function findingOf(finding: reports.Finding): messages.Finding {
 
 function groupOf({ oldestPendingMs, ...group }: reports.GroupSummary): messages.GroupSummary {
   return {
+    ...UNPARTITIONED,
     ...group,
     ...counts(group, 'lag', 'pending', 'consumers', 'maxDeliveries', 'deadLetters'),
     key: bytesOf(group.key),

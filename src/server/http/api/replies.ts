@@ -87,6 +87,8 @@ export function decode<S extends z.ZodType>(schema: S, value: Value | undefined)
 function decodeAs(schema: unknown, value: Value | undefined): unknown {
   if (schema instanceof z.ZodNullable)
     return value === null || value === undefined ? null : decodeAs(schema.unwrap(), value)
+  if (schema instanceof z.ZodOptional)
+    return value === undefined ? undefined : decodeAs(schema.unwrap(), value)
   if (schema instanceof z.ZodNumber) return numberOf(value)
   if (schema instanceof z.ZodBoolean) return numberOf(value) !== 0
   if (schema instanceof z.ZodUnion) return bytesOf(value)
