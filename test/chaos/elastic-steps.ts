@@ -38,7 +38,7 @@ export async function ctl(cluster: LocalCluster, line: string): Promise<string> 
   return text.trim()
 }
 
-async function grow(cluster: LocalCluster, count: number): Promise<void> {
+export async function grow(cluster: LocalCluster, count: number): Promise<void> {
   const token = await ctl(cluster, `token --uses ${count}`)
   for (let i = 0; i < count; i += 1) cluster.join(token, cluster.main)
   await cluster.awaitReady(running(cluster))
