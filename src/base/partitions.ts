@@ -82,3 +82,10 @@ export function splitEntry(text: string): { index: number | null; entry: string 
   const [, entry = text, index] = /^(.+)@(\d\d?)$/.exec(text) ?? []
   return { index: index === undefined ? null : Number(index), entry }
 }
+
+/** The queue that has this key as a partition, as a companion of one, or for its settings. */
+export function queueOfKey(key: string): string | null {
+  const name = key.endsWith('}') ? key.slice(key.indexOf('{') + 1, -1) : ''
+  if (canHavePartitions(name) && key === settingsKeyOf(name)) return name
+  return partitionOfKey(key)?.queue ?? null
+}

@@ -2,6 +2,7 @@
 
 import { DATABASE_COUNT } from '../base/database.ts'
 import { OperationalError } from '../base/errors.ts'
+import { queueOfKey } from '../base/partitions.ts'
 import { Glob, readGlob } from '../machine/glob.ts'
 
 export type SelectionFlags = {
@@ -9,7 +10,7 @@ export type SelectionFlags = {
   readonly db?: readonly string[]
   /** Databases of the source, each as `10`, or several with commas. None: all. */
   readonly onlyDb?: readonly string[]
-  /** Patterns as in KEYS. */
+  /** Patterns as in KEYS. The name of a partitioned queue stands for all its keys. */
   readonly skipKeys?: readonly string[]
 }
 
@@ -68,7 +69,8 @@ export class Selection {
   skips(key: Buffer): boolean {
     if (this.#skipped.length === 0) return false
     const text = key.latin1Slice()
-    return this.#skipped.some(glob => glob.matches(text))
+    const queue = queueOfKey(text)
+    return this.#skipped.some(glob => glob.matches(text) || (queue !== null && glob.matches(queue)))
   }
 }
 

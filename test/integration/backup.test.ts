@@ -11,6 +11,7 @@ import { LARGE } from './backup/large.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
 import { MISTAKES } from './backup/mistakes.ts'
 import { OPERATING } from './backup/operating.ts'
+import { PARTITIONED } from './backup/partitions.ts'
 import { QUEUES } from './backup/queues.ts'
 import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
@@ -21,6 +22,7 @@ const CASES = {
   ...MISTAKES,
   ...SINGLE_KEYS,
   ...QUEUES,
+  ...PARTITIONED,
   ...WHOLE,
   ...LONG_STREAMS,
   ...(IS_FULL && LARGE),

@@ -2,6 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Database } from '../../base/database.ts'
+import { queueOfKey } from '../../base/partitions.ts'
 import { payloadCount, payloadNow } from '../../base/payload.ts'
 import { spellName } from '../../base/readable.ts'
 import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
@@ -14,12 +15,15 @@ import { askedCommand, askedWords } from '../../machine/scripts/script-run.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import { asDamage, type Catalog, Damage } from '../store/catalog.ts'
 import { inOrder } from '../store/in-order.ts'
-import { type CommandId, visitCommands } from './commands.ts'
+import { type CommandId, commandIdText, visitCommands } from './commands.ts'
+import { Deletions, SKEW_MS, type Step, stepOf } from './deletions.ts'
 
 const WORDS_SHOWN = 8
 const CHARACTERS_SHOWN = 48
 /** The entries of a point can be a little later than its time: the ends are read after it, and clocks differ. */
 const LATE_MS: Ms = 60_000
+/** Far more than a deletion sends within `SKEW_MS`. */
+const SWEEPS_MAX = 100_000
 
 /** Without the commands that only leaders propose. */
 const clientTable = new CommandTable(COMMANDS)
@@ -29,8 +33,8 @@ export type Search = {
   readonly until: Ms
   /** In lower case, such as `xgroup` or `xgroup|destroy`. None: any command. */
   readonly commands: readonly string[]
-  /** One of the command's keys must match. Null: any key. */
-  readonly key: Glob | null
+  /** One of the command's keys must match, or the name of its partitioned queue. Null: any key. */
+  readonly key: Pick<Glob, 'matches'> | null
   readonly limit: number
 }
 
@@ -43,6 +47,7 @@ export type Found = CommandId & {
   readonly keys: string[]
   /** Its first words, safe for a terminal. */
   readonly text: string
+  readonly step: Step | null
 }
 
 export type Findings = {
@@ -63,18 +68,58 @@ export function isCommandName(name: string): boolean {
 }
 
 function isNamed(spec: CommandSpec, name: string): boolean {
+  // Whoever looks for a deleted queue need not know that it had partitions.
+  if (spec.name === 'xjob|drop' && (name === 'del' || name === 'unlink')) return true
   return spec.name === name || spec.name.startsWith(`${name}|`)
 }
 
+const byTime = (a: Found, b: Found): number =>
+  a.time - b.time || a.shard - b.shard || a.index - b.index || a.position - b.position
+
+/** The deletion of a partitioned queue shows without its sweeps, which would crowd out its beginning. */
 export async function find(catalog: Catalog, search: Search): Promise<Findings> {
-  const { newest } = await catalog.extent()
+  const { sweeps, ...findings } = await scan(catalog, search, (await catalog.extent()).newest)
+  const deletions = new Deletions(findings.found)
+  const all = [...findings.found, ...sweeps.filter(each => deletions.firstOf(each) === null)]
+  const hasMore = findings.hasMore || all.length > search.limit
+  return { ...findings, found: all.sort(byTime).slice(-search.limit), hasMore }
+}
+
+/** The early sweeps of the deletion that `begin` has begun, up to the point `newest`. */
+export async function sweepsOf(
+  catalog: Catalog,
+  begin: CommandId & Pick<Found, 'time' | 'step'>,
+  newest: number,
+): Promise<Found[]> {
+  const search = {
+    // With the end of any earlier deletion whose sweeps are near.
+    since: begin.time - 2 * SKEW_MS,
+    until: begin.time + SKEW_MS,
+    commands: ['unlink'],
+    key: { matches: (key: string): boolean => key === begin.step?.queue },
+    limit: SWEEPS_MAX,
+  }
+  const { found, sweeps } = await scan(catalog, search, newest)
+  const deletions = new Deletions(found)
+  const first = found.find(each => commandIdText(each) === commandIdText(begin))
+  return sweeps.filter(each => each.shard !== begin.shard && deletions.firstOf(each) === first)
+}
+
+async function scan(
+  catalog: Catalog,
+  search: Search,
+  newest: number,
+): Promise<Findings & { readonly sweeps: readonly Found[] }> {
   const [oldest = newest] = await catalog.numbersIn('points/')
   const unread = new Set<string>()
   let found: Found[] = []
+  let sweeps: Found[] = []
   let hasMore = false
   let reach: Ms | null = null
   const trim = (): void => {
-    found.sort((a, b) => a.time - b.time || a.shard - b.shard || a.index - b.index)
+    for (const each of found) if (each.step?.kind === 'sweep') sweeps.push(each)
+    sweeps = sweeps.sort(byTime).slice(-search.limit - 1)
+    found = found.filter(each => each.step?.kind !== 'sweep').sort(byTime)
     hasMore ||= found.length > search.limit
     found = found.slice(-search.limit)
   }
@@ -99,7 +144,7 @@ export async function find(catalog: Catalog, search: Search): Promise<Findings> 
       trim()
     }
   }
-  return { found, hasMore, newest: reach, unread: [...unread].slice(0, search.limit) }
+  return { found, sweeps, hasMore, newest: reach, unread: [...unread].slice(0, search.limit) }
 }
 
 function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search): Found[] {
@@ -114,7 +159,7 @@ function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search)
       const asked = askedWords(argv)
       const keys = keysOf(spec, asked)
         .map(word => asked.latin1(word))
-        .filter(key => search.key?.matches(key) ?? true)
+        .filter(key => isSought(key, search))
       if (last?.index === index && last.position === position) {
         for (const key of keys) last.keys.push(key)
         return
@@ -129,13 +174,21 @@ function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search)
         name: spec.name,
         keys,
         text,
+        step: stepOf(argv),
       })
     })
   }
   return found
 }
 
-function matchingSpec(argv: Argv, { commands, key }: Search): CommandSpec | null {
+function isSought(name: string, { key }: Search): boolean {
+  if (key === null || key.matches(name)) return true
+  const queue = queueOfKey(name)
+  return queue !== null && key.matches(queue)
+}
+
+function matchingSpec(argv: Argv, search: Search): CommandSpec | null {
+  const { commands, key } = search
   const isScript = argv.is(0, runScript.name.toUpperCase())
   const spec = isScript ? askedCommand(argv) : clientTable.find(argv)
   if (isError(spec) || !(isScript || spec.apply !== undefined)) return null
@@ -143,7 +196,7 @@ function matchingSpec(argv: Argv, { commands, key }: Search): CommandSpec | null
   // These change keys without naming them.
   if (key === null || ['flushall', 'flushdb', 'swapdb'].includes(spec.name)) return spec
   const asked = askedWords(argv)
-  return keysOf(spec, asked).some(word => key.matches(asked.latin1(word))) ? spec : null
+  return keysOf(spec, asked).some(word => isSought(asked.latin1(word), search)) ? spec : null
 }
 
 function textOf(argv: Argv): string {

@@ -1,6 +1,7 @@
 // What a restore will do, and what stands in its way. It is counted for each slot, before the slots have their sources.
 
 import { getOrMake } from '../../base/get-or-make.ts'
+import { PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
@@ -16,12 +17,17 @@ import { mostBytesToDisk } from '../../machine/stream/extents/resident.ts'
 import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
+import { isList, queueIdOf } from './past-keys.ts'
 import type { Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
 const OBSTACLES_MAX = 10
 /** The row of a small key, and its place in the index (machine/keys/key-page.ts). */
 const PACKED_KEY_BYTES = 48
+const WAS_DELETING =
+  'the queue was being deleted at that time, so it is not restored. `slotcast backup find` with --command DEL and an early enough --since prints a restore from before that'
+const NO_LIST =
+  "partitions come without their list, so no worker gets their jobs. Give --keys the queue's name, and a time at which it existed"
 
 export const NO_COUNTS = {
   /** Keys, by their fate. */
@@ -56,6 +62,17 @@ export type Forecast = {
   readonly warnings: string[]
 }
 
+/** Of the keys that one slot has of one partitioned queue, or of none. Only all shards together tell its state. */
+type Share = Forecast & {
+  readonly queue: string
+  isDeleting: boolean
+  /** The queue has its list after the restore. */
+  isListed: boolean
+}
+
+/** By the slots of the backup, and by `queueIdOf`. */
+type Shares = Map<Slot, Map<string, Share>>
+
 export type ForecastTerms = {
   /** The time of the target. */
   readonly now: Ms
@@ -79,24 +96,23 @@ const newForecast = (): Forecast => ({
 
 const spelled = (key: string): string => spellKey(Buffer.from(key, 'latin1'))
 
-/** By the slots of the backup. */
 export async function forecastsOf(
   keys: Iterable<Placed> | AsyncIterable<Placed>,
   target: Target,
   terms: ForecastTerms,
-): Promise<Map<Slot, Forecast>> {
-  const forecasts = new Map<Slot, Forecast>()
+): Promise<Shares> {
+  const forecasts: Shares = new Map()
   let named = 0
   for await (const key of keys) {
     const { record, name, fate } = key
-    // The ids and records of jobs outlive a deleted queue. Nothing is missing if they are still there.
-    if (fate === 'kept' && key.parent !== null && !(record.value instanceof Stream)) continue
-    const forecast = getOrMake(forecasts, record.slot, newForecast)
+    const forecast = shareOf(forecasts, key)
     const note = (texts: string[], text: string | null | undefined): void => {
       if (text && texts.length < OBSTACLES_MAX) texts.push(`${spelled(record.key)}: ${text}`)
     }
     note(terms.mustMerge ? forecast.obstacles : forecast.warnings, key.obstacle)
     note(forecast.warnings, key.warning)
+    note(forecast.obstacles, key.refusal)
+    if (fate === 'kept' && lacksNothing(key)) continue
     forecast.counts.mergedEntries += key.entries ?? 0
     forecast.counts[fate] += 1
     if (fate === 'kept') {
@@ -114,26 +130,65 @@ export async function forecastsOf(
   return forecasts
 }
 
-/** The sum over the slots that count. */
+function shareOf(shares: Shares, key: Placed): Share {
+  const ofSlot = getOrMake(shares, key.record.slot, () => new Map<string, Share>())
+  const share = getOrMake(ofSlot, queueIdOf(key), () => ({
+    ...newForecast(),
+    queue: key.queue?.name ?? '',
+    isDeleting: false,
+    isListed: key.queue === null,
+  }))
+  share.isDeleting ||= key.queue?.isDeleting === true
+  share.isListed ||= key.isListed === true || isList(key)
+  return share
+}
+
+/** The ids and records of jobs outlive a deleted stream, and clients make a list and its partitions again. */
+function lacksNothing({ parent, queue, record: { value } }: Placed): boolean {
+  return value instanceof Stream ? queue !== null && isBlank(value) : (parent ?? queue) !== null
+}
+
+/**
+ * The sum over the slots that count. `deleted` has the queues that were being deleted, by `queueIdOf`.
+ *
+ * @param wantsAll these are left out, and are no obstacle
+ */
 export function totalOf(
-  parts: readonly { readonly found: ReadonlyMap<Slot, Forecast>; readonly ranges: Ranges }[],
-): Forecast {
-  const total = newForecast()
-  for (const { found, ranges } of parts)
-    for (const each of slotsIn(ranges).flatMap(slot => found.get(slot) ?? [])) {
-      for (const [name, count] of Object.entries(each.counts))
-        total.counts[name as keyof Counts] += count
-      for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
-      for (const name of each.keptNames) total.keptNames.push(name)
-      total.blanks += each.blanks
-      total.lostStreams += each.lostStreams
-      for (const text of each.warnings) total.warnings.push(text)
-      for (const text of each.obstacles) total.obstacles.push(text)
+  parts: readonly { readonly found: Shares; readonly ranges: Ranges }[],
+  wantsAll: boolean,
+): Forecast & { readonly deleted: ReadonlySet<string> } {
+  const total = { ...newForecast(), deleted: new Set<string>() }
+  const all = parts.flatMap(({ found, ranges }) =>
+    slotsIn(ranges).flatMap(slot => [...(found.get(slot) ?? [])]),
+  )
+  for (const [id, own] of Map.groupBy(all, ([id]) => id)) {
+    const shares = own.map(([, share]) => share)
+    const queue = spelled(shares[0]?.queue ?? '')
+    if (shares.some(share => share.isDeleting)) {
+      total.deleted.add(id)
+      const texts = wantsAll ? total.warnings : total.obstacles
+      texts.unshift(`${queue}: ${WAS_DELETING}`)
+      continue
     }
+    if (!shares.some(share => share.isListed) && shares.some(share => share.lostStreams > 0))
+      total.warnings.push(`${queue}: ${NO_LIST}`)
+    for (const each of shares) add(total, each)
+  }
   total.keptNames.splice(KEPT_NAMED_MAX)
   total.obstacles.splice(OBSTACLES_MAX)
   total.warnings.splice(OBSTACLES_MAX)
   return total
+}
+
+function add(total: Forecast, each: Forecast): void {
+  for (const [name, count] of Object.entries(each.counts))
+    total.counts[name as keyof Counts] += count
+  for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
+  for (const name of each.keptNames) total.keptNames.push(name)
+  total.blanks += each.blanks
+  total.lostStreams += each.lostStreams
+  for (const text of each.warnings) total.warnings.push(text)
+  for (const text of each.obstacles) total.obstacles.push(text)
 }
 
 /** In memory and in extents together. */
@@ -159,7 +214,12 @@ function sizeOf({ name, record: { value } }: Placed, terms: ForecastTerms): Size
   return { bytes: whole - freed, passing: Math.ceil((whole - entries) / 4), stored }
 }
 
-function misfit({ database, record, name, fate }: Placed, { hasSlots }: Target): string | null {
+function misfit(
+  { database, record, name, fate, queue }: Placed,
+  { hasSlots, level }: Target,
+): string | null {
+  if (queue?.name === name && level < PARTITIONS_LEVEL)
+    return `a partitioned queue needs cluster version ${PARTITIONS_LEVEL}`
   if (name.length > limits.keyBytesMax) return 'its new name is too long'
   if (!hasSlots) return null
   if (database !== 0) return `it is in database ${database}, and a cluster with slots has only 0`

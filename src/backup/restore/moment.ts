@@ -8,7 +8,9 @@ import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import { type Catalog, Damage, type Extent } from '../store/catalog.ts'
 import type { Point } from '../store/format.ts'
 import { restorableText, survey } from '../store/survey.ts'
-import { type CommandId, commandIdText } from './commands.ts'
+import { type CommandId, commandIdText, visitCommands } from './commands.ts'
+import { type Step, stepOf } from './deletions.ts'
+import { sweepsOf } from './find.ts'
 import type { Stop } from './history.ts'
 
 /** With none of its fields: the newest complete point. */
@@ -25,6 +27,13 @@ export type Moment = {
   readonly start: Point
   readonly end: Point
   readonly stopOf: (shard: ShardId) => Stop | null
+}
+
+/** A command with the number of its point. */
+type Located = CommandId & {
+  readonly number: number
+  readonly time: Ms
+  readonly step: Step | null
 }
 
 /** The backup lacks that time. */
@@ -84,10 +93,10 @@ async function momentBefore(
   extent: Extent,
   commands: readonly CommandId[],
 ): Promise<Moment> {
-  const stops = new Map<ShardId, CommandId>()
-  for (const id of commands.toSorted((a, b) => b.index - a.index || b.position - a.position))
-    stops.set(id.shard, id)
-  const found = await locate(catalog, extent, [...stops.values()])
+  const named = await locate(catalog, extent, [...firstsOf(commands).values()])
+  const sweeps = await sweepsAfter(catalog, extent, named)
+  const stops = firstsOf([...commands, ...sweeps])
+  const found = sweeps.length === 0 ? named : await locate(catalog, extent, [...stops.values()])
   const time = found.reduce((least, each) => Math.min(least, each.time), Infinity)
   const [first = 0, last = 0] = [found.at(-1)?.number, found[0]?.number]
   const end = await catalog.firstComplete(Math.max(last, extent.first), extent.newest, 1)
@@ -105,15 +114,34 @@ async function momentBefore(
   return { time, start: end, end, stopOf }
 }
 
+function firstsOf(commands: readonly CommandId[]): Map<ShardId, CommandId> {
+  const sorted = commands.toSorted((a, b) => b.index - a.index || b.position - a.position)
+  return new Map(sorted.map(({ shard, index, position }) => [shard, { shard, index, position }]))
+}
+
+/** By the time of its own shard, a partition may be gone when the deletion of its queue begins. */
+async function sweepsAfter(
+  catalog: Catalog,
+  { first, newest }: Extent,
+  named: readonly Located[],
+): Promise<CommandId[]> {
+  const sweeps: CommandId[][] = []
+  for (const begin of named.filter(({ step }) => step?.kind === 'begin')) {
+    const end = await catalog.firstComplete(Math.max(named[0]?.number ?? 0, first), newest, 1)
+    if (end !== null) sweeps.push(await sweepsOf(catalog, begin, end.number))
+  }
+  return sweeps.flat()
+}
+
 /** The point and time of each command, the newest first. After a return to old data, a newer entry counts. */
-async function locate(
+export async function locate(
   catalog: Catalog,
   { newest }: Extent,
   commands: readonly CommandId[],
-): Promise<{ readonly number: number; readonly time: Ms }[]> {
+): Promise<Located[]> {
   const [oldest = newest] = await catalog.numbersIn('points/')
   const missing = new Set(commands)
-  const found: { number: number; time: Ms }[] = []
+  const found: Located[] = []
   let damage: Damage | null = null
   for await (const point of catalog.points(newest, oldest, -1)) {
     if (point instanceof Damage) {
@@ -126,7 +154,11 @@ async function locate(
       const entries = entriesIn(await catalog.entries(point, section), section.first)
       const payload = [...entries][id.index - section.first]?.payload ?? null
       if (payload === null || id.position >= payloadCount(payload)) throw unknown(id)
-      found.push({ number: point.number, time: Math.floor(payloadNow(payload)) })
+      let step: Step | null = null
+      visitCommands(payload, id.position + 1, (argv, position) => {
+        if (position === id.position) step ??= stepOf(argv)
+      })
+      found.push({ ...id, number: point.number, time: Math.floor(payloadNow(payload)), step })
       missing.delete(id)
     }
     if (missing.size === 0) return found

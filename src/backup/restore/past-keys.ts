@@ -1,25 +1,40 @@
 // Walks the keys of a replayed shard that a restore wants.
 
 import type { Database } from '../../base/database.ts'
+import { partitionOfKey, queueOfKey, settingsKeyOf } from '../../base/partitions.ts'
 import { SLOT_COUNT } from '../../base/slot.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Glob } from '../../machine/glob.ts'
 import { isDeadAt, type KeyRecord, NOWHERE } from '../../machine/keys/key-record.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
+import type { Value } from '../../machine/keys/value.ts'
 import type { Machine } from '../../machine/machine.ts'
 import {
   companionOf,
   deadLetterKeysOf,
   laterKeyOf,
 } from '../../machine/stream/delivery/companions.ts'
+import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+
+/** The partitioned queue to which a key belongs. */
+export type PastQueue = {
+  readonly name: string
+  /** Of its partitions. 0: the key has the settings of a queue without a list. */
+  readonly count: number
+  /** Whether the name is wanted, and not only some of the keys. */
+  readonly isWhole: boolean
+  /** Only the list and the settings tell. */
+  readonly isDeleting: boolean
+}
 
 export type PastKey = {
   readonly database: Database
   readonly record: KeyRecord
   /** The stream with which it comes along, as a companion; null: none. */
   readonly parent: string | null
+  readonly queue: PastQueue | null
 }
 
 export type KeyFilter = {
@@ -29,13 +44,27 @@ export type KeyFilter = {
   readonly patterns: readonly Glob[] | null
   /** Gets those of them that have found a key. */
   readonly matched?: Set<Glob>
+  /** Only the keys of this partitioned queue. */
+  readonly only?: { readonly database: Database; readonly queue: string } | undefined
 }
 
-/** In the order in which the keys were made, which is the same in each replay. */
+export function isList({ queue, record }: PastKey): boolean {
+  return queue?.name === record.key
+}
+
+/** The same for all keys of a partitioned queue, and empty for other keys. */
+export function queueIdOf({ database, queue }: PastKey): string {
+  return queue === null ? '' : `${database} ${queue.count} ${queue.name}`
+}
+
+/**
+ * In the order in which the keys were made, which is the same in each replay. The streams of partitions come last,
+ * since clients use one as soon as it exists, and need its ids and records then.
+ */
 export function* pastKeys(
   machine: Machine,
   ranges: Ranges,
-  { time, patterns, matched }: KeyFilter,
+  { time, patterns, matched, only }: KeyFilter,
 ): Generator<PastKey> {
   const slots = new Uint8Array(SLOT_COUNT)
   for (const { first, last } of ranges) slots.fill(1, first, last + 1)
@@ -46,11 +75,39 @@ export function* pastKeys(
   }
   for (const keyspace of machine.keyspace.databases) {
     const parents = patterns === null ? null : parentsIn(keyspace, matches)
+    const database = keyspace.number
+    const streams: PastKey[] = []
     for (const record of recordsIn(keyspace)) {
+      if (slots[record.slot] !== 1 || isDeadAt(record, time)) continue
       const parent = parents && (parents.get(record.key) ?? queueOf(keyspace, record.key, matches))
-      if (slots[record.slot] === 1 && !isDeadAt(record, time) && (matches(record.key) || parent))
-        yield { database: keyspace.number, record, parent }
+      const queue =
+        partitionedOf(keyspace, record.key, record.value, matches) ??
+        (parent === null ? null : partitionedOf(keyspace, parent, null, matches))
+      if (only !== undefined && (only.database !== database || only.queue !== queue?.name)) continue
+      if (!(matches(record.key) || parent || queue?.isWhole)) continue
+      const key = { database, record, parent, queue }
+      if (queue !== null && record.value instanceof Stream) streams.push(key)
+      else yield key
     }
+    yield* streams
+  }
+}
+
+function partitionedOf(
+  keyspace: Keyspace,
+  key: string,
+  value: Value | null,
+  matches: (key: string) => boolean,
+): PastQueue | null {
+  const partition = partitionOfKey(key)
+  const name = partition?.queue ?? (partitionCountOf(key, value) > 0 ? key : queueOfKey(key))
+  if (name === null) return null
+  return {
+    name,
+    count: partition?.count ?? partitionCountOf(name, keyspace.inspect(name)),
+    isWhole: matches(name),
+    isDeleting:
+      partition === null && settingsIn(keyspace.inspect(settingsKeyOf(name))) === DELETING,
   }
 }
 
@@ -62,11 +119,16 @@ function* recordsIn({ store }: Keyspace): Generator<KeyRecord> {
   }
 }
 
-/** The streams that match, by the names of their companions. */
+function isWanted(stream: string, matches: (key: string) => boolean): boolean {
+  const queue = queueOfKey(stream)
+  return matches(stream) || (queue !== null && matches(queue))
+}
+
+/** The streams that are wanted, by the names of their companions. */
 function parentsIn(keyspace: Keyspace, matches: (key: string) => boolean): Map<string, string> {
   const parents = new Map<string, string>()
   for (const { key, value } of recordsIn(keyspace)) {
-    if (!(value instanceof Stream) || !matches(key)) continue
+    if (!(value instanceof Stream) || !isWanted(key, matches)) continue
     for (const companion of [laterKeyOf(key), ...deadLetterKeysOf(key, value)])
       if (companion !== null && keyspace.recordOf(companion) !== null) parents.set(companion, key)
   }
@@ -79,6 +141,11 @@ function queueOf(
   key: string,
   matches: (key: string) => boolean,
 ): string | null {
+  const rest = partitionOfKey(key)?.rest
+  if (rest !== undefined) {
+    const stream = key.slice(0, key.length - rest.length)
+    return rest !== '' && isWanted(stream, matches) ? stream : null
+  }
   const isStream = (name: string | null): boolean =>
     name !== null && keyspace.inspect(name) instanceof Stream
   for (const { index } of key.matchAll(/:(?=id:|job:|later$)/g))

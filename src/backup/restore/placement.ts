@@ -1,7 +1,7 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
 import type { Database } from '../../base/database.ts'
-import { JOIN_LEVEL } from '../../base/level.ts'
+import { JOIN_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import type { Executor } from '../../client/executor.ts'
 import { ask, streamFacts } from '../../load/target.ts'
 import type { TargetState } from '../../load/target-state.ts'
@@ -11,11 +11,16 @@ import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
 import { inOrder } from '../store/in-order.ts'
+import { type LiveQueues, misfitOf, otherCountText } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
-import type { PastKey } from './past-keys.ts'
+import { isList, type PastKey, type PastQueue } from './past-keys.ts'
 
 const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
+const NO_RENAME =
+  "a partitioned queue cannot be renamed, since its keys follow from its name. Leave out --rename, or copy only its partitions with --keys 'NAME:*'"
+const NOT_REPLACED =
+  'a restore that goes on replaces no partitioned queue, which may have new jobs by now. To replace it, run the command once more'
 
 /** What is done with a key that the target has. A name has `%k` in place of the key. */
 export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string }
@@ -23,6 +28,7 @@ export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string 
 export type Target = TargetState & {
   /** Connects once for each database. */
   readonly database: (database: Database) => Promise<Executor>
+  readonly queues: LiveQueues
 }
 
 export type Placed = PastKey & {
@@ -36,14 +42,19 @@ export type Placed = PastKey & {
   /** Why the entries that a kept stream has lost cannot come back. */
   readonly obstacle?: string
   readonly warning?: string | undefined
+  /** Why nothing at all may be restored. */
+  readonly refusal?: string | null
+  /** The target has the list of its partitioned queue. */
+  readonly isListed?: boolean
 }
 
 /** For the load. A client may make a key after it was asked for, so only the shard decides. */
 export function ifExistsOf(
-  { fate, parent }: Placed,
+  { fate, parent, queue }: Placed,
   { hasJoins }: Target,
   conflict: Conflict,
 ): IfExists {
+  if (conflict === 'replace' && queue !== null && fate !== 'replaced') return 'join'
   if (conflict === 'replace' || (conflict === 'merge' && parent === null)) return conflict
   return hasJoins && fate !== 'renamed' ? 'join' : 'keep'
 }
@@ -63,12 +74,35 @@ function* allRestored(keys: Iterable<PastKey>, meetsBlank: boolean): Generator<P
 }
 
 function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Placed {
-  return { database: key.database, record: key.record, parent: key.parent, name, fate }
+  const { database, record, parent, queue } = key
+  return { database, record, parent, queue, name, fate }
 }
 
-async function place(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
+function place(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
   // Such a key is refused later.
-  if (target.hasSlots && key.database !== 0) return fated(key, 'restored')
+  if (target.hasSlots && key.database !== 0) return Promise.resolve(fated(key, 'restored'))
+  return key.queue === null
+    ? placeKey(key, target, conflict)
+    : placeInQueue(key, key.queue, target, conflict)
+}
+
+async function placeInQueue(
+  key: PastKey,
+  { name, count }: PastQueue,
+  target: Target,
+  conflict: Conflict,
+): Promise<Placed> {
+  const live = await target.queues.atCheck(key.database, name)
+  const isListed = live.count === count
+  // What a lost queue has by now are new jobs. An earlier attempt may have found it lost.
+  const isSpared = conflict === 'replace' && (!isListed || target.load?.state === 'open')
+  const one = { ...(await placeKey(key, target, isSpared ? 'keep' : conflict)), isListed }
+  if (!isList(key)) return one
+  const refusal = typeof conflict === 'string' ? misfitOf(live, count) : NO_RENAME
+  return { ...one, refusal, warning: isSpared && isListed ? NOT_REPLACED : undefined }
+}
+
+async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
   const executor = await target.database(key.database)
   const typeOf = async (name: string): Promise<string> => {
     const bytes = Buffer.from(name, 'latin1')
@@ -76,6 +110,10 @@ async function place(key: PastKey, target: Target, conflict: Conflict): Promise<
   }
   const type = await typeOf(key.record.key)
   if (type === 'none') return fated(key, 'restored')
+  if (type === 'list' && target.level >= PARTITIONS_LEVEL && wouldDisturbQueue(key, conflict)) {
+    const count = await target.queues.countIn(key.database, key.record.key)
+    if (count > 0) return { ...fated(key, 'kept'), refusal: otherCountText(count, 0) }
+  }
   const isAsked = type === 'stream' && target.hasJoins
   const live = isAsked ? await streamFacts(executor, target, key.database, key.record.key) : null
   if (live?.isBlank === true) return { ...fated(key, 'restored'), meetsBlank: true }
@@ -87,6 +125,12 @@ async function place(key: PastKey, target: Target, conflict: Conflict): Promise<
   }
   const name = renamed(key, conflict.rename)
   return fated(key, (await typeOf(name)) === 'none' ? 'renamed' : 'kept', name)
+}
+
+/** Partitions would lose their list, or the jobs of a plain queue would have no stream. */
+function wouldDisturbQueue({ queue, record }: PastKey, conflict: Conflict): boolean {
+  if (queue !== null || typeof conflict !== 'string') return false
+  return conflict === 'replace' || record.value instanceof Stream
 }
 
 /** @param live null: the target has no joins */

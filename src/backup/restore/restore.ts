@@ -21,29 +21,31 @@ import { sha256Of } from '../store/format.ts'
 import { commandIdText } from './commands.ts'
 import { find } from './find.ts'
 import { type Counts, type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
-import { momentOf, namingTimes, type Wanted } from './moment.ts'
+import { LiveQueues, misfitOf } from './live-queues.ts'
+import { locate, momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
-import { type KeyFilter, pastKeys } from './past-keys.ts'
+import { isList, type KeyFilter, type PastQueue, pastKeys, queueIdOf } from './past-keys.ts'
 import { type Conflict, ifExistsOf, type Placed, placed, type Target } from './placement.ts'
 import { type Collection, commandsOf, isCollection } from './rebuild.ts'
-import { roundsOf, SeenKeys } from './rounds.ts'
+import { SeenKeys, separateRoundsOf } from './rounds.ts'
 import { setUsers } from './users.ts'
 
-export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
-  /** Patterns as latin1 text. Null: all keys, into an empty cluster. */
-  readonly keys: { readonly patterns: readonly string[]; readonly conflict: Conflict } | null
-  /** Undoes each command of `before`, and not only the first of each shard (rounds.ts). */
-  readonly undoesEach?: boolean
-  readonly withUsers: boolean
-  /** The user of the tool, which must keep its rights. */
-  readonly username?: string | undefined
-  /** How the user runs `slotcast ctl` on the target. */
-  readonly control?: string
-  /** Leaves the load open, so that clients can only read. */
-  readonly isReadOnly: boolean
-  /** See `newMachine`. */
-  readonly workDir?: string | undefined
-}
+export type RestoreOptions = Pick<Wanted, 'at' | 'before'> &
+  Pick<KeyFilter, 'only'> & {
+    /** Patterns as latin1 text. Null: all keys, into an empty cluster. */
+    readonly keys: { readonly patterns: readonly string[]; readonly conflict: Conflict } | null
+    /** Undoes each command of `before`, and not only the first of each shard (rounds.ts). */
+    readonly undoesEach?: boolean
+    readonly withUsers: boolean
+    /** The user of the tool, which must keep its rights. */
+    readonly username?: string | undefined
+    /** How the user runs `slotcast ctl` on the target. */
+    readonly control?: string
+    /** Leaves the load open, so that clients can only read. */
+    readonly isReadOnly: boolean
+    /** See `newMachine`. */
+    readonly workDir?: string | undefined
+  }
 
 export type RestorePorts = {
   readonly database: Target['database']
@@ -98,6 +100,8 @@ class Restore {
   #rebuiltFrom = Number.POSITIVE_INFINITY
   /** Whether functions and scripts come too. */
   #withCode = true
+  /** See `totalOf`. */
+  #deleted: ReadonlySet<string> = new Set()
 
   constructor(
     catalog: Catalog,
@@ -113,12 +117,16 @@ class Restore {
     this.#ports = ports
     this.#executor = executor
     this.#state = state
-    this.#target = { ...state, database: ports.database }
+    this.#target = {
+      ...state,
+      database: ports.database,
+      queues: new LiveQueues(state, ports.database),
+    }
     this.#conflict = options.keys?.conflict ?? null
   }
 
   async run(): Promise<RestoreOutcome> {
-    const { at, before, keys } = this.#options
+    const { at, before, keys, only } = this.#options
     const { load } = this.#state
     // The same command finds its load again, and the point of that load, even if the backup has gone on since.
     const prefix = prefixOf(this.#catalog, this.#options)
@@ -133,7 +141,7 @@ class Restore {
     this.#checkTarget(name)
     const past = new PastCluster(this.#catalog, moment, this.#options.workDir)
     const patterns = keys?.patterns.map(pattern => readGlob(pattern) as Glob) ?? null
-    const filter = { time: moment.time, patterns, matched: new Set<Glob>() }
+    const filter = { time: moment.time, patterns, matched: new Set<Glob>(), only }
     try {
       const plan = await this.#plan(past, filter, isResumed)
       if (!(await this.#ports.proceeds(plan))) return { ...plan, loaded: null }
@@ -179,7 +187,9 @@ class Restore {
       },
       done => this.#ports.onProgress('checking', done),
     )
-    const { sizes, obstacles, warnings, counts, keptNames, blanks, lostStreams } = totalOf(parts)
+    const total = totalOf(parts, keys?.patterns.includes('*') ?? true)
+    const { sizes, obstacles, warnings, counts, keptNames, blanks, lostStreams } = total
+    this.#deleted = total.deleted
     const mayBeLate = isOwn && at === undefined && before === undefined
     const isVoid = counts.restored + counts.renamed + counts.replaced + counts.merged === blanks
     // Otherwise the restore of no key fails anyway, and names those that are left out.
@@ -225,7 +235,7 @@ class Restore {
     const [removal] = (await find(this.#catalog, search)).found
     if (removal !== undefined)
       throw new Refused(
-        `Nothing is restored: the newest point is from after \`${removal.text}\`, and would bring no data back. \`slotcast backup find\` with --command ${removal.name.toUpperCase()} prints the restore that undoes it`,
+        `Nothing is restored: the newest point is from after \`${removal.text}\`, and would bring no data back. \`slotcast backup find\` with --command ${removal.name === 'xjob|drop' ? 'DEL' : removal.name.toUpperCase()} prints the restore that undoes it`,
       )
   }
 
@@ -247,13 +257,14 @@ class Restore {
     })
     onLoad(true)
     try {
-      await this.#sendKeys(load, past, filter, plan.bytes)
+      const lists = await this.#sendKeys(load, past, filter, plan.bytes)
       const refusals = this.#withCode ? await this.#sendLibraries(load, past) : []
       await load.flush()
       const users = withUsers ? past.meta.users.rows.values() : []
       const warnings = [
         ...plan.warnings,
         ...refusals,
+        ...(keys === null ? [] : await this.#checkLists(lists)),
         ...(await setUsers(this.#executor, users, username)),
       ]
       const counted = (await load.status()).reduce((sum, shard) => sum + shard.loaded, 0)
@@ -267,19 +278,25 @@ class Restore {
     }
   }
 
-  async #sendKeys(load: Load, past: PastCluster, filter: KeyFilter, bytes: number): Promise<void> {
+  /** @returns the lists of partitioned queues */
+  async #sendKeys(
+    load: Load,
+    past: PastCluster,
+    filter: KeyFilter,
+    bytes: number,
+  ): Promise<Placed[]> {
     const scripts = new Set<string>()
     const show = (): void => this.#ports.onProgress('loading', sent / bytes)
     let sent = 0
     let offset = 0
-    await past.each(async ({ machine, ranges }) => {
-      for (const { sha, text } of this.#withCode ? machine.scripts.loaded : []) {
-        if (!scripts.has(sha)) load.script(text)
-        scripts.add(sha)
-        await load.drain()
-      }
-      const keys = placed(pastKeys(machine, ranges, filter), this.#target, this.#conflict)
+    const lists: Placed[] = []
+    const send = async (keys: Iterable<Placed> | AsyncIterable<Placed>): Promise<void> => {
       for await (const key of keys) {
+        if (this.#deleted.has(queueIdOf(key))) continue
+        if (isList(key) && keys !== lists) {
+          lists.push(key)
+          continue
+        }
         offset += 1
         if (key.fate === 'kept' || this.#seen?.isNew(key) === false) continue
         const mark = { source: SOURCE, replid: SOURCE, offset, database: 0 }
@@ -295,7 +312,35 @@ class Restore {
           }
         sent = from + size
       }
+    }
+    await past.each(async ({ machine, ranges }) => {
+      for (const { sha, text } of this.#withCode ? machine.scripts.loaded : []) {
+        if (!scripts.has(sha)) load.script(text)
+        scripts.add(sha)
+        await load.drain()
+      }
+      await send(placed(pastKeys(machine, ranges, filter), this.#target, this.#conflict))
     })
+    // Clients that see a list make its missing partitions, and their new jobs would overtake the old ones.
+    if (lists.length > 0) await load.flush()
+    await send(lists)
+    return lists
+  }
+
+  /** @returns a warning for each queue whose name a client has taken during the load */
+  async #checkLists(lists: readonly Placed[]): Promise<string[]> {
+    const warnings: string[] = []
+    for (const { database, name, queue } of lists) {
+      const why = misfitOf(
+        await this.#target.queues.now(database, name),
+        (queue as PastQueue).count,
+      )
+      if (why !== null)
+        warnings.push(
+          `${spellKey(Buffer.from(name, 'latin1'))} must be restored again: by now, ${why}`,
+        )
+    }
+    return warnings
   }
 
   /** A cluster that serves keeps the libraries that it has. @returns a warning for each of those */
@@ -370,7 +415,11 @@ export async function restore(
     return namingTimes(catalog, () => one.run())
   }
   if (options.undoesEach !== true || options.before === undefined) return run(options, null)
-  const rounds = roundsOf(options.before).map(before => ({ ...options, before }))
+  const { before } = options
+  const losses = await namingTimes(catalog, async () =>
+    locate(catalog, await catalog.extent(), before),
+  )
+  const rounds = separateRoundsOf(losses).map(round => ({ ...options, ...round }))
   const { load } = await stateOf(executor)
   const open = rounds.findIndex(
     round => load?.state === 'open' && load.name.startsWith(prefixOf(catalog, round)),

@@ -1,6 +1,8 @@
 // Undoes several losses with one restore for each. The latest goes first, since a stream only takes entries in front.
 
+import type { Ms } from '../../base/types.ts'
 import type { CommandId } from './commands.ts'
+import type { Step } from './deletions.ts'
 import type { PastKey } from './past-keys.ts'
 
 /** Further keys are looked at again, and reported as left out. */
@@ -14,6 +16,26 @@ export function roundsOf<T extends CommandId>(commands: readonly T[]): T[][] {
   const byShard = [...Map.groupBy(sorted, ({ shard }) => shard).values()]
   const length = byShard.reduce((most, own) => Math.max(most, own.length), 0)
   return Array.from({ length }, (_, i) => byShard.flatMap(own => own[i] ?? own.slice(-1)))
+}
+
+type Loss = CommandId & { readonly time: Ms; readonly step: Step | null }
+type Round = { readonly before: readonly CommandId[]; readonly only: Step | undefined }
+
+/** The deletion of a partitioned queue is in all shards, so it gets a round of its own, for only that queue. */
+export function separateRoundsOf(losses: readonly Loss[]): Round[] {
+  const dropOf = (loss?: Loss): Step | undefined =>
+    loss?.step?.kind === 'begin' ? loss.step : undefined
+  const timeOf = (round: readonly Loss[]): Ms =>
+    round.reduce((least, { time }) => Math.min(least, time), Infinity)
+  return [
+    ...losses.filter(dropOf).map(loss => [loss]),
+    ...roundsOf(losses.filter(loss => !dropOf(loss))),
+  ]
+    .sort((a, b) => timeOf(b) - timeOf(a))
+    .map(round => ({
+      before: round.map(({ shard, index, position }) => ({ shard, index, position })),
+      only: dropOf(round[0]),
+    }))
 }
 
 /** The keys that the rounds have come to. One that was deleted and made again has another number. */

@@ -2,9 +2,11 @@
 //
 // They never include --replace, so the printed command loses no later write.
 
-import { commandIdText } from '../../backup/restore/commands.ts'
+import { type CommandId, commandIdText } from '../../backup/restore/commands.ts'
+import { Deletions } from '../../backup/restore/deletions.ts'
 import type { Found } from '../../backup/restore/find.ts'
-import { roundsOf } from '../../backup/restore/rounds.ts'
+import { roundsOf, separateRoundsOf } from '../../backup/restore/rounds.ts'
+import { settingsKeyOf } from '../../base/partitions.ts'
 import { nameWord, shellWord } from '../ctl/shell-words.ts'
 
 const KEYS_NAMED_MAX = 20
@@ -16,7 +18,10 @@ const REMOVALS = 'del unlink delex getdel rename renamenx move xtrim'.split(' ')
 export type UndoAdvice = { readonly flags: string; readonly note: string | null }
 
 export function undoAdviceOf(found: readonly Found[]): UndoAdvice {
-  const losses = found.filter(({ name }) => FLUSHES.includes(name) || REMOVALS.includes(name))
+  const losses = [
+    ...found.filter(({ name }) => FLUSHES.includes(name) || REMOVALS.includes(name)),
+    ...new Deletions(found).firsts,
+  ]
   if (losses.length === 0)
     return {
       flags: `${keyFlagsOf(found)} --rename '{%k}:old' ${beforeFlagOf(roundsOf(found).at(-1))}`,
@@ -27,7 +32,7 @@ export function undoAdviceOf(found: readonly Found[]): UndoAdvice {
   const undone = flushes.length > 0 ? flushes : losses
   const keys = flushes.length > 0 ? "--keys '*'" : keyFlagsOf(losses)
   const has = (command: string): boolean => undone.some(({ name }) => name === command)
-  const rounds = roundsOf(undone)
+  const rounds = separateRoundsOf(undone).map(({ before }) => before)
   if (rounds.length > 1 && rounds.length <= ROUNDS_NAMED_MAX && !has('xtrim') && !has('swapdb'))
     return { flags: `${keys} --each ${beforeFlagOf(undone)}`, note: null }
   return {
@@ -36,20 +41,25 @@ export function undoAdviceOf(found: readonly Found[]): UndoAdvice {
   }
 }
 
-function beforeFlagOf(commands: readonly Found[] = []): string {
+function beforeFlagOf(commands: readonly CommandId[] = []): string {
   return `--before ${commands.map(commandIdText).join(' ')}`
 }
 
 /** A shard stops before its first command, and so lacks what it got between that and the later ones. */
-function noteOnLater(rounds: readonly Found[][]): string | null {
+function noteOnLater(rounds: readonly (readonly CommandId[])[]): string | null {
   if (rounds.length === 0) return null
   const later = rounds.slice(0, ROUNDS_NAMED_MAX).map(beforeFlagOf)
   const more = later.length < rounds.length ? ', and so on' : ''
   return `For what was written between these, first run the command below with ${later.join(', then with ')}${more}.`
 }
 
+/** XJOB CREATE changes only the settings of a queue that exists, and --rename refuses its name. */
+function changedKeysOf({ name, keys }: Found): string[] {
+  return name === 'xjob|create' ? keys.slice(0, 1).map(settingsKeyOf) : keys
+}
+
 function keyFlagsOf(found: readonly Found[]): string {
-  const keys = [...new Set(found.flatMap(each => each.keys))].sort()
+  const keys = [...new Set(found.flatMap(changedKeysOf))].sort()
   const patterns =
     keys.length > 0 && keys.length <= KEYS_NAMED_MAX
       ? keys.map(patternOf)

@@ -63,17 +63,26 @@ export function exportCommand(command: Command): Promise<void> {
       signal: stopSignal('the export was stopped, and no file was written'),
       onRetry: why => say(`${why}; beginning again`),
     })
+    for (const warning of outcome.warnings) say(`warning: ${warning}`)
     print(outcome, version, flags)
     if (!outcome.isWritten) process.exitCode = EXIT_REFUSED
   })
 }
 
 function print(outcome: ExportOutcome, version: number, flags: ExportFlags): void {
-  const { isWritten, keys, libraries, bytes, losses } = outcome
+  const { isWritten, keys, libraries, bytes, losses, warnings } = outcome
   const lost = losses.map(lineOf).join('')
   if (flags.json === true) {
     const file = isWritten ? flags.out : null
-    const report = { file, rdb_version: version, keys, libraries, bytes, losses }
+    const report = {
+      file,
+      rdb_version: version,
+      keys,
+      libraries,
+      bytes,
+      losses,
+      ...(warnings.length > 0 && { warnings }),
+    }
     process.stdout.write(`${JSON.stringify(report)}\n`)
   } else if (isWritten) {
     const what = `${counted(keys, 'key')} and ${counted(libraries, 'library', 'libraries')}`

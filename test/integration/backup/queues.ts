@@ -7,14 +7,14 @@ import { command, pasted } from '../../support/backup/command-line.ts'
 import { until } from '../../support/until.ts'
 import type { Cases, Rig } from './rig.ts'
 
-const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n)
+export const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n)
 
-async function withClient(rig: Rig, work: (client: Client) => Promise<void>): Promise<void> {
+export async function withClient(rig: Rig, work: (client: Client) => Promise<void>): Promise<void> {
   const client = await connect({ seeds: [rig.cluster.grpcAddress(1)] })
   await work(client).finally(() => client.close())
 }
 
-const awaitReply = (rig: Rig, line: string, reply: unknown) =>
+export const awaitReply = (rig: Rig, line: string, reply: unknown) =>
   until(async () => (await rig.lines(line)) === reply, `${line} is ${reply}`, WITHIN_MS)
 
 /** Runs the last line of `backup find`. */
