@@ -4,11 +4,18 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { LocalCluster } from '../../chaos/cluster.ts'
 import { programPath } from './client.ts'
+import { addsByRecipe } from './partition-recipe.ts'
 import { PYTHON, redisPy, TARGET } from './redis-py.ts'
 import { readsFromReplicas } from './replicas.ts'
 import { livesThrough } from './scenario.ts'
 
-livesThrough({ ...redisPy('redis_py.py'), besides: balancesReads })
+livesThrough({
+  ...redisPy('redis_py.py'),
+  async besides(cluster) {
+    await balancesReads(cluster)
+    await addsByRecipe(cluster)
+  },
+})
 
 async function balancesReads(cluster: LocalCluster): Promise<void> {
   const child = spawn(
