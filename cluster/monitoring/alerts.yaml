@@ -180,7 +180,9 @@ groups:
   - name: slotcast-queues
     rules:
       - alert: SlotcastGroupStuck
-        expr: max by (cluster, database, stream, group) (max_over_time(slotcast_group_stuck[2m])) == 1
+        expr: |
+          max by (cluster, database, stream, group) (max_over_time(slotcast_group_stuck[2m])) == 1
+          or min by (cluster, database, stream, group) (min_over_time(slotcast_group_unattended[2m])) == 1
         for: 3m
         labels: { severity: critical }
         annotations:
@@ -190,10 +192,11 @@ groups:
 
       - alert: SlotcastGroupLagGrows
         expr: |
-          max by (cluster, database, stream, group) (max_over_time(slotcast_group_lag[2m]))
-            > max by (cluster, database, stream, group) (max_over_time(slotcast_group_lag[2m] offset 3m))
+          sum without (partition) (max by (cluster, database, stream, group, partition) (max_over_time(slotcast_group_lag[2m])))
+            > sum without (partition) (max by (cluster, database, stream, group, partition) (max_over_time(slotcast_group_lag[2m] offset 3m)))
             > 1000
           unless max by (cluster, database, stream, group) (max_over_time(slotcast_group_stuck[2m])) == 1
+          unless min by (cluster, database, stream, group) (min_over_time(slotcast_group_unattended[2m])) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -202,12 +205,26 @@ groups:
           runbook: docs/monitoring.md#slotcastgrouplaggrows
 
       - alert: SlotcastDeadLetters
-        expr: max by (cluster, database, stream, group) (max_over_time(slotcast_group_dead[2m])) > 0
+        expr: sum without (partition) (max by (cluster, database, stream, group, partition) (max_over_time(slotcast_group_dead[2m]))) > 0
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} of {{ $labels.stream }} has {{ $value }} dead letters."
           action: Read their reasons in the console. Fix the cause, then redrive or delete them.
           runbook: docs/monitoring.md#slotcastdeadletters
+
+      - alert: SlotcastPartitionsUnreported
+        expr: |
+          count by (cluster) (
+            count without (partition) (max by (cluster, database, stream, group, partition) (slotcast_group_partitions))
+              < max by (cluster, database, stream, group) (slotcast_group_partitions)
+            or slotcast_partition_series_omitted > 0
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The metrics of a partitioned queue leave out some of its partitions.
+          action: Check that all shards have a leader and all nodes are scraped, or raise node.queues.series_max.
+          runbook: docs/monitoring.md#slotcastpartitionsunreported
 
   - name: slotcast-backups
     rules:

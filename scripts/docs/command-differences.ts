@@ -230,7 +230,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['slotcast|history', '`[SINCE unix-ms] [KEY key [GROUP name]]`.'],
   [
     'slotcast|findings slotcast|overview',
-    'FINDINGS takes `[COUNT n]`. These five reports cover the keys that the user may read in the selected database; [queues.proto](../../proto/slotcast/v1/queues.proto) explains their fields. A node queues up to 1,024 reports with 64 MiB of arguments, half of that per user, and then answers `TRYAGAIN`.',
+    'FINDINGS takes `[COUNT n]`. These five reports cover the keys that the user may read in the selected database; [queues.proto](../../proto/slotcast/v1/queues.proto) explains their fields. A [partitioned queue](partition-reports.md) is one stream in them. A node queues up to 1,024 reports with 64 MiB of arguments, half of that per user, and then answers `TRYAGAIN`.',
   ],
 ]
 

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { partitionKeyOf } from '../../src/base/partitions.ts'
 import { Authority } from '../support/authority.ts'
 import { fullTest } from '../support/full.ts'
 import { dashboard, lacks, rules } from '../support/monitoring-files.ts'
@@ -74,6 +75,14 @@ async function troubledGroups(story: Story, { slow, stuck, failing }: Streams): 
   await story.fires('DeadLetters', { stream: failing, group: 'g' })
   await story.fires('GroupStuck', { stream: stuck, group: 'g' })
   await story.fires('GroupLagGrows', { stream: slow, group: 'g' })
+}
+
+async function lonePartition(story: Story): Promise<void> {
+  await story.begin('PartitionsUnreported')
+  const key = partitionKeyOf({ queue: 'halved', index: 0, count: 2 })
+  await story.ask(key, 'XGROUP', 'CREATE', key, 'g', 0, 'MKSTREAM')
+  await story.fires('PartitionsUnreported')
+  await story.ask(key, 'DEL', key)
 }
 
 async function hangingDisk(story: Story): Promise<void> {
@@ -179,6 +188,7 @@ async function provokeAll(
     Promise.all([troubledBackup(story, agent), troubledExtents(story)]).then(() =>
       hangingDisk(story),
     ),
+    lonePartition(story),
     story.fires('InternalErrors'),
     story.fires('DiskLow', { instance: story.instance(3) }),
     story.fires('CertificateExpires', { audience: 'clients' }),

@@ -136,6 +136,45 @@ test(
   },
 )
 
+test('alerts and panels add up partitions, and show when one is missing', needsPromtool, t => {
+  // Node c takes partition 1 over from b. The queue `cut` has a third partition.
+  const input_series = ['busy', 'deserted', 'cut'].flatMap(stream =>
+    ['a', 'b', 'c'].flatMap((instance, i) =>
+      Object.entries({
+        lag: '600+10x20',
+        dead: '2x20',
+        stuck: stream === 'cut' ? '1x20' : '0x20',
+        partitions: stream === 'cut' ? '3x20' : '2x20',
+        unattended: stream === 'busy' && i === 0 ? '0x20' : '1x20',
+      }).map(([name, values]) => ({
+        series: `slotcast_group_${name}{cluster="${stream}", stream="${stream}", group="g", partition="${Math.min(i, 1)}", instance="${instance}"}`,
+        values,
+      })),
+    ),
+  )
+  input_series.push({ series: 'slotcast_groups_stuck{cluster="cut"}', values: '3x20' })
+  const queries = dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr))
+  const panel = (metric: string) =>
+    queries.find(expr => expr.includes(`slotcast_${metric}{`))?.replaceAll('$cluster', '.+')
+  const firing = (name: string) =>
+    `count by (cluster) (ALERTS{alertname="Slotcast${name}", alertstate="firing"})`
+  const whole = ['busy', 'deserted'].map(stream => `stream="${stream}", group="g"`)
+  const cases = [
+    [panel('group_lag'), whole, 1_600],
+    [panel('group_dead'), whole, 4],
+    [panel('groups_stuck'), [''], 2],
+    [firing('GroupLagGrows'), ['cluster="busy"'], 1],
+    [firing('GroupStuck'), ['cluster="deserted"', 'cluster="cut"'], 1],
+    [firing('PartitionsUnreported'), ['cluster="cut"'], 1],
+  ] as const
+  const promql_expr_test = cases.map(([expr, all, value]) => ({
+    expr,
+    eval_time: '20m',
+    exp_samples: all.map(labels => ({ labels: `{${labels}}`, value })),
+  }))
+  testRules(t, [{ interval: '1m', input_series, promql_expr_test }], '1m')
+})
+
 test('each alert of backups fires for its cause, and for nothing else', needsPromtool, t => {
   type Case = readonly [alert: string | null, series: Readonly<Record<string, string>>]
   // Each case is a cluster, since promtool makes a database for each test.

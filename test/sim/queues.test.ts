@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import type { NodeId } from '../../src/base/types.ts'
 import * as reports from '../../src/broker/queue-monitor/reports.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
@@ -139,4 +140,54 @@ test('a blocked worker is alive, and a node that hangs is left out', () => {
   const asked = scenario.scheduler.now
   assert.deepEqual(scenario.overview(1).missing, ['n2'])
   assert.ok(scenario.scheduler.now - asked < 1_600_000, `${scenario.scheduler.now - asked} us`)
+})
+
+test('partitions are added up before a page is cut, and missing ones are told', () => {
+  const scenario = new QueueScenario('partition-reports')
+  // Each node has less of it than any plain stream has.
+  scenario.ask(scenario.client(), ['XJOB', 'CREATE', 'q', '3', ''], { key: 'q', repeatable: true })
+  for (const key of partitionKeysOf('q', 3)) {
+    scenario.run(key, `XGROUP CREATE ${key} g 0 MKSTREAM`)
+    for (const id of [1, 2]) scenario.run(key, `XADD ${key} ${id}-0 n 1`)
+  }
+  scenario.pass(45_000)
+  const page = (id: NodeId, options: string) =>
+    reports.QUEUE_PAGE.read(scenario.report(id, `QUEUES ${options}`))
+  const group = (id: NodeId) => reports.GROUPS.read(scenario.report(id, 'GROUPS q')).groups[0]
+  const lastLag = (id: NodeId) =>
+    reports.HISTORY.read(scenario.report(id, 'HISTORY KEY q GROUP g')).series.lag?.at(-1)
+  const whole = { key: 'q', lag: 6, state: 'stuck', partitions: 3, missingPartitions: 0 }
+  for (const sort of ['name', 'length', 'rate', 'bytes', 'lag']) {
+    const keys: string[] = []
+    for (let after: string | null = ''; after !== null; ) {
+      const { queues, next, total } = page(1 + (keys.length % 3), `SORT ${sort} COUNT 1${after}`)
+      assert.equal(total, KEYS.length + 1)
+      assert.ok(keys.push(queues[0]?.key ?? '') <= total)
+      after = next && ` AFTER ${next}`
+    }
+    assert.deepEqual(keys.sort(), [...KEYS, 'q'].sort())
+  }
+  for (const id of scenario.running) {
+    for (const row of [
+      group(id),
+      page(id, 'KEYS 1 q').queues[0],
+      page(id, 'SORT length COUNT 1').queues[0],
+    ])
+      assert.partialDeepStrictEqual(row, whole)
+    assert.partialDeepStrictEqual(scenario.overview(id).totals, { streams: 7, lists: 1, groups: 7 })
+    assert.equal(lastLag(id), 6)
+  }
+  const home = scenario.leaderOf(scenario.ownerOf('q'))
+  const asked = 1 + (home % 3)
+  scenario.cluster.crash(home, 'kill')
+  const partial = group(asked)
+  assert.partialDeepStrictEqual(partial, { lag: 4, missingPartitions: 1 })
+  assert.deepEqual(
+    partial?.findings.map(({ cause }) => cause),
+    ['missing-partitions'],
+  )
+  assert.equal(lastLag(asked), null)
+  scenario.pass(45_000)
+  assert.partialDeepStrictEqual(group(asked), whole)
+  assert.equal(lastLag(asked), 6)
 })

@@ -1,8 +1,11 @@
 // The number of streams and lists of a shard. One walk counts them, and then the count follows every change.
 
+import { getOrMake } from '../../base/get-or-make.ts'
 import { type KeyRecord, NOWHERE } from '../../machine/keys/key-record.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { ValueByType } from '../../machine/keys/value-types.ts'
+import { ALL_KEYS } from './key-visibility.ts'
+import { isCounted, listedCount, type Member, memberOf } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 
 export type Counts = { streams: number; lists: number }
@@ -50,6 +53,10 @@ export class Census implements Counts {
   lists = 0
   /** Rises when a stream or list is created or removed. */
   revision = 0
+  /** The streams of partitioned queues, by the queue's name and their key. */
+  readonly members = new Map<string, Map<string, Member>>()
+  /** The lists of partitions, which are not among `lists`. */
+  readonly #names = new Set<string>()
   readonly #keyspace: Keyspace
   /** The slots that were visible at the walk; null: there must be another one. */
   #slots: unknown = null
@@ -76,11 +83,22 @@ export class Census implements Counts {
   }
 
   /** A stream or list was created or removed. */
-  count(record: KeyRecord, change: 1 | -1): void {
+  count(record: QueueRecord, change: 1 | -1): void {
     if (record.number > this.#passed && record.number < this.#end) return
-    if (record.value.type === 'stream') this.streams += change
-    else this.lists += change
     this.revision += 1
+    if (record.value.type === 'stream') this.#countStream(record, change)
+    else if (change === 1 && listedCount(record) > 0) this.#names.add(record.key)
+    else if (change === 1 || !this.#names.delete(record.key)) this.lists += change
+  }
+
+  #countStream(record: QueueRecord, change: 1 | -1): void {
+    const member = memberOf(record)
+    if (isCounted(member, ALL_KEYS)) this.streams += change
+    if (member === null) return
+    const members = getOrMake(this.members, member.queue, () => new Map<string, Member>())
+    if (change === 1) members.set(record.key, member)
+    else members.delete(record.key)
+    if (members.size === 0) this.members.delete(member.queue)
   }
 
   /** Counts anew. @param visit as for `eachQueue` */
@@ -91,6 +109,8 @@ export class Census implements Counts {
     this.#end = keyspace.nextNumber
     this.streams = 0
     this.lists = 0
+    this.members.clear()
+    this.#names.clear()
     this.revision += 1
     const count = (record: QueueRecord): number => {
       this.count(record, 1)

@@ -6,6 +6,7 @@
 import { Argv } from '../../base/argv.ts'
 import type { Timer } from '../../base/clock.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { canHavePartitions } from '../../base/partitions.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { type Ms, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
@@ -36,7 +37,7 @@ const INFO = Argv.of('INFO')
 const busy = fail('TRYAGAIN too many reports are under way')
 const noMap = fail('CLUSTERDOWN this node has no map yet')
 
-/** @param isWhole false: the node does not lead all shards that it was asked for */
+/** @param isWhole false: the node does not lead all shards that it was asked for, or has left something out */
 type Part<P> = { readonly part: P; readonly isWhole: boolean }
 
 type Request<P> = {
@@ -67,12 +68,16 @@ function* ownPart<P>(request: Request<P>, shards: readonly ShardId[]): Sliced<Pa
     .trackers()
     .filter(({ id, keyspace }) => keyspace.number === viewer.database && shards.includes(id))
   if (query.isPast !== true) for (const tracker of trackers) yield* tracker.settle()
+  let isWhole = trackers.length === shards.length
   const part = yield* query.part({
     ...{ ...viewer, context, trackers, slicer: queues.slicer },
     now: Math.floor(ports.clock.now()),
     node: nameOf(context, ports.self),
+    markPartial() {
+      isWhole = false
+    },
   })
-  return { part, isWhole: trackers.length === shards.length }
+  return { part, isWhole }
 }
 
 /** Runs `work` in slices while the client is there. @param work returns the reply, or null: it comes later */
@@ -108,28 +113,39 @@ function* answerLocally<P>(request: Request<P>, shards: readonly ShardId[]): Sli
 
 class Collector<P> {
   readonly #request: Request<P>
+  readonly #words: readonly Uint8Array[]
+  readonly #keys: readonly string[] | undefined
+  readonly #silent = new Set<NodeId>()
   readonly #missing = new Set<NodeId>()
   readonly #awaited = new Map<NodeId, Cancel>()
   readonly #replies = new Map<NodeId, Reply>()
   #own: Part<P> | null = null
   #timer: Timer | null = null
 
-  constructor(request: Request<P>) {
+  /** @param keys only their leaders are asked */
+  constructor(
+    request: Request<P>,
+    words: readonly Uint8Array[],
+    keys: readonly string[] | undefined,
+  ) {
     this.#request = request
+    this.#words = words
+    this.#keys = keys
   }
 
-  begin(argv: Argv): void {
-    const { context, session } = this.#request
+  /** @param silent nodes that are not waited for a second time */
+  begin(silent?: ReadonlySet<NodeId>): void {
+    const { context, session, viewer } = this.#request
     const { self, directory } = context.ports
-    const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
     for (const [node, shards] of this.#shardsByNode()) {
       if (node === self) {
         this.#awaited.set(node, () => {})
         runFor(this.#request, this.#makeOwn(shards))
-      } else if (directory.isDown?.(node) === true) this.#missing.add(node)
+      } else if (directory.isDown?.(node) === true || silent?.has(node) === true)
+        this.#missing.add(node)
       else {
-        const local = Argv.from([...words, 'LOCAL', shards.join(',')])
-        local.database = argv.database
+        const local = Argv.from([...this.#words, 'LOCAL', shards.join(',')])
+        local.database = viewer.database
         const cancel = context.forwarder.execute(session, { node }, local, reply => {
           if (reply.kind === 'error') this.#missing.add(node)
           else this.#replies.set(node, reply)
@@ -147,9 +163,9 @@ class Collector<P> {
     const { context, query } = this.#request
     const { directory } = context.ports
     const map = directory.map()
-    const { keys } = query
+    const keys = this.#keys
     const byNode = new Map<NodeId, ShardId[]>()
-    if (keys === undefined) for (const node of map.nodes.keys()) byNode.set(node, [])
+    if (query.keys === undefined) for (const node of map.nodes.keys()) byNode.set(node, [])
     for (const shard of new Set(
       keys?.map(key => map.ownerOf(slotOfKey(key))) ?? map.shards.keys(),
     )) {
@@ -177,6 +193,7 @@ class Collector<P> {
         const isLate = round >= LATE_ROUND && late?.has(node) === true
         if (node === self || !(isOver || isLate || silent?.has(node) === true)) continue
         cancel()
+        this.#silent.add(node)
         this.#missing.add(node)
         this.#arrived(node)
       }
@@ -190,7 +207,13 @@ class Collector<P> {
     runFor(this.#request, this.#merge())
   }
 
-  *#merge(): Sliced<Reply> {
+  /** A name whose leader is missing may have partitions elsewhere. */
+  #needsAllLeaders(parts: readonly Part<P>[]): boolean {
+    if (this.#keys?.some(canHavePartitions) !== true) return false
+    return this.#missing.size > 0 || parts.some(({ part }) => this.#request.query.isSpread?.(part))
+  }
+
+  *#merge(): Sliced<Reply | null> {
     const { context, report, query } = this.#request
     const parts = new Map<NodeId, Part<P>>()
     if (this.#own !== null) parts.set(context.ports.self, this.#own)
@@ -199,6 +222,10 @@ class Collector<P> {
       yield
     }
     for (const [node, { isWhole }] of parts) if (!isWhole) this.#missing.add(node)
+    if (this.#needsAllLeaders([...parts.values()])) {
+      new Collector(this.#request, this.#words, undefined).begin(this.#silent)
+      return null
+    }
     const merged = query.merge(
       [...parts].sort(([a], [b]) => a - b).map(([, { part }]) => part),
       [...this.#missing].sort((a, b) => a - b).map(node => nameOf(context, node)),
@@ -229,8 +256,10 @@ export function collected<P>(report: Report<P>): RunCommand<CollectorContext> {
     const leave = queues.limiter.take(account, bytes)
     const request = { context, session, position, report, query, viewer, leave }
     session.markWait(position, null)
-    if (local === null) new Collector(request).begin(argv)
-    else runFor(request, answerLocally(request, (local.match(/\d+/g) ?? []).map(Number)))
+    if (local === null) {
+      const words = Array.from({ length: argv.count }, (_, i) => Buffer.from(argv.bytes(i)))
+      new Collector(request, words, query.keys).begin()
+    } else runFor(request, answerLocally(request, (local.match(/\d+/g) ?? []).map(Number)))
     return LATER
   }
 }

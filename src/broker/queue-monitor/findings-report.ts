@@ -1,17 +1,31 @@
 // SLOTCAST FINDINGS: what is wrong with the groups of the cluster, worst first.
 
 import type { GroupProblem } from './group-problems.ts'
+import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
+import { isFolded } from './partition-keys.ts'
 import { NameRoom, type PartContext, type Report, sumOf } from './report.ts'
-import { CAUSES, FINDINGS, type Finding, type Findings } from './reports.ts'
+import { CAUSES, FINDINGS, type Finding } from './reports.ts'
+import { type ShapeValue, withOptional } from './shape.ts'
+import { addUp, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
+import { wholeGroups } from './whole-group.ts'
 import { findingOf } from './wording.ts'
-import { findOverruns, findUnworked } from './worker-problems.ts'
+import {
+  findOverruns,
+  findUnworked,
+  noWorker,
+  UNWORKED_KIND,
+  UNWORKED_SHARES,
+} from './worker-problems.ts'
 
 const COUNT_DEFAULT = 100
 const COUNT_MAX = 1_000
 const FINDING_UNITS = 40
+
+const SHAPE = withOptional(FINDINGS, { groupShares: GROUP_SHARES, unworked: UNWORKED_SHARES })
+type Findings = ShapeValue<typeof SHAPE>
 
 type Case = {
   readonly row: Pick<TrackedGroup, 'key' | 'name'>
@@ -39,12 +53,14 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
   const { trackers, visibility, slicer, now } = partContext
   const top = new Top<Candidate>(count, worstFirst)
   const offer = (finding: Finding): boolean => top.offer({ ...caseOf(finding), finding }, slicer)
-  const groups = { stuck: 0, warnings: yield* findUnworked(partContext, offer) }
+  const unworked = new Shares(UNWORKED_KIND, partContext)
+  const groups = { stuck: 0, warnings: yield* findUnworked(partContext, offer, unworked) }
   yield* findOverruns(partContext, offer)
   for (const tracker of trackers)
-    for (const { key, withProblems } of tracker.withProblems.values()) {
+    for (const { key, withProblems, partition } of tracker.withProblems.values()) {
       if (slicer.spend(visibility.cost(key))) yield
-      for (const row of visibility.sees(key) ? withProblems : []) {
+      const isOwn = visibility.sees(key) && !isFolded(partition, visibility)
+      for (const row of isOwn ? withProblems : []) {
         groups[row.isStuck ? 'stuck' : 'warnings'] += 1
         for (const problem of row.problems) if (top.offer({ row, problem }, slicer)) yield
       }
@@ -57,12 +73,12 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
     findings.push(finding)
     if (slicer.spend(FINDING_UNITS)) yield
   }
-  return { findings, ...groups, missing: [] }
+  const groupShares = yield* groupSharesOf(partContext, {})
+  return { findings, ...groups, groupShares, unworked: unworked.all(), missing: [] }
 }
 
 /** The groups whose only findings are hung handlers. No part counts them, since several nodes may report one group. */
-function onlyHung(parts: readonly Findings[]): number {
-  const all = parts.flatMap(({ findings }) => findings)
+function onlyHung(all: readonly Finding[]): number {
   const byGroup = Map.groupBy(all, ({ key, group }) => `${key.length} ${key}${group}`)
   return sumOf([...byGroup.values()], own =>
     Number(own.every(({ cause }) => cause === 'hung-handler')),
@@ -73,20 +89,27 @@ export const FINDINGS_REPORT: Report<Findings> = {
   name: 'findings',
   first: 2,
   optionNames: ['COUNT'],
-  shape: FINDINGS,
-  parse(options) {
+  shape: SHAPE,
+  parse(options, { visibility }) {
     const count = options.number('COUNT', COUNT_DEFAULT, 1, COUNT_MAX)
     return {
       part: partContext => partOf(count, partContext),
-      merge: (parts, missing) => ({
-        findings: parts
-          .flatMap(({ findings }) => findings)
-          .sort((a, b) => worstFirst(caseOf(a), caseOf(b)))
-          .slice(0, count),
-        stuck: sumOf(parts, ({ stuck }) => stuck),
-        warnings: sumOf(parts, ({ warnings }) => warnings) + onlyHung(parts),
-        missing,
-      }),
+      merge(parts, missing) {
+        const troubled = wholeGroups(parts, missing, visibility).filter(
+          ({ findings }) => findings.length > 0,
+        )
+        const stuck = sumOf(troubled, ({ state }) => Number(state === 'stuck'))
+        const shares = parts.flatMap(part => part.unworked ?? [])
+        const unworked = addUp(UNWORKED_KIND, shares).map(noWorker)
+        const all = [...parts, ...troubled].flatMap(({ findings }) => findings).concat(unworked)
+        const warnings = troubled.length - stuck + unworked.length + onlyHung(all)
+        return {
+          findings: all.sort((a, b) => worstFirst(caseOf(a), caseOf(b))).slice(0, count),
+          stuck: stuck + sumOf(parts, part => part.stuck),
+          warnings: warnings + sumOf(parts, part => part.warnings),
+          missing,
+        }
+      },
     }
   },
 }

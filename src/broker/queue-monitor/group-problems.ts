@@ -1,5 +1,6 @@
 // The rules that say what is wrong with a group (docs/stuck-groups.md). wording.ts puts their results into words.
 
+import type { Partition } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { opensAt, readyCountOf } from '../../machine/stream/delivery/allowance.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
@@ -36,9 +37,15 @@ export function isStuck({ rank }: Pick<GroupProblem, 'rank'>): boolean {
   return rank < FIRST_WARNING
 }
 
+/** A consumer may be silent for as long as its lease lasts. */
+export function hasLeases({ leasedCount, management }: Group): boolean {
+  return leasedCount > 0 && (management?.settings.lease ?? 0) > 0
+}
+
 /** What the rules know of a group. Times are Unix ms. */
 export type GroupObservation = {
   readonly group: Group
+  readonly partition: Partition | null
   readonly survey: GroupSurvey
   readonly lag: number
   readonly dead: number
@@ -54,6 +61,8 @@ export type GroupObservation = {
 export class GroupVerdict {
   /** Worst first. */
   readonly problems: GroupProblem[] = []
+  /** The `no-consumer` of a partition. It is no problem yet, since the workers may be busy in other partitions. */
+  unattended: GroupProblem | null = null
   readonly isBehind: boolean
   /** From when on time alone may change the verdict. */
   holdsUntil: Ms
@@ -143,13 +152,12 @@ export class GroupVerdict {
     const { group, survey, lag, unreadSince } = this.#observation
     const { management } = group
     const count = Math.max(0, lag - group.passedCount) + readyCountOf(group, this.#now)
-    // A consumer may be silent for as long as its lease lasts.
-    if (count === 0 || (group.leasedCount > 0 && (management?.settings.lease ?? 0) > 0))
-      return false
+    if (count === 0 || hasLeases(group)) return false
     const inLanes = (management?.lanes?.readyCount ?? 0) > 0 ? 0 : NEVER
     const since = Math.min(unreadSince, survey.released?.retryAt ?? NEVER, inLanes)
     if (!this.#isOld(since) || !this.#isOld(survey.seenAt) || this.#isBlocked(null)) return false
     this.#add('no-consumer', count, { seenAt: survey.seenAt })
+    if (this.#observation.partition !== null) this.unattended = this.problems.pop() ?? null
     return true
   }
 

@@ -3,11 +3,12 @@
 // All nodes are asked, also for one key: each has the steps in which it has led.
 
 import { limits } from '../../base/limits.ts'
+import { PARTITIONS_MAX, partitionKeysOf } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { fail } from '../../machine/replies/reply.ts'
 import { type SeriesSource, seriesOf } from './recorder.ts'
 import { largest, type PartContext, type Report, sumOf } from './report.ts'
-import { HISTORY, type History, type SeriesName } from './reports.ts'
+import { HISTORY, type History, type Samples, type SeriesName } from './reports.ts'
 import type { Sliced } from './slices.ts'
 import { STEP_MS, STEPS } from './timeline.ts'
 
@@ -35,7 +36,12 @@ function* partOf(
   partContext: PartContext,
 ): Sliced<History> {
   const timeline = partContext.context.queues.recorder.timelineOf(source, partContext)
-  const steps = stepsOf(since, partContext.now).filter(step => timeline.has(step))
+  const seesSums = partitionKeysOf(source?.key ?? '', timeline.partitions).every(
+    partContext.visibility.sees,
+  )
+  const steps = stepsOf(since, partContext.now).filter(
+    step => timeline.has(step) && (seesSums || timeline.get(step, 'coverage') === null),
+  )
   const series = timeline.names.map(name => {
     const isSeen = partContext.seesNodes || !LATENCIES.includes(name)
     return [name, steps.map(step => (isSeen ? timeline.get(step, name) : null))]
@@ -45,17 +51,28 @@ function* partOf(
   return { stepMs: STEP_MS, times, series: Object.fromEntries(series), missing: [] }
 }
 
+/** The sum over the partitions of a queue; null: one is missing, or two nodes have sampled it. */
+function wholeOf(values: Samples, coverage: Samples): number | null {
+  const shares = values.filter((_, i) => coverage[i] !== null)
+  const isWhole = Math.abs(sumOf(coverage, Number) - 100) < 100 / PARTITIONS_MAX / 2
+  return isWhole && !shares.includes(null) ? sumOf(shares, Number) : null
+}
+
 function merge(source: SeriesSource | null, since: Ms, parts: readonly History[], now: Ms) {
   const first = parts.reduce((least, { times }) => Math.min(least, times[0] ?? now), now)
   const times = stepsOf(Math.max(since, first - 1), now - SHOWN_AFTER_MS).map(
     step => step * STEP_MS,
   )
   const places = parts.map(part => new Map(part.times.map((time, i) => [time, i])))
+  const valuesAt = (name: SeriesName, time: Ms): Samples =>
+    parts.map((part, i) => part.series[name]?.[places[i]?.get(time) ?? -1] ?? null)
   const series = seriesOf(source).map(name => {
     // Two nodes may have sampled a key while its leader changed.
     const isPeak = source !== null || PEAKS.includes(name)
     const valueAt = (time: Ms): number | null => {
-      const values = parts.map((part, i) => part.series[name]?.[places[i]?.get(time) ?? -1] ?? null)
+      const values = valuesAt(name, time)
+      const coverage = valuesAt('coverage', time)
+      if (largest(coverage) !== null) return wholeOf(values, coverage)
       const peak = largest(values)
       return isPeak || peak === null ? peak : sumOf(values, value => value ?? 0)
     }

@@ -8,7 +8,7 @@ import type { Stream } from '../../machine/stream/stream.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
 
 /** A job may take so many times as long as the slow ones before it. */
-const SLOW_FACTOR = 3
+export const SLOW_FACTOR = 3
 /** It may take so many thresholds while no job is known to have finished. */
 const FIRST_FACTOR = 10
 /** Entries that one survey reads for their time limits. Further jobs count as having the last one's. */

@@ -1,10 +1,12 @@
 // The streams, lists and groups that get metrics and a history of their own: a bounded number, chosen without a walk.
+// notable-partitions.ts chooses among partitioned queues.
 
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { QueueChanges } from '../../machine/queue-monitor/queue-changes.ts'
 import { queueAt } from './census.ts'
+import { isOfPartitioned } from './partition-keys.ts'
 import { CAUSES } from './reports.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
@@ -46,7 +48,9 @@ export class Notable {
     const offer = (key: string, rate: number): boolean => {
       const queue = queueAt(this.#keyspace, key)
       const isSpent =
-        queue !== null && top.offer({ database, key, rate, length: queue.length }, slicer)
+        queue !== null &&
+        !isOfPartitioned({ key, value: queue }) &&
+        top.offer({ database, key, rate, length: queue.length }, slicer)
       return isSpent || slicer.spend(KEY_UNITS)
     }
     for (const { key } of this.chosen) if (!writesByKey.has(key) && offer(key, 0)) yield
@@ -76,8 +80,8 @@ export function* notableGroups(
 ): Sliced<readonly TrackedGroup[]> {
   const top = new Top(count, byNeed)
   for (const { streams } of shards)
-    for (const { groups } of streams.values())
-      for (const row of groups) {
+    for (const { groups, partition } of streams.values())
+      for (const row of partition === null ? groups : []) {
         const rank = row.problems[0]?.rank ?? CAUSES.length
         if (top.offer({ row, rank, rate: row.rate(now) }, slicer)) yield
       }

@@ -10,6 +10,8 @@ import type { BrokerContext } from '../broker-context.ts'
 import { type QueueValue, queueAt } from './census.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import { byActivity, notableGroups, type RankedKey } from './notable.ts'
+import { itemsUpTo, notablePartitions } from './notable-partitions.ts'
+import { memberOf } from './partition-keys.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import type { Sliced } from './slices.ts'
 import { sumGroups } from './sums.ts'
@@ -26,6 +28,8 @@ const SECOND_MS: Ms = 1_000
 const HEX = 16
 
 type Choice = {
+  /** Streams and groups of partitions that have no series. */
+  readonly omitted: number
   readonly stuck: number
   readonly groups: readonly TrackedGroup[]
   /** The chosen keys, each qualified with its database. */
@@ -36,11 +40,13 @@ type GroupSample = {
   readonly labels: Labels
   readonly row: TrackedGroup
   readonly now: Ms
+  readonly stuckAfter: Ms
   /** Null: the group is plain. */
   readonly figures: GroupFigures | null
 }
 
 type Scrape = {
+  readonly omitted: number
   readonly stuck: number
   readonly groups: readonly GroupSample[]
   readonly queues: readonly { readonly labels: Labels; readonly value: QueueValue }[]
@@ -71,6 +77,19 @@ const OF_GROUPS: readonly Family<GroupSample>[] = [
     'stuck',
     '1 while a group is stuck. SLOTCAST FINDINGS says why.',
     ({ row }) => Number(row.isStuck),
+  ],
+  [
+    'partitions',
+    'Partitions of the queue. A sum over fewer is incomplete.',
+    ({ row }) => row.partition?.count,
+  ],
+  [
+    'unattended',
+    '0 while a partition has a live consumer, 1 while its entries wait without one.',
+    ({ row, now, stuckAfter }) => {
+      if (row.unattended !== null) return 1
+      return row.partition !== null && row.isAttended(now, stuckAfter) ? 0 : undefined
+    },
   ],
   ['dead', 'Length of the dead-letter stream of a group.', ({ row }) => row.dead],
   [
@@ -114,6 +133,14 @@ function labelOf(name: string): string {
     : `${start}~${crc32c(bytes).toString(HEX)}`
 }
 
+/** A partition has the name of its queue, and its companions those that a plain queue's would have. */
+function keyLabels(key: string, value: QueueValue): Labels {
+  const member = memberOf({ key, value })
+  if (member === null) return { [value.type]: labelOf(key) }
+  const { queue, index, rest } = member
+  return { stream: labelOf(rest === '' ? queue : `{${queue}}${rest}`), partition: String(index) }
+}
+
 /** Database 0 has none, so the series of a cluster are as without databases. */
 function databaseLabel(database: Database): Labels {
   return database === 0 ? {} : { database: String(database) }
@@ -121,7 +148,7 @@ function databaseLabel(database: Database): Labels {
 
 class Scraper {
   readonly #context: QueueMetricsContext
-  #choice: Choice = { stuck: 0, groups: [], keys: [] }
+  #choice: Choice = { stuck: 0, omitted: 0, groups: [], keys: [] }
   #isChoosing = false
 
   constructor(context: QueueMetricsContext) {
@@ -129,17 +156,18 @@ class Scraper {
   }
 
   scrape(): Scrape {
-    const { queues, ports } = this.#context
+    const { queues, ports, settings } = this.#context
     const trackers = queues.trackers()
     if (!this.#isChoosing) this.#begin(trackers)
     const now = Math.floor(ports.clock.now())
-    const { stuck, groups, keys } = this.#choice
+    const { stuck, omitted, groups, keys } = this.#choice
     const trackerOf = (database: Database, key: string): ShardTracker | undefined =>
       trackers.find(
         ({ keyspace }) => keyspace.number === database && queueAt(keyspace, key) !== null,
       )
     return {
       stuck,
+      omitted,
       groups: groups.flatMap(row => {
         const { database, key, name, group } = row
         const tracker = trackerOf(database, key)
@@ -148,8 +176,12 @@ class Scraper {
         const figures =
           group.management &&
           figuresOf(tracker.keyspace, tracked, name, group, now, roughNextId(tracked.stream, group))
-        const labels = { stream: labelOf(key), group: labelOf(name), ...databaseLabel(database) }
-        return { labels, row, now, figures }
+        const labels = {
+          ...keyLabels(key, tracked.stream),
+          group: labelOf(name),
+          ...databaseLabel(database),
+        }
+        return { labels, row, now, figures, stuckAfter: settings.stuckAfter }
       }),
       queues: keys.flatMap(qualified => {
         const [database, key] = [databaseOf(qualified), bareKey(qualified)]
@@ -157,7 +189,7 @@ class Scraper {
         const value = tracker === undefined ? null : queueAt(tracker.keyspace, key)
         return value === null
           ? []
-          : { labels: { [value.type]: labelOf(key), ...databaseLabel(database) }, value }
+          : { labels: { ...keyLabels(key, value), ...databaseLabel(database) }, value }
       }),
     }
   }
@@ -190,7 +222,17 @@ class Scraper {
       0,
       seriesMax,
     )
-    this.#choice = { stuck, groups, keys }
+    const partitions = yield* notablePartitions(trackers, seriesMax, slicer)
+    const rows = itemsUpTo(partitions.groups, seriesMax)
+    const members = itemsUpTo(partitions.streams, seriesMax).map(({ tracker, key }) =>
+      qualifiedKey(tracker.keyspace.number, key),
+    )
+    this.#choice = {
+      stuck: stuck + partitions.stuck,
+      omitted: partitions.groups.total - rows.length + partitions.streams.total - members.length,
+      groups: [...groups, ...rows],
+      keys: [...new Set([...keys, ...members])],
+    }
   }
 }
 
@@ -226,6 +268,11 @@ export function exposeQueues(context: QueueMetricsContext): void {
   for (const [name, ...rest] of OF_GROUPS)
     expose([`group_${name}`, ...rest], ({ groups }) => groups)
   for (const family of OF_QUEUES) expose(family, ({ queues }) => queues)
+  metrics.gauge({
+    name: 'partition_series_omitted',
+    help: 'Streams and groups of partitions for which node.queues.series_max leaves no room.',
+    read: () => scrapeFor('partition_series_omitted').omitted,
+  })
   metrics.gauge({
     name: 'groups_stuck',
     help: 'Groups that are stuck, of all streams that this node leads.',

@@ -9,15 +9,28 @@ import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
 import { decodeRecord, recordKeyOf } from '../../machine/stream/jobs/record.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
-import { matchCost } from './key-visibility.ts'
+import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
+import { type KeyVisibility, matchCost } from './key-visibility.ts'
+import { eachMember } from './members.ts'
 import type { Options } from './options.ts'
+import { isFolded, listedCount, memberOf } from './partition-keys.ts'
+import {
+  QUEUE_KIND,
+  QUEUE_SHARES,
+  type QueueShare,
+  shareOfList,
+  shareOfMember,
+  wholeQueues,
+} from './queue-shares.ts'
 import { NameRoom, type PartContext, type Report, sumOf } from './report.ts'
-import { GROUP_STATES, QUEUE_PAGE, type Queue, type QueuePage } from './reports.ts'
-import { rounded } from './shape.ts'
+import { GROUP_STATES, QUEUE_PAGE, type Queue } from './reports.ts'
+import { rounded, type ShapeValue, withOptional } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
+import { SHARE_UNITS, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import { timeOfId } from './tracked-group.ts'
+import { wholeGroups } from './whole-group.ts'
 
 const COUNT_DEFAULT = 100
 const COUNT_MAX = 1_000
@@ -28,6 +41,9 @@ const ROW_UNITS = 4
 /** `next` of a part that has ended early, because its keys are long. The page ends with that part's last key. */
 const CUT = 'cut'
 
+const SHAPE = withOptional(QUEUE_PAGE, { queueShares: QUEUE_SHARES, groupShares: GROUP_SHARES })
+
+type QueuePage = ShapeValue<typeof SHAPE>
 type Sort = (typeof SORTS)[number]
 
 /** A place in the order: larger values first, then by key. */
@@ -44,6 +60,8 @@ type Query = {
   /** The `id` of a job that the queues must know. */
   readonly job: string | null
   readonly keys: readonly string[] | undefined
+  /** Partitions are asked for by their keys, and get rows of their own. */
+  readonly showsPartitions: boolean
 }
 
 function byPlace(a: Place, b: Place): number {
@@ -138,6 +156,35 @@ function* eachNamed(
   }
 }
 
+function plainRowOf(record: QueueRecord, tracker: ShardTracker, partContext: PartContext): Queue {
+  return rowOf({ key: record.key, value: 0, record, tracker }, 'name', partContext)
+}
+
+/** Adds the partitions to `shares`, which has the lists. */
+function* sharesOf(
+  { glob, globWeight, type, job, keys }: Query,
+  shares: Shares<QueueShare>,
+  partContext: PartContext,
+): Sliced<Pick<QueuePage, 'queueShares' | 'groupShares'>> {
+  if (type === 'list') return {}
+  const filter = {
+    matches: (name: string) => glob?.matches(name) !== false,
+    cost: (name: string) => matchCost(name, globWeight),
+  }
+  const selection = { names: keys, filter }
+  yield* eachMember(partContext, selection, function* (member) {
+    const { tracker, key } = member
+    const record = tracker.keyspace.recordOf(key)
+    if (record === null || !isQueue(tracker.keyspace, record)) return
+    shares.add(
+      shareOfMember(plainRowOf(record, tracker, partContext), member, knowsJob(tracker, key, job)),
+    )
+    const cost = SHARE_UNITS + measureCost(record, tracker) + matchCost(job ?? '', ROW_UNITS)
+    if (partContext.slicer.spend(cost)) yield
+  })
+  return { queueShares: shares.all(), groupShares: yield* groupSharesOf(partContext, selection) }
+}
+
 function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   const { glob, type, sort, after, job, keys } = query
   const { visibility, slicer, now } = partContext
@@ -145,13 +192,21 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   const top = new Top<Candidate>(query.count + 1, byPlace)
   const figureOf = VALUES[sort]
   const jobCost = job === null ? 0 : matchCost(job, ROW_UNITS)
+  const shares = new Shares(QUEUE_KIND, partContext)
   let total = 0
   for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
       const { key, expiry } = record
       const cost = visibility.cost(key) + matchCost(key, query.globWeight) + jobCost
-      if ((type !== null && record.value.type !== type) || (expiry !== 0 && expiry <= now)) return 1
+      const listed = listedCount(record)
+      const shownType = listed > 0 ? 'stream' : record.value.type
+      if ((type !== null && shownType !== type) || (expiry !== 0 && expiry <= now)) return 1
       if (glob?.matches(key) === false || !visibility.sees(key)) return cost
+      if (listed > 0) {
+        shares.add(shareOfList(plainRowOf(record, tracker, partContext), listed, job === null))
+        return cost + SHARE_UNITS
+      }
+      if (!query.showsPartitions && isFolded(memberOf(record), visibility)) return cost + ROW_UNITS
       if (!knowsJob(tracker, key, job)) return cost
       total += 1
       const candidate = { key, value: figureOf(record, tracker, now), record, tracker }
@@ -163,26 +218,33 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
       : eachNamed(tracker, keys, partContext, visit)
   }
   const queues: Queue[] = []
+  const part = { queues, total, missing: [], ...(yield* sharesOf(query, shares, partContext)) }
   const room = new NameRoom()
   for (const candidate of top.first()) {
-    if (!room.take(candidate.key)) return { queues, total, next: CUT, missing: [] }
+    if (!room.take(candidate.key)) return { ...part, next: CUT }
     queues.push(rowOf(candidate, sort, partContext))
     if (slicer.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
   }
-  return { queues, total, next: null, missing: [] }
+  return { ...part, next: null }
 }
 
 function merge(
-  { sort, count }: Query,
+  { sort, count, after }: Query,
+  visibility: KeyVisibility,
   parts: readonly QueuePage[],
   missing: readonly string[],
 ): QueuePage {
+  const shares = parts.flatMap(({ queueShares = [] }) => queueShares)
+  const wholes = wholeQueues(shares, wholeGroups(parts, missing, visibility))
+  const rows = [...wholes, ...parts.flatMap(({ queues }) => queues)]
   // At the end of a move both shards may have a key.
-  const byKey = new Map(parts.flatMap(({ queues }) => queues).map(queue => [queue.key, queue]))
+  const byKey = new Map(rows.map(queue => [queue.key, queue]))
   const placed = Array.from(byKey.values(), queue => {
     const value = sort === 'name' ? 0 : queue[sort === 'rate' ? 'writeRate' : sort]
     return { key: queue.key, value: value ?? 0, queue }
-  }).sort(byPlace)
+  })
+    .filter(place => after === null || byPlace(place, after) > 0)
+    .sort(byPlace)
   const cut = placed.findIndex(({ key }) =>
     parts.some(({ next, queues }) => next === CUT && queues.at(-1)?.key === key),
   )
@@ -190,7 +252,7 @@ function merge(
   const last = placed.length > size || cut >= 0 ? placed[size - 1] : undefined
   return {
     queues: placed.slice(0, size).map(({ queue }) => queue),
-    total: sumOf(parts, ({ total }) => total),
+    total: wholes.length + sumOf(parts, ({ total }) => total),
     next: last === undefined ? null : cursorOf(sort, last),
     missing,
   }
@@ -200,8 +262,8 @@ export const QUEUES_REPORT: Report<QueuePage> = {
   name: 'queues',
   first: 2,
   optionNames: ['MATCH', 'TYPE', 'SORT', 'COUNT', 'AFTER', 'JOB', 'KEYS'],
-  shape: QUEUE_PAGE,
-  parse(options) {
+  shape: SHAPE,
+  parse(options, { visibility }) {
     const pattern = options.text('MATCH') ?? '*'
     const glob = pattern === '*' ? null : readGlob(pattern)
     if (isError(glob)) options.error ??= glob
@@ -215,12 +277,14 @@ export const QUEUES_REPORT: Report<QueuePage> = {
       count: options.number('COUNT', keys?.length || COUNT_DEFAULT, 1, COUNT_MAX),
       after: readCursor(options, sort),
       job: options.text('JOB'),
+      showsPartitions: keys !== undefined || pattern.includes('{of'),
     }
     return {
       keys,
+      isSpread: ({ queueShares = [] }) => queueShares.length > 0,
       isWalk: keys === undefined,
       part: partContext => partOf(query, partContext),
-      merge: (parts, missing) => merge(query, parts, missing),
+      merge: (parts, missing) => merge(query, visibility, parts, missing),
     }
   },
 }

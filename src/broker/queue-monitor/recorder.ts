@@ -5,8 +5,11 @@ import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import { queueAt } from './census.ts'
 import { ALL_KEYS, type KeyVisibility } from './key-visibility.ts'
+import { eachMember } from './members.ts'
 import type { MeterReading, NodeMeter } from './node-meter.ts'
 import { byActivity, CHOSEN_EACH, notableGroups, type RankedKey } from './notable.ts'
+import { notablePartitions } from './notable-partitions.ts'
+import { listedCount } from './partition-keys.ts'
 import type { SeriesName } from './reports.ts'
 import type { ShardTracker, TrackerPorts } from './shard-tracker.ts'
 import type { Sliced } from './slices.ts'
@@ -14,8 +17,10 @@ import { sumGroups, sumRates } from './sums.ts'
 import { Timeline, type TimelineSample, Timelines } from './timeline.ts'
 import { Top } from './top.ts'
 
-// A timeline takes 9 to 23 KiB, so all of them take at most 5 MiB.
+// A timeline takes 12 to 23 KiB, so all of them take at most 6 MiB.
 const CHOSEN_MAX = 256
+/** Groups of partitioned queues among them, each with its queue. */
+const PARTITIONED_EACH = CHOSEN_MAX / 2 - CHOSEN_EACH
 const ASKED_MAX = 128
 const VISIBILITIES_MAX = 32
 const SAMPLE_UNITS = 20
@@ -52,11 +57,17 @@ export function seriesOf(source: SeriesSource | null): readonly SeriesName[] {
   return source.group === null ? OF_KEY : OF_GROUP
 }
 
-/** @returns null: the group does not exist */
+function newTimeline(source: SeriesSource | null): Timeline {
+  return new Timeline(source === null ? OF_CLUSTER : [...seriesOf(source), 'coverage'])
+}
+
+/** @returns null: the group does not exist, or the key lists partitions */
 function sampleOf({ key, group }: SeriesSource, tracker: ShardTracker): TimelineSample | null {
   if (group === null) {
+    const value = queueAt(tracker.keyspace, key)
+    if (value !== null && listedCount({ key, value }) > 0) return null
     // A list does not exist while it is empty.
-    const length = queueAt(tracker.keyspace, key)?.length ?? 0
+    const length = value?.length ?? 0
     const { changes } = tracker
     return {
       length,
@@ -88,7 +99,7 @@ export class Recorder {
 
   /** The timeline that a client asks for. It is recorded from now on, if it was not. @param source null: the totals */
   timelineOf(source: SeriesSource | null, { database, visibility }: Scope): Timeline {
-    const make = (): Timeline => new Timeline(seriesOf(source))
+    const make = (): Timeline => newTimeline(source)
     if (source === null && database === 0 && visibility === ALL_KEYS) return this.#cluster
     if (source === null)
       return this.#scopes.want(
@@ -131,8 +142,35 @@ export class Recorder {
       )
       const sample = tracker === undefined ? null : sampleOf(source, tracker)
       if (sample !== null) timeline.set(step, sample)
+      yield* this.#recordPartitions(step, source, timeline, trackers)
       if (slicer.spend(SAMPLE_UNITS + source.key.length / SAMPLE_UNITS)) yield
     }
+  }
+
+  /** Records the sum over the partitions on this node, if the key is the name of some. */
+  *#recordPartitions(
+    step: number,
+    source: SeriesSource,
+    timeline: Timeline,
+    all: readonly ShardTracker[],
+  ): Sliced {
+    const { slicer } = this.#ports
+    const trackers = all.filter(({ keyspace }) => keyspace.number === source.database)
+    const samples: TimelineSample[] = []
+    const scope = { trackers, slicer, visibility: ALL_KEYS }
+    yield* eachMember(scope, { names: [source.key] }, function* ({ key, rest, count, tracker }) {
+      const sample = rest === '' ? sampleOf({ ...source, key }, tracker) : null
+      if (sample === null) return
+      samples.push({ ...sample, coverage: 100 / count })
+      timeline.partitions = count
+      if (slicer.spend(SAMPLE_UNITS)) yield
+    })
+    if (samples.length === 0) return
+    const sums = timeline.names.map(name => [
+      name,
+      samples.reduce((sum, sample) => sum + (sample[name] ?? Number.NaN), 0),
+    ])
+    timeline.set(step, Object.fromEntries(sums))
   }
 
   *#choose(trackers: readonly ShardTracker[], now: Ms): Sliced {
@@ -141,7 +179,13 @@ export class Recorder {
     for (const { notable } of trackers)
       for (const ranked of notable.chosen) if (keys.offer(ranked, slicer)) yield
     const groups = yield* notableGroups(trackers, CHOSEN_EACH, now, slicer)
+    const partitioned = yield* notablePartitions(trackers, PARTITIONED_EACH, slicer)
     const sources = [
+      ...partitioned.groups.first.flatMap(([row]) => {
+        if (!row?.partition) return []
+        const { database, partition, name } = row
+        return [null, name].map(group => ({ database, key: partition.queue, group }))
+      }),
       ...keys.first().map(({ database, key }) => ({ database, key, group: null })),
       ...groups.map(({ database, key, name }) => ({ database, key, group: name })),
     ]
@@ -151,7 +195,7 @@ export class Recorder {
     for (const source of sources.sort((a, b) => isKnown(b) - isKnown(a))) {
       const id = idOf(source)
       if (this.#asked.find(id) === undefined)
-        this.#chosen.want(id, source, () => new Timeline(seriesOf(source)))
+        this.#chosen.want(id, source, () => newTimeline(source))
     }
   }
 }

@@ -37,12 +37,16 @@ export type PartContext = Viewer & {
   readonly now: Ms
   /** The name of this node. */
   readonly node: string
+  /** The part leaves something out, so the report must name this node as missing. */
+  markPartial(): void
 }
 
 /** One request. */
 export type ReportQuery<P> = {
   /** Only the leaders of these keys have a part. Absent: all nodes. */
   readonly keys?: readonly string[] | undefined
+  /** Whether one of `keys` has turned out to name a partitioned queue. Then all leaders are asked. */
+  isSpread?(part: P): boolean
   /** The parts do not need the present state of the groups. */
   readonly isPast?: boolean
   /** The parts walk all keys. */

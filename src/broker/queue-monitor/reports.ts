@@ -168,6 +168,8 @@ const EVERY_SERIES = recordOf({
   oldestPendingMs: SAMPLES,
   writeP50Ms: SAMPLES,
   writeP99Ms: SAMPLES,
+  /** Only in a node's part: the percentage of a queue's partitions that the other series add up. */
+  coverage: SAMPLES,
 })
 export type SeriesName = keyof ShapeValue<typeof EVERY_SERIES>
 

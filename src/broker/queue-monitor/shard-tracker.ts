@@ -13,6 +13,7 @@ import type { RuntimeSettings } from '../runtime-settings.ts'
 import { Census, isQueue, queueAt } from './census.ts'
 import { GROWTH_STEPS } from './group-problems.ts'
 import { byActivity, CHOSEN_EACH, Notable } from './notable.ts'
+import { isOfPartitioned } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 import { Top } from './top.ts'
@@ -143,7 +144,8 @@ export class ShardTracker implements KeyCounter {
       // After SWAPDB it still has the flow of its key in the other database.
       value.writes = null
       if (value.type === 'stream' && value.groups.size > 0) this.changes.change(key)
-      longest.offer({ database: this.keyspace.number, key, rate: 0, length: value.length })
+      if (!isOfPartitioned({ key, value }))
+        longest.offer({ database: this.keyspace.number, key, rate: 0, length: value.length })
       if (value.type !== 'stream') return LOOKUP_UNITS
       this.unworked.look(key)
       return LOOK_UNITS
@@ -217,7 +219,7 @@ export class ShardTracker implements KeyCounter {
         const wasGrowing = row.rises >= GROWTH_STEPS
         row.endStep(elapsed)
         if (wasGrowing !== row.rises >= GROWTH_STEPS) changes.change(key)
-        if (row.rises > 0 || (row.group.deliveries?.stepRate ?? 0) > 0) this.#stepRevision = -1
+        if (row.isMoving) this.#stepRevision = -1
       }
       if (slicer.spend(groups.length)) yield
     }

@@ -5,6 +5,7 @@ import type { Ms } from '../../base/types.ts'
 import type { RateMeter } from '../../machine/queue-monitor/rate-meter.ts'
 import { type Counts, eachQueue } from './census.ts'
 import { ALL_KEYS, type KeyVisibility } from './key-visibility.ts'
+import { isCounted, listedCount, memberOf } from './partition-keys.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
@@ -18,6 +19,7 @@ const COUNT_PAUSE_MS: Ms = 0.5
 
 export class GroupSums {
   groups = 0
+  /** Without the groups of partitions. */
   stuck = 0
   lag = 0
   pending = 0
@@ -64,12 +66,12 @@ function* groupSumsOf(
   const sums = new GroupSums()
   // Groups may share a dead-letter stream.
   const deadKeys = new Set<string | null>()
-  for (const { key, groups } of tracker.streams.values()) {
+  for (const { key, groups, partition } of tracker.streams.values()) {
     if (slicer.spend(visibility.cost(key) + groups.length)) yield
     if (!visibility.sees(key)) continue
-    sums.groups += groups.length
+    if (isCounted(partition, visibility)) sums.groups += groups.length
     for (const row of groups) {
-      sums.stuck += Number(row.isStuck)
+      sums.stuck += Number(row.isStuck && partition === null)
       sums.lag += row.lag
       sums.pending += row.pending
       sums.oldestAt = Math.min(sums.oldestAt, row.survey.oldestAt)
@@ -108,8 +110,14 @@ export function* countQueues(
   if (known !== undefined && (known.revision === revision || Math.abs(now - known.at) < pause))
     return known
   const counts = { streams: 0, lists: 0, revision, at: now }
-  yield* eachQueue(tracker.keyspace, slicer, ({ key, value }) => {
-    if (visibility.sees(key)) counts[value.type === 'stream' ? 'streams' : 'lists'] += 1
+  yield* eachQueue(tracker.keyspace, slicer, record => {
+    const { key, value } = record
+    if (
+      visibility.sees(key) &&
+      listedCount(record) === 0 &&
+      isCounted(memberOf(record), visibility)
+    )
+      counts[value.type === 'stream' ? 'streams' : 'lists'] += 1
     return visibility.cost(key)
   })
   own.counts = counts

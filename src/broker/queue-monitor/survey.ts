@@ -15,7 +15,7 @@ export const NEVER = Number.POSITIVE_INFINITY
 /** Deliveries from which an entry is a poison entry. */
 const POISON_DELIVERIES = 5
 /** Consumers of one group with a finding of their own. */
-const OWNERS_MAX = 5
+export const OWNERS_MAX = 5
 
 /** A consumer with overdue entries. */
 export type Owner = {

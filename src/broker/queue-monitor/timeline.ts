@@ -10,6 +10,8 @@ export type TimelineSample = { readonly [N in SeriesName]?: number | null }
 
 export class Timeline {
   readonly names: readonly SeriesName[]
+  /** The partitions of the queue whose sums it has, or 0. */
+  partitions = 0
   /** For each place the number of its step, and then its values. NaN: unknown. */
   readonly #rows: Float64Array
 

@@ -1,15 +1,18 @@
 // What the leader knows of one group, as of its last refresh (tracked-stream.ts).
 
 import type { Database } from '../../base/database.ts'
+import type { Partition } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { roughNextId } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
 import {
+  GROWTH_STEPS,
   type GroupObservation,
   type GroupProblem,
   type GroupVerdict,
+  hasLeases,
   isStuck,
 } from './group-problems.ts'
 import type { GroupState } from './reports.ts'
@@ -20,6 +23,7 @@ const TIME_MIN: Ms = 1e12
 const TIME_MAX: Ms = 1e13
 
 const NO_SURVEY = new GroupSurvey()
+const NO_CHANGES: readonly number[] = Array(GROWTH_STEPS).fill(0)
 const NO_PROBLEMS: readonly GroupProblem[] = []
 
 /** The Unix ms in an ID; null: it is not a time. */
@@ -33,6 +37,7 @@ export class TrackedGroup implements GroupObservation {
   readonly key: string
   readonly name: string
   readonly group: Group
+  readonly partition: Partition | null
   lag = 0
   pending = 0
   /** The key of the group's dead-letter stream, if that must be tracked. */
@@ -44,13 +49,23 @@ export class TrackedGroup implements GroupObservation {
   releasedSince: Ms = NEVER
   rises = 0
   problems = NO_PROBLEMS
+  /** See `GroupVerdict.unattended`. */
+  unattended: GroupProblem | null = null
+  /** Of a partition: how its lag has changed in the last steps, newest first. */
+  lagChanges = NO_CHANGES
   #isBehind = false
   #lastId = MIN_ID
   #lagAtStep = NEVER
 
-  constructor(database: Database, key: string, name: string, group: Group) {
+  constructor(
+    database: Database,
+    { key, partition }: Pick<TrackedGroup, 'key' | 'partition'>,
+    name: string,
+    group: Group,
+  ) {
     this.database = database
     this.key = key
+    this.partition = partition
     this.name = name
     this.group = group
   }
@@ -90,7 +105,8 @@ export class TrackedGroup implements GroupObservation {
     this.surveyedAt = now
   }
 
-  noteVerdict({ problems, isBehind }: GroupVerdict): void {
+  noteVerdict({ problems, isBehind, unattended }: GroupVerdict): void {
+    this.unattended = unattended
     this.problems = problems.length === 0 ? NO_PROBLEMS : problems
     this.#isBehind = isBehind
   }
@@ -101,6 +117,22 @@ export class TrackedGroup implements GroupObservation {
     // The lag of a stuck or paused group does not show that its consumers are too few.
     const isHeld = this.isStuck || this.problems.some(({ cause }) => cause === 'paused')
     this.rises = !isHeld && this.lag > this.#lagAtStep ? this.rises + 1 : 0
+    if (this.partition !== null) {
+      const change = isHeld || this.#lagAtStep === NEVER ? 0 : this.lag - this.#lagAtStep
+      this.lagChanges = [change, ...this.lagChanges.slice(0, -1)]
+    }
     this.#lagAtStep = this.lag
+  }
+
+  /** Whether the next step changes its figures even if nothing happens. */
+  get isMoving(): boolean {
+    return (
+      this.rises > 0 || (this.group.deliveries?.stepRate ?? 0) > 0 || this.lagChanges.some(Boolean)
+    )
+  }
+
+  /** Whether a consumer holds a lease, or was seen within the threshold. */
+  isAttended(now: Ms, stuckAfter: Ms): boolean {
+    return hasLeases(this.group) || this.survey.seenAt + stuckAfter > now
   }
 }

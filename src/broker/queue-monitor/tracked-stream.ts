@@ -14,6 +14,7 @@ import type { Stream } from '../../machine/stream/stream.ts'
 import { bystandersOf } from './bystanders.ts'
 import { GroupVerdict } from './group-problems.ts'
 import { LongJobs } from './long-jobs.ts'
+import { type Member, memberOf } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { type GroupSurvey, NEVER, surveyOf } from './survey.ts'
 import { TrackedGroup } from './tracked-group.ts'
@@ -60,6 +61,8 @@ function surveyAt({ group, surveyedAt }: TrackedGroup, now: Ms): Ms {
 export class TrackedStream {
   readonly key: string
   readonly stream: Stream
+  /** Null: it is no partition. */
+  readonly partition: Member | null
   /** The groups by name. A refresh replaces the array. */
   groups: readonly TrackedGroup[] = []
   /** The groups with findings. */
@@ -70,6 +73,8 @@ export class TrackedStream {
   constructor(key: string, stream: Stream) {
     this.key = key
     this.stream = stream
+    const member = memberOf({ key, value: stream })
+    this.partition = member?.rest === '' ? member : null
   }
 
   find(name: string): TrackedGroup | undefined {
@@ -139,7 +144,7 @@ export class TrackedStream {
     const rows = new Map<Group, TrackedGroup>(known.map(row => [row.group, row]))
     return Array.from(
       groups,
-      ([name, group]) => rows.get(group) ?? new TrackedGroup(database, this.key, name, group),
+      ([name, group]) => rows.get(group) ?? new TrackedGroup(database, this, name, group),
     )
   }
 

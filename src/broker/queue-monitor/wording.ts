@@ -7,7 +7,8 @@ import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { type GroupCause, type GroupProblem, isStuck } from './group-problems.ts'
 import type { HungHandler } from './queues.ts'
-import type { Finding } from './reports.ts'
+import { CAUSES, type Finding } from './reports.ts'
+import { FLAG, NAME, orNull, recordOf, type ShapeValue, TEXT, WHOLE, word } from './shape.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 
 /** Characters of a name in a sentence. */
@@ -15,71 +16,84 @@ const NAME_MAX = 48
 /** Enough bytes for that, and to see that there are more. */
 const NAME_BYTES_MAX = 4 * (NAME_MAX + 2)
 
-type Case = {
-  readonly row: TrackedGroup
-  readonly count: number
+/** All that the words for a problem need, so that the node which adds up partitions can write them. */
+export const FACTS = recordOf({
+  cause: word<GroupCause>(),
+  count: WHOLE,
+  consumer: orNull(NAME),
+  entryId: orNull(TEXT),
+  /** How long the entries have waited. */
+  waitedMs: WHOLE,
+  /** How long the consumer has been silent; null: it is not known. */
+  silentMs: orNull(WHOLE),
+  /** What is left of a pause; null: it has no end. */
+  pauseMs: orNull(WHOLE),
+  /** The highest delivery count; null: a consumer has rejected the entry. */
+  deliveries: orNull(WHOLE),
+  hasLease: FLAG,
+  hasLimit: FLAG,
+  hasConsumers: FLAG,
+})
+export type Facts = ShapeValue<typeof FACTS>
+
+type Case = Facts & {
   readonly who: string
   readonly id: string
-  /** How long the entries have waited. */
   readonly waited: string
-  /** How long the consumer has been silent; null: it is not known. */
   readonly silent: string | null
-  readonly now: Ms
 }
 
 function waiting(count: number): string {
   return counted(count, 'entry is waiting', 'entries are waiting')
 }
 
-function fateOf(deliveries: number): string {
-  // XNACK FATAL in a plain group sets the largest count.
-  if (deliveries >= DELIVERIES_MAX) return 'was rejected by a consumer'
+function fateOf(deliveries: number | null): string {
+  if (deliveries === null) return 'was rejected by a consumer'
   return `was delivered ${counted(deliveries, 'time', 'times')} and never acknowledged`
 }
 
-function leaseAdvice({ group }: TrackedGroup): string {
-  return (group.management?.settings.lease ?? 0) > 0
+function leaseAdvice(hasLease: boolean): string {
+  return hasLease
     ? 'Its lease has expired: check that the dead-letter key of the group is a stream, and that memory is not full.'
     : 'With a lease on the group, the broker does this automatically.'
 }
 
-function limitAdvice({ group }: TrackedGroup): string {
-  const { lease = 0, maxDeliveries = 0 } = group.management?.settings ?? {}
-  if (maxDeliveries > 0)
+function limitAdvice(hasLease: boolean, hasLimit: boolean): string {
+  if (hasLimit)
     return 'The delivery limit applies only when a lease expires or a consumer reports a failure, not while consumers claim or read the entry again.'
-  return lease > 0
+  return hasLease
     ? 'With a delivery limit on the group, the broker makes such entries dead letters automatically.'
     : 'A lease and a delivery limit on the group do this automatically, provided that the lease expires before a consumer takes the entry again.'
 }
 
 const WORDS: Readonly<Record<GroupCause, (of: Case) => readonly [text: string, advice: string]>> = {
-  'silent-consumer': ({ row, count, who, id, waited, silent }) => [
+  'silent-consumer': ({ hasLease, count, who, id, waited, silent }) => [
     silent === null
       ? `${waiting(count)} for ${who}, which has not answered for ${waited}`
       : `${waiting(count)} for ${who}, which was last seen ${silent} ago`,
-    `Restart ${who}, or nack its entries so that other consumers receive them. ${leaseAdvice(row)} If the next consumer dies too, entry ${id} may be the cause: reject it.`,
+    `Restart ${who}, or nack its entries so that other consumers receive them. ${leaseAdvice(hasLease)} If the next consumer dies too, entry ${id} may be the cause: reject it.`,
   ],
-  'poison-entry': ({ row, count, id }) => [
-    `Entry ${id} ${fateOf(row.survey.maxDeliveries)}${
+  'poison-entry': ({ hasLease, hasLimit, deliveries, count, id }) => [
+    `Entry ${id} ${fateOf(deliveries)}${
       count === 1 ? '' : `; ${counted(count - 1, 'more entry keeps', 'more entries keep')} failing`
     }`,
     `Check the entry and the log of its consumer. Fix the consumer, or reject the entry to make it a dead letter. ${
       count === 1
-        ? limitAdvice(row)
+        ? limitAdvice(hasLease, hasLimit)
         : 'Start with this one: others may fail only because they are read together with it.'
     }`,
   ],
-  unacknowledged: ({ row, count, who, waited }) => [
+  unacknowledged: ({ hasLease, count, who, waited }) => [
     `${who} is alive, but has not acknowledged ${counted(count, 'entry', 'entries')} for up to ${waited}`,
-    `Check that ${who} acknowledges what it has finished. If it has lost the entries, nack them so that they are redelivered. ${leaseAdvice(row)}`,
+    `Check that ${who} acknowledges what it has finished. If it has lost the entries, nack them so that they are redelivered. ${leaseAdvice(hasLease)}`,
   ],
   'given-back': ({ count, waited }) => [
     `${counted(count, 'entry was', 'entries were')} nacked at least ${waited} ago, and no consumer claims ${count === 1 ? 'it' : 'them'}`,
     'Ordinary reads of a group without settings skip such entries. Give the group a setting, such as a lease, or claim the entries for a consumer.',
   ],
-  'no-consumer': ({ row, count, silent }) => [
+  'no-consumer': ({ hasConsumers, count, silent }) => [
     silent === null
-      ? `${waiting(count)}, and ${row.group.consumerCount === 0 ? 'the group has no consumer' : 'no consumer is reading'}`
+      ? `${waiting(count)}, and ${hasConsumers ? 'no consumer is reading' : 'the group has no consumer'}`
       : `${waiting(count)}, and no consumer has read for ${silent}`,
     'Start a consumer for this group, or delete the group if nobody needs it.',
   ],
@@ -99,9 +113,8 @@ const WORDS: Readonly<Record<GroupCause, (of: Case) => readonly [text: string, a
       ? 'Read its reason and fix the cause. Then redrive the dead letter, or delete it.'
       : 'Read their reasons and fix the cause. Then redrive the dead letters, or delete them.',
   ],
-  paused: ({ row, count, now }) => {
-    const until = row.group.management?.pausedUntil ?? now
-    const left = until === FOR_EVER ? '' : ` for another ${spellAge(until - now)}`
+  paused: ({ count, pauseMs }) => {
+    const left = pauseMs === null ? '' : ` for another ${spellAge(pauseMs)}`
     return [
       `The group is paused${left}${count === 0 ? '' : `, and ${waiting(count)}`}`,
       'Resume the group when you are ready.',
@@ -109,21 +122,65 @@ const WORDS: Readonly<Record<GroupCause, (of: Case) => readonly [text: string, a
   },
 }
 
-export function findingOf(row: TrackedGroup, problem: GroupProblem, now: Ms): Finding {
+export function factsOf(
+  { group, survey }: TrackedGroup,
+  problem: Omit<GroupProblem, 'rank'>,
+  now: Ms,
+): Facts {
   const { cause, count, consumer = null, since = now, seenAt = now } = problem
-  const entryId = problem.id === undefined ? null : formatId(problem.id)
+  const { settings, pausedUntil = now } = group.management ?? {}
+  return {
+    ...{ cause, count, consumer },
+    entryId: problem.id === undefined ? null : formatId(problem.id),
+    waitedMs: now - since,
+    silentMs: Number.isFinite(seenAt) ? now - seenAt : null,
+    pauseMs: pausedUntil === FOR_EVER ? null : Math.max(0, pausedUntil - now),
+    // XNACK FATAL in a plain group sets the largest count.
+    deliveries: survey.maxDeliveries >= DELIVERIES_MAX ? null : survey.maxDeliveries,
+    hasLease: (settings?.lease ?? 0) > 0,
+    hasLimit: (settings?.maxDeliveries ?? 0) > 0,
+    hasConsumers: group.consumerCount > 0,
+  }
+}
+
+export function findingFrom(key: string, group: string, facts: Facts): Finding {
+  const { cause, count, consumer, entryId, waitedMs, silentMs } = facts
   const [text, advice] = WORDS[cause]({
-    ...{ row, count, now },
+    ...facts,
     who: spellName(Buffer.from((consumer ?? '').slice(0, NAME_BYTES_MAX), 'latin1'), NAME_MAX),
     id: entryId ?? '',
-    waited: spellAge(now - since),
-    silent: Number.isFinite(seenAt) ? spellAge(now - seenAt) : null,
+    waited: spellAge(waitedMs),
+    silent: silentMs === null ? null : spellAge(silentMs),
   })
-  const severity = isStuck(problem) ? 'stuck' : 'warning'
-  return { key: row.key, group: row.name, severity, cause, text, advice, consumer, entryId, count }
+  const severity = isStuck({ rank: CAUSES.indexOf(cause) }) ? 'stuck' : 'warning'
+  return { key, group, severity, cause, text, advice, consumer, entryId, count }
+}
+
+export function findingOf(row: TrackedGroup, problem: GroupProblem, now: Ms): Finding {
+  return findingFrom(row.key, row.name, factsOf(row, problem, now))
 }
 
 type Words = Pick<Finding, 'text' | 'advice'>
+
+export function hotWords(of: 'lag' | 'writes', index: number, own: number, all: number): Words {
+  const share = `${Math.round((100 * own) / all)}%`
+  return {
+    text: `Partition ${index} is hot: ${
+      of === 'lag'
+        ? `${waiting(own)} in it, ${share} of the lag`
+        : `it gets ${counted(Math.round(own), 'job', 'jobs')} a second, ${share} of the queue's`
+    }`,
+    advice:
+      'Look at its jobs for a frequent or slow order key, and use finer keys. Jobs with one key share a partition and run one at a time, so more workers or nodes do not help them.',
+  }
+}
+
+export function missingWords(missing: number, count: number): Words {
+  return {
+    text: `The figures leave out ${missing} of ${count} partitions, which did not answer`,
+    advice: 'Check the health of the nodes and shards. The other partitions are still served.',
+  }
+}
 
 export function noWorkerWords(count: number, waited: Ms): Words {
   return {

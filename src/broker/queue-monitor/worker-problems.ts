@@ -1,11 +1,15 @@
 // The problems that no survey of a group shows: a queue that has no group, and a handler that ignores its cancellation.
 
 import { getOrMake } from '../../base/get-or-make.ts'
+import { partitionOfKey } from '../../base/partitions.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { latin1Of } from '../jobs/settings.ts'
+import { isFolded } from './partition-keys.ts'
 import type { HungHandler } from './queues.ts'
 import type { PartContext } from './report.ts'
 import type { Finding } from './reports.ts'
+import { listOf, NAME, recordOf, type ShapeValue, WHOLE } from './shape.ts'
+import type { ShareKind, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { noWorkerWords, overrunWords } from './wording.ts'
 
@@ -16,8 +20,36 @@ const CASE_UNITS = 20
 /** @returns whether the slice is spent */
 type Offer = (finding: Finding) => boolean
 
-/** @returns their number */
-export function* findUnworked(partContext: PartContext, offer: Offer): Sliced<number> {
+const UNWORKED = recordOf({ key: NAME, count: WHOLE, waitedMs: WHOLE })
+type Unworked = ShapeValue<typeof UNWORKED>
+export const UNWORKED_SHARES = listOf(UNWORKED)
+
+export const UNWORKED_KIND: ShareKind<Unworked> = {
+  idOf: ({ key }) => key,
+  add: (a, b) => ({
+    key: a.key,
+    count: a.count + b.count,
+    waitedMs: Math.max(a.waitedMs, b.waitedMs),
+  }),
+}
+
+export function noWorker({ key, count, waitedMs }: Unworked): Finding {
+  const names = { key, group: WORKERS, consumer: null, entryId: null }
+  return {
+    ...names,
+    ...noWorkerWords(count, waitedMs),
+    count,
+    severity: 'warning',
+    cause: 'no-worker',
+  }
+}
+
+/** Partitions go to `shares`. @returns the number of the others */
+export function* findUnworked(
+  partContext: PartContext,
+  offer: Offer,
+  shares: Shares<Unworked>,
+): Sliced<number> {
   const { trackers, visibility, slicer, now, context } = partContext
   let found = 0
   for (const { unworked } of trackers)
@@ -25,11 +57,14 @@ export function* findUnworked(partContext: PartContext, offer: Offer): Sliced<nu
       if (slicer.spend(CASE_UNITS + visibility.cost(key))) yield
       const waiting = unworked.waitingAt(key, now, context.settings.stuckAfter)
       if (waiting === null || !visibility.sees(key)) continue
+      const jobs = { key, count: waiting.count, waitedMs: now - waiting.since }
+      const partition = partitionOfKey(key)
+      if (partition?.rest === '' && isFolded(partition, visibility)) {
+        shares.add({ ...jobs, key: partition.queue })
+        continue
+      }
       found += 1
-      const { count, since } = waiting
-      const names = { key, group: WORKERS, consumer: null, entryId: null }
-      const words = noWorkerWords(count, now - since)
-      if (offer({ ...names, ...words, count, severity: 'warning', cause: 'no-worker' })) yield
+      if (offer(noWorker(jobs))) yield
     }
   return found
 }
