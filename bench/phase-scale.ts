@@ -41,6 +41,8 @@ type Nodes = {
   /** The processes of each. */
   readonly pids: readonly (readonly number[])[]
   readonly warmUpSeconds: number
+  /** Waits until each leads its shard. A node that was slow during the warm-up has handed it over. */
+  awaitHome?(): Promise<void>
   /** In the order of `COUNTERS`. */
   counters(): Promise<number[]>
 }
@@ -112,7 +114,16 @@ function run(
         : await jobLoad(addresses, row === 'plain' ? 0 : PARTITIONS_MAX, scale.inFlight)
     const warmUpSeconds = scale.warmUpSeconds * size
     tell(
-      await throttled(context, { pids, warmUpSeconds, counters: () => countersOf(cluster) }, load),
+      await throttled(
+        context,
+        {
+          pids,
+          warmUpSeconds,
+          awaitHome: () => cluster.awaitHome(),
+          counters: () => countersOf(cluster),
+        },
+        load,
+      ),
     )
   })
 }
@@ -148,6 +159,7 @@ async function throttled(context: Context, nodes: Nodes, load: Load): Promise<Re
   try {
     await pause(nodes.warmUpSeconds * 1_000)
     for (const pids of nodes.pids) quotas.push(new CpuQuota(pids, context.scale.percent))
+    await nodes.awaitHome?.()
     return await measure(context, nodes, load)
   } finally {
     for (const quota of quotas) quota.end()
