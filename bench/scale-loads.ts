@@ -37,7 +37,7 @@ export async function jobLoad(
   const add = (number: number): void => {
     open.add(number)
     const order = `key-${number % (places * KEYS_PER_PLACE)}`
-    queue.add({ ...DATA, number }, { order }).catch(error => {
+    queue.add({ ...DATA, number }, { order, deadlineMs: DRAIN_MS }).catch(error => {
       failure ??= error
     })
   }
