@@ -202,6 +202,14 @@ for (const [name, fault] of Object.entries({ kill, pause }))
     })
   })
 
+test('whoever makes a partition late leaves the settings of a worker alone', () => {
+  const site = new Parted('late', 1)
+  const settings = { leaseMs: 500, keepFinished: 9 }
+  site.worker({ settings })
+  assert.deepEqual(site.call('locate', { missing: site.keys[0] }), site.keys)
+  assert.partialDeepStrictEqual(site.call('describe').settings, settings)
+})
+
 test('a last attempt is alone in its worker', () => {
   const site = new Parted('alone', 4, { leaseMs: 400, maxDeliveries: 2, backoffMs: [0, 0] })
   const add = (i, data) => site.onKey(site.keys[i], `XADD KEY * data ${data}`)

@@ -2,14 +2,13 @@
 
 import { isError } from '../../machine/command.ts'
 import { fail } from '../../machine/replies/reply.ts'
-import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { beingDeleted } from '../../machine/stream/jobs/partition-list.ts'
 import { type Done, isWrongType, type JobCommands, onSuccess } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { isDeleting, Locator } from './locator.ts'
 import { namedIn, numberIn } from './replies.ts'
-import { setUp } from './set-up.ts'
+import { partitionSetUp, pinningSetUp, setUp } from './set-up.ts'
 import { merged, partitionedFault, type QueueSettings, settingsFault } from './settings.ts'
 
 export const queueDeleted = fail('ERR the partitioned queue was deleted')
@@ -29,20 +28,22 @@ function apply(
   given: QueueSettings,
   done: Done<null>,
 ): void {
-  const isPartition = layout.partitions > 0
-  const each = (key: string, end: Done<string>): void =>
-    commands.persist(
-      ['XJOB', 'DESCRIBE', key],
-      onSuccess(end, reply => {
-        const hasDefaults = numberIn(namedIn(reply).get('managed')) === 0
-        const settings = hasDefaults && isPartition ? layout.settings : given
-        setUp(
-          commands,
-          { key, isPartition, settings, group: WORKERS, pins: true, hasDefaults },
-          end,
-        )
-      }),
-    )
+  const pin = (key: string, isNew: boolean, end: Done<string>): void =>
+    setUp(commands, pinningSetUp(key, given, isNew), end)
+  const each = (key: string, end: Done<string>): void => {
+    if (layout.partitions > 0)
+      make(
+        commands,
+        layout,
+        key,
+        onSuccess(end, () => pin(key, false, end)),
+      )
+    else
+      commands.persist(
+        ['XJOB', 'DESCRIBE', key],
+        onSuccess(end, reply => pin(key, numberIn(namedIn(reply).get('managed')) === 0, end)),
+      )
+  }
   inAll(
     layout,
     each,
@@ -93,8 +94,7 @@ export function configure(
 }
 
 function make(commands: JobCommands, { settings }: Layout, key: string, done: Done<string>): void {
-  const plan = { key, settings, isPartition: true, group: WORKERS, pins: true, hasDefaults: true }
-  setUp(commands, plan, done)
+  setUp(commands, partitionSetUp(key, settings), done)
 }
 
 /**

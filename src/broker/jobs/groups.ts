@@ -9,7 +9,7 @@ import { store } from './configuring.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { numberIn } from './replies.ts'
-import { addGroup } from './set-up.ts'
+import { isBusyGroup, manageStep } from './set-up.ts'
 
 const noQueue = fail('ERR no such key: the queue or one of its partitions does not exist')
 
@@ -53,9 +53,10 @@ export function seek(
 ): void {
   const after = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
   const each = (key: string, end: Done<unknown>): void =>
-    addGroup(commands, key, group, [after], made => {
-      if (made === false) commands.persist(['XGROUP', 'SETID', key, group, after], end)
-      else end(isError(made) && isUnset(made) ? noQueue : made)
+    commands.persist(['XGROUP', 'CREATE', key, group, after], reply => {
+      if (isBusyGroup(reply)) commands.persist(['XGROUP', 'SETID', key, group, after], end)
+      else if (isError(reply)) end(isUnset(reply) ? noQueue : reply)
+      else commands.persist(manageStep(key, group), end)
     })
   inAll(
     layout,

@@ -122,7 +122,10 @@ export class JobService {
 
   configure(caller: JobCaller, request: ConfigureRequest, done: Done<null>): Cancel {
     const { queue, settings, partitions } = request
-    const fault = settingsFault(settings) ?? countFault(queue, partitions, this.#level)
+    const fault =
+      settingsFault(settings) ??
+      (settings.groups?.length ? levelFault(this.#level, PARTITIONS_LEVEL) : null) ??
+      countFault(queue, partitions, this.#level)
     return this.#call(caller, request, fault, done, (commands, end) =>
       configure(commands, request, end),
     )
@@ -167,7 +170,10 @@ export class JobService {
 
   seek(caller: JobCaller, request: OfGroup & { readonly time: Ms }, done: Done<null>): Cancel {
     const { group = '', time } = request
-    const fault = groupFault(group) ?? rangeFault('the time in Unix ms', time, 0, TIME_MAX)
+    const fault =
+      groupFault(group) ??
+      rangeFault('the time in Unix ms', time, 0, TIME_MAX) ??
+      levelFault(this.#level, PARTITIONS_LEVEL)
     return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
       seek(commands, layout, group, time, end),
     )

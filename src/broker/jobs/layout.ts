@@ -44,7 +44,7 @@ export class Layout {
     return entryIn(this.partitions === 0 ? null : index, entry)
   }
 
-  /** The reverse of `qualify`. A plain queue may turn out to have partitions, so it is asked for an entry that cannot exist. */
+  /** The reverse of `qualify`. A plain queue is asked for entry 0, since it may turn out to have partitions. */
   resolve(text: string): { index: number; entry: string } | ErrorReply {
     const { index, entry } = splitEntry(text)
     if (this.partitions === 0) return { index: 0, entry: index === null ? entry : '0' }

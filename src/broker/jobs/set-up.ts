@@ -1,6 +1,6 @@
 // The commands that give one stream the groups and settings of a queue.
 
-import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { JOB_FIELDS, WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Done, JobCommands, Word } from './commands.ts'
@@ -17,103 +17,122 @@ const GROUP_SETTINGS = [
 /** Each run of a worker is a new consumer, so the group must forget old ones. */
 const FIXED_DEFAULTS = ['ORDERBY', JOB_FIELDS.order, 'CONSUMERTTL', '3600000']
 
+type Key = string | Buffer
+
+/** Commands that are safe to repeat. */
 export type SetUp = {
-  readonly key: string | Buffer
-  readonly isPartition: boolean
-  readonly group: string
+  readonly key: Key
   readonly settings: QueueSettings
-  /** Whether the given settings stay when a worker starts without them. False: a worker starts. */
-  readonly pins: boolean
-  /** Whether the group's other settings get their defaults. */
-  readonly hasDefaults: boolean
+  readonly steps: readonly Word[][]
 }
 
-function groupWords(
-  { settings, pins, hasDefaults }: Pick<SetUp, 'settings' | 'pins' | 'hasDefaults'>,
-  isUpgraded: boolean,
-): string[] {
+/** Options of XGROUP CFGSET: for the given settings, and the defaults of the others. */
+function groupWords(settings: QueueSettings): { given: string[]; defaults: string[] } {
   const given = settings.paused === undefined ? [] : ['PAUSE', settings.paused ? '-1' : '0']
   const defaults = [...FIXED_DEFAULTS]
   for (const [name, option, usual] of GROUP_SETTINGS) {
     const words = settings[name] === undefined ? defaults : given
     for (const word of [option, settings[name] ?? usual].flat()) words.push(String(word))
   }
-  if (pins) given.unshift('PIN')
-  if (isUpgraded) defaults.unshift('DEFAULTS')
-  return hasDefaults ? [...given, ...defaults] : given
+  return { given, defaults }
 }
 
-/** The default deletes finished entries. Configure leaves it to workers, since a stream may have had another use. */
-function streamWords({ settings, pins, isPartition }: SetUp, isUpgraded: boolean): string[] {
+/** Options of XCFGSET. @param hasDefault without a given limit, finished entries are deleted */
+function streamWords(settings: QueueSettings, pins: boolean, hasDefault: boolean): string[] {
   const { keepFinished, timeoutMs, retentionMs } = settings
   const isGiven = (keepFinished ?? retentionMs) !== undefined
   const kept = keepFinished ?? (retentionMs ? NO_LIMIT : 0)
-  const words = pins && !isGiven && !isPartition ? [] : ['MAXLEN', String(kept), 'ACKED']
-  if (!isUpgraded) return words
+  const words = isGiven || hasDefault ? ['MAXLEN', String(kept), 'ACKED'] : []
   if (retentionMs !== undefined) words.push('MAXAGE', String(retentionMs || NO_LIMIT))
   if (timeoutMs !== undefined) words.push('JOBTIMEOUT', String(timeoutMs))
   if (pins || !isGiven) words.push(isGiven ? 'PIN' : 'DEFAULTS')
   return [...words, 'WITHDELETED']
 }
 
-/** Only `configure` makes a partition and its `workers`, so that no worker gets ahead of the other groups. */
-function creationOf({ key, group, isPartition, pins }: SetUp): Word[][] {
-  if (pins || !isPartition) return [['XGROUP', 'CREATE', key, group, '0', 'MKSTREAM']]
-  if (group === WORKERS) return []
-  return [
-    ['XGROUP', 'CFGSET', key, WORKERS, 'DEFAULTS'],
-    ['XGROUP', 'CREATE', key, group, '0'],
+/** Gives a further group the defaults of workers, unless it has settings. */
+export function manageStep(key: Key, group: string): Word[] {
+  return ['XGROUP', 'CFGSET', key, group, 'NX', ...groupWords({}).defaults]
+}
+
+/** Further groups come first, or the acks of `workers` would delete their jobs. */
+function groupSteps(key: Key, { groups = [] }: QueueSettings): Word[][] {
+  const create = (group: string): Word[] => ['XGROUP', 'CREATE', key, group, '0', 'MKSTREAM']
+  const further = groups.filter(group => group !== WORKERS)
+  return [...further.flatMap(group => [create(group), manageStep(key, group)]), create(WORKERS)]
+}
+
+/** A partition is complete once `workers` has settings. Whoever makes it after that changes nothing. */
+export function partitionSetUp(key: Key, settings: QueueSettings): SetUp {
+  const { given, defaults } = groupWords(settings)
+  const steps = [
+    ...groupSteps(key, settings),
+    ['XCFGSET', key, 'NX', ...streamWords(settings, true, true)],
+    ['XGROUP', 'CFGSET', key, WORKERS, 'NX', 'PIN', ...given, 'DEFAULTS', ...defaults],
   ]
+  return { key, settings, steps }
 }
 
-function faultIn(reply: Reply): ErrorReply | null {
-  return reply.kind === 'error' && !reply.text.startsWith('BUSYGROUP') ? reply : null
+/** Deleting finished entries is left to workers, since a stream may have had another use. */
+export function pinningSetUp(key: Key, settings: QueueSettings, isNew: boolean): SetUp {
+  const { given, defaults } = groupWords(settings)
+  const steps = [
+    ...groupSteps(key, settings),
+    [
+      'XGROUP',
+      'CFGSET',
+      key,
+      WORKERS,
+      'PIN',
+      ...given,
+      ...(isNew ? ['DEFAULTS', ...defaults] : []),
+    ],
+    ['XCFGSET', key, ...streamWords(settings, true, false)],
+  ]
+  return { key, settings, steps }
 }
 
-/** Creates a group with the defaults of workers. @param at the words after its name @param done false: it exists */
-export function addGroup(
-  commands: JobCommands,
-  key: Word,
+/** It fails in a partition that is not complete. `old` is a plain queue below JOBS_LEVEL. */
+export function workerSetUp(
+  key: Key,
   group: string,
-  at: readonly string[],
-  done: Done<boolean>,
-): void {
-  const defaults = groupWords({ settings: {}, pins: false, hasDefaults: true }, true)
-  commands.persist(['XGROUP', 'CREATE', key, group, ...at], reply => {
-    if (reply.kind === 'error') done(faultIn(reply) ?? false)
-    else
-      commands.persist(['XGROUP', 'CFGSET', key, group, ...defaults], set =>
-        done(faultIn(set) ?? true),
-      )
-  })
+  settings: QueueSettings,
+  kind: 'old' | 'plain' | 'partition',
+): SetUp {
+  const { given, defaults } = groupWords(settings)
+  const create = ['XGROUP', 'CREATE', key, group, '0']
+  const set = [
+    'XGROUP',
+    'CFGSET',
+    key,
+    group,
+    ...given,
+    ...(kind === 'old' ? [] : ['DEFAULTS']),
+    ...defaults,
+  ]
+  const retention =
+    kind === 'old'
+      ? ['MAXLEN', String(settings.keepFinished ?? 0), 'ACKED']
+      : streamWords(settings, false, true)
+  const steps: Word[][] = []
+  if (kind !== 'partition') steps.push([...create, 'MKSTREAM'], set)
+  else if (group === WORKERS) steps.push([...set, 'XX'])
+  else steps.push(['XGROUP', 'CFGSET', key, WORKERS, 'XX'], create, set)
+  return { key, settings, steps: [...steps, ['XCFGSET', key, ...retention]] }
+}
+
+export function isBusyGroup(reply: Reply): boolean {
+  return reply.kind === 'error' && reply.text.startsWith('BUSYGROUP')
 }
 
 /** @param done gets a warning, which may be empty */
 export function setUp(commands: JobCommands, plan: SetUp, done: Done<string>): void {
-  const { key, group, hasDefaults } = plan
-  const { isUpgraded } = commands
-  const isPartition = plan.isPartition && hasDefaults
   const step = ([words = [], ...rest]: readonly Word[][]): void =>
     commands.persist(words, reply => {
-      const fault = faultIn(reply)
-      if (fault !== null) done(fault)
+      if (reply.kind === 'error' && !isBusyGroup(reply)) done(reply)
       else if (rest.length > 0) step(rest)
       else done(numberIn(reply) > 0 ? noteDeletion(commands, plan) : '')
     })
-  // Further groups come first, or the acks of `workers` would delete their jobs.
-  const addGroups = ([next, ...rest]: readonly string[]): void => {
-    if (next !== undefined)
-      addGroup(commands, key, next, ['0', 'MKSTREAM'], made =>
-        typeof made === 'boolean' ? addGroups(rest) : done(made),
-      )
-    else
-      step([
-        ...creationOf(plan),
-        ['XGROUP', 'CFGSET', key, group, ...groupWords(plan, isUpgraded)],
-        ['XCFGSET', key, ...streamWords({ ...plan, isPartition }, isUpgraded)],
-      ])
-  }
-  addGroups(plan.settings.groups?.filter(name => name !== WORKERS) ?? [])
+  step(plan.steps)
 }
 
 function noteDeletion({ ports, caller }: JobCommands, { key, settings }: SetUp): string {

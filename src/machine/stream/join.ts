@@ -3,6 +3,7 @@
 //
 // The old blocks go in front, and each group goes back to its old position. So a backlog costs nothing for each entry.
 
+import { PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { NO_DEBT } from './delivery/delivery-rate.ts'
 import { deliveryOf } from './delivery/due-entries.ts'
@@ -147,7 +148,10 @@ export class Join {
     queue.timeout ||= former.timeout
     const { retention } = deliveryOf(live)
     if (isLost('maxLength') && retention.policy === 'acked' && old.delivery !== null) {
-      deliveryOf(live).retention = { ...retention, maxLength: old.delivery.retention.maxLength }
+      const kept = old.delivery.retention
+      const { maxAge } =
+        this.#step.at.level < PARTITIONS_LEVEL || retention.maxAge > 0 ? retention : kept
+      deliveryOf(live).retention = { ...retention, maxLength: kept.maxLength, maxAge }
       queue.pin('maxLength')
     }
     const management = live.groups.get(WORKERS)?.management

@@ -86,17 +86,18 @@ export const PARTITIONED: Cases = {
       })
   },
 
-  'each deletion of a partitioned queue is undone': (_, rig) =>
+  'each deletion of a partitioned queue is undone, and its settings return': (_, rig) =>
     withClient(rig, async client => {
       await rig.backUp()
       const [a, b] = [await filled(client, 'ä [1]'), await filled(client, 'b')]
+      const { settings } = await a.describe()
       await a.delete()
       await Promise.all(upTo(8).flatMap(n => [a.add(n), b.add(n)]))
       await Promise.all([a.delete(), b.delete()])
       await undo(rig, '--command', 'UNLINK')
       for (const queue of [a, b]) {
         const now = await queue.describe()
-        assert.deepEqual([now.counts.waiting, now.settings?.groups], [JOBS + 8, ['search']])
+        assert.deepEqual([now.counts.waiting, now.settings], [JOBS + 8, settings])
       }
     }),
 
@@ -231,6 +232,7 @@ export const PARTITIONED: Cases = {
       }
       const source = await filled(client)
       await source.configure({ paused: false })
+      const { settings } = await source.describe()
       await rig.lines('SET orders:other 1')
       const words = ['export', '--lossy', '--out', file]
       assert.match(
@@ -241,13 +243,12 @@ export const PARTITIONED: Cases = {
       await run(plain, 'migrate', 'import', file)
       await withClient(plain, async other => {
         const queue = other.queue<number>('orders')
-        await queue.configure({})
         await queue.add(JOBS)
         const done: number[] = []
         queue.work(({ data }) => void done.push(data))
         await until(() => done.length > JOBS, 'all jobs are done', WITHIN_MS)
         assert.deepEqual(sorted(done), upTo(JOBS + 1))
-        assert.equal((await queue.describe()).settings?.retentionMs, DAY_MS)
+        assert.deepEqual((await queue.describe()).settings, settings)
       })
       await rig.empty()
       await run(rig, 'migrate', 'import', file, '--skip-keys', 'orders')

@@ -18,7 +18,7 @@ import {
   type Word,
 } from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
-import { setUp } from '../set-up.ts'
+import { setUp, workerSetUp } from '../set-up.ts'
 import { type Backlog, type BacklogReader, type Backlogs, POLL_MS } from './backlog.ts'
 import type { QueueLink } from './link.ts'
 
@@ -197,7 +197,8 @@ export class Feed implements BacklogReader {
     const { key } = link
     const { commands, open } = link.host
     const isPartition = link.partition !== null
-    const plan = { ...open, key, isPartition, pins: false, hasDefaults: true }
+    const kind = isPartition ? 'partition' : commands.isUpgraded ? 'plain' : 'old'
+    const plan = workerSetUp(key, open.group, open.settings, kind)
     const take = this.#begin<string>(warning => {
       if (warning !== '') link.warn(warning)
       this.phase = 'replay'

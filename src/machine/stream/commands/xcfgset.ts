@@ -1,7 +1,13 @@
 // XCFGSET and XIDMPRECORD: the settings of a stream, and records of its idempotent producers.
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
+import {
+  DELIVERY_LEVEL,
+  FIRST_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+  PARTITIONS_LEVEL,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -34,6 +40,7 @@ import {
 import { forecastChange, forecastIds } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
+import { WORKERS } from '../jobs/format.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID } from '../stream-id.ts'
@@ -56,7 +63,7 @@ const LIMITS = [
 ] as const
 
 /** With DEFAULTS, a pinned MAXLEN keeps the whole retention. WITHDELETED returns how many entries went at once. */
-const QUEUE_FLAGS = ['PIN', 'DEFAULTS', 'WITHDELETED'] as const
+const QUEUE_FLAGS = ['PIN', 'DEFAULTS', 'WITHDELETED', 'NX'] as const
 
 /** null or absent: unchanged. */
 type Settings = {
@@ -110,9 +117,14 @@ function parseRetention(argv: Argv, i: number, settings: Settings): number | Err
 }
 
 /** Parses an option for queues of jobs, like `parseRetention`. */
-function parseOfQueue(argv: Argv, i: number, settings: Settings): number | ErrorReply | null {
+function parseOfQueue(
+  argv: Argv,
+  i: number,
+  settings: Settings,
+  level: Level,
+): number | ErrorReply | null {
   const flag = QUEUE_FLAGS.find(name => argv.is(i, name))
-  if (flag !== undefined) {
+  if (flag !== undefined && (flag !== 'NX' || level >= PARTITIONS_LEVEL)) {
     settings.flags.add(flag)
     return i + 1
   }
@@ -136,7 +148,7 @@ function parseSettings(argv: Argv, level: Level): Settings | ErrorReply {
   }
   for (let i = 2; i < argv.count; ) {
     const next =
-      (level >= JOBS_LEVEL ? parseOfQueue(argv, i, settings) : null) ??
+      (level >= JOBS_LEVEL ? parseOfQueue(argv, i, settings, level) : null) ??
       (level >= DELIVERY_LEVEL ? parseRetention(argv, i, settings) : null) ??
       parseIdempotence(argv, i, settings)
     if (isError(next)) return next
@@ -172,6 +184,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const settings = parseSettings(argv, at.level)
   if (isError(settings)) return settings
   const { flags, timeout } = settings
+  if (flags.has('NX') && stream.groups.get(WORKERS)?.management) return OK
   const { length } = stream
   if (hasRetention(settings) && !(flags.has('DEFAULTS') && stream.queue?.isPinned('maxLength'))) {
     const retention = retentionOf(stream, key, settings.retention, at.now)
@@ -199,13 +212,14 @@ export const xcfgset = command('xcfgset', {
   parse: asIs,
   forecast: forecastChange,
   level(argv) {
-    const settings = parseSettings(argv, JOBS_LEVEL)
+    const settings = parseSettings(argv, PARTITIONS_LEVEL)
+    if (!isError(settings) && settings.flags.has('NX')) return PARTITIONS_LEVEL
     if (!isError(settings) && (settings.timeout !== null || settings.flags.size > 0))
       return JOBS_LEVEL
     return hasRetention(settings) ? DELIVERY_LEVEL : FIRST_LEVEL
   },
   moreKeys(argv) {
-    const settings = parseSettings(argv, JOBS_LEVEL)
+    const settings = parseSettings(argv, PARTITIONS_LEVEL)
     return isError(settings) || settings.deadLetterAt === 0 ? [] : [settings.deadLetterAt]
   },
   apply: applyXcfgset,

@@ -1,7 +1,13 @@
 // XGROUP CFGSET and XGROUP REDRIVE (docs/delivery.md).
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, JOBS_LEVEL, LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
+import {
+  DELIVERY_LEVEL,
+  JOBS_LEVEL,
+  LATE_ORDER_LEVEL,
+  type Level,
+  PARTITIONS_LEVEL,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
@@ -41,6 +47,7 @@ const REDRIVE_COUNT_DEFAULT = 100
 /** An error repeats so much of an unknown word. */
 const ECHO_MAX = 128
 
+const notManaged = fail('ERR XX needs a group with settings')
 const orderInUse = fail('ERR ORDERBY can only change while nothing is pending')
 const nameTooLong = fail(
   `ERR the name of a group with settings has at most ${limits.keyBytesMax} bytes`,
@@ -65,6 +72,8 @@ const OPTIONS: ReadonlyMap<string, readonly (keyof GroupSettings | 'pause')[]> =
   ['HISTORY', ['history']],
   ['PIN', []],
   ['DEFAULTS', []],
+  ['NX', []],
+  ['XX', []],
 ])
 const UNMARKED_OPTIONS = new Map([...OPTIONS].filter(([, names]) => names.length > 0))
 
@@ -78,6 +87,8 @@ type Change = {
   deadLetterAt: number
   /** The settings after the word PIN, and those after DEFAULTS, which yield to pinned ones. */
   readonly marked: Map<string, 'PIN' | 'DEFAULTS'>
+  /** The options. With NX a group that has settings stays as it is, and with XX it must have some. */
+  readonly seen: Set<string>
   level: Level
 }
 
@@ -114,10 +125,11 @@ function parseChange(argv: Argv, options = OPTIONS): Change | ErrorReply {
     pause: null,
     deadLetterAt: 0,
     marked: new Map(),
+    seen: new Set(),
     level: DELIVERY_LEVEL,
   }
   let mark: 'PIN' | 'DEFAULTS' | null = null
-  const seen = new Set<string>()
+  const { seen } = change
   for (let i = resets ? FIRST_OPTION + 1 : FIRST_OPTION; i < argv.count; ) {
     const option = argv.length(i) > ECHO_MAX ? '' : argv.upper(i)
     const names = options.get(option)
@@ -136,6 +148,7 @@ function parseChange(argv: Argv, options = OPTIONS): Change | ErrorReply {
     }
     i += 1 + names.length
   }
+  if (seen.has('NX') || seen.has('XX')) change.level = PARTITIONS_LEVEL
   // Values that belong together are always given together.
   const conflict = conflictOf({ ...DEFAULT_SETTINGS, ...change.given })
   return conflict === null ? change : fail(`ERR ${conflict}`)
@@ -230,9 +243,15 @@ function notePins({ stream, group }: FoundGroup, { marked, resets }: Change): vo
 
 function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   if (at.level < change.level) return notUpgraded
-  const { argv, resets, given } = change
-  const found = locatedGroup(state, argv)
+  const found = locatedGroup(state, change.argv)
   if (isError(found)) return found
+  if (found.group.management === null && change.seen.has('XX')) return notManaged
+  if (found.group.management !== null && change.seen.has('NX')) return OK
+  return applyTo(state, found, change, at)
+}
+
+function applyTo(state: Keyspace, found: FoundGroup, change: Change, at: ApplyContext): Reply {
+  const { argv, resets, given } = change
   const { stream, group } = found
   const key = argv.latin1(2)
   const name = argv.latin1(3)
