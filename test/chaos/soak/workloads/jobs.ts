@@ -1,7 +1,8 @@
 // Queues of the TypeScript client, with delays, IDs, ordered jobs and handlers that fail. Each job must be stored once,
-// and done at least once. Each wait must end with what the handler did.
+// and done at least once. Each wait must end with what the handler did. A partitioned queue must keep the order of each key.
 
 import assert from 'node:assert/strict'
+import { partitionKeysOf } from '../../../../src/base/partitions.ts'
 import { type Client, UnrecoverableError } from '../../../../src/client/index.ts'
 import type { Prng } from '../../../sim/prng.ts'
 import { fieldOf } from '../../connection.ts'
@@ -9,6 +10,8 @@ import { askFor } from '../../long-stream.ts'
 import { PATIENCE_MS, type Stage, WRITE_MS } from '../stage.ts'
 import type { Workload } from '../workload.ts'
 
+const PARTITIONS = 8
+const ORDER_KEYS = 13
 const WORK = {
   concurrency: 4,
   leaseMs: 3_000,
@@ -54,6 +57,49 @@ function startQueue(stage: Stage, producer: Client, consumer: Client, name: stri
   }
 }
 
+function startPartitioned(stage: Stage, producer: Client, consumer: Client, name: string) {
+  const queue = producer.queue<number>(name, { partitions: PARTITIONS })
+  /** As in `startQueue`. */
+  const open = new Map<number, number>()
+  const early: number[] = []
+  let added = 0
+  const worker = consumer
+    .queue<number>(name, { partitions: PARTITIONS })
+    .work(async ({ data, delivery }) => {
+      if (open.has(data - ORDER_KEYS)) early.push(data)
+      if (data % 10 === 0 && delivery === 1) throw new Error('the first attempt fails')
+      open.delete(data)
+    }, WORK)
+  void stage.watch(`the worker of ${name}`, worker.done)
+  const checkOrder = (): void => assert.deepEqual(early, [], `jobs of ${name} ran out of order`)
+  stage.repeat(`adding to ${name}`, { restMs: 400, limitMs: WRITE_MS }, async () => {
+    checkOrder()
+    // The last jobs have the keys of the first.
+    const batch = Array.from({ length: ORDER_KEYS + 3 }, (_, i) => added + i)
+    added += batch.length
+    for (const job of batch) open.set(job, performance.now())
+    const [job, since] = open.entries().next().value ?? assert.fail()
+    assert.ok(performance.now() - since < PATIENCE_MS, `job ${job} was never done`)
+    await Promise.all(batch.map(each => queue.add(each, { order: `${each % ORDER_KEYS}` })))
+  })
+  return async (): Promise<string> => {
+    const sum = async (field: string): Promise<number> => {
+      let total = 0
+      for (const key of partitionKeysOf(name, PARTITIONS))
+        total += Number(fieldOf(await askFor(stage.cluster, key, 'XINFO', 'STREAM', key), field))
+      return total
+    }
+    await stage.until(
+      async () => open.size === 0 && (await sum('length')) === 0,
+      `all jobs of ${name} are done`,
+    )
+    await worker.close()
+    checkOrder()
+    assert.equal(await sum('entries-added'), added, `${name} stored other than ${added} jobs`)
+    return `${added} in the partitions of ${name}`
+  }
+}
+
 /** Removes each job after its end, so that no record expires after the last check. */
 function startWaits(stage: Stage, producer: Client, consumer: Client, name: string) {
   const queue = producer.queue<number>(name)
@@ -91,5 +137,7 @@ export const jobs: Workload = async (stage, { fixed, moving }, random) => {
     startQueue(stage, producer, consumer, `${tag}jobs`, random.fork(tag)),
   )
   checks.push(startWaits(stage, producer, consumer, `${moving}results`))
+  // With this name the list and the first partition are in the slot that moves.
+  checks.push(startPartitioned(stage, producer, consumer, moving.slice(1, -1)))
   return async () => (await Promise.all(checks.map(check => check()))).join('; ')
 }
