@@ -218,3 +218,14 @@ test('a node with more groups than fit into a report is missing in it', () => {
   assert.equal(rig.queues().missing.length, 1)
   assert.deepEqual(rig.queues('MATCH r').missing, [])
 })
+
+test('an idle worker causes no finding, and jobs behind one order key make their partition hot', () => {
+  const rig = new PartitionRig()
+  const heartbeat = rig.work()
+  rig.pass(60, heartbeat)
+  assert.deepEqual([rig.causes(), rig.groups('q')[0]?.consumers], [[], 1])
+  rig.add([0, 0, 0, 201], 'order k')
+  rig.pass(1, heartbeat)
+  rig.run(`XREADGROUP GROUP workers other STREAMS ${KEYS[3]} >`)
+  assert.deepEqual(rig.causes(), ['hot-partition 200'])
+})
