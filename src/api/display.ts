@@ -33,6 +33,18 @@ export function stateText<State extends string>(
   return state === 'flowing' && deliveryRate === 0 ? 'waiting' : state
 }
 
+/** How many partitions the figures of a row cover; null: it has none. */
+export function partitionsText(row: {
+  readonly partitions?: number | undefined
+  readonly missingPartitions?: number | undefined
+}): string | null {
+  const { partitions, missingPartitions } = row
+  if (!partitions) return null
+  return missingPartitions
+    ? `only ${partitions - missingPartitions} of ${partitions}`
+    : `${partitions}`
+}
+
 /** How long the running or the final attempt of a job has taken; null: unknown. */
 export function runningMsOf(startedAt: number | null, endedAt: number | null): number | null {
   return startedAt ? Math.max(0, (endedAt || Date.now()) - startedAt) : null

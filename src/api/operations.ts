@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import type { OperationId } from './routes.ts'
 import * as cluster from './schemas/cluster.ts'
-import { Bytes, Count, EntryId, Failure, Missing, NodeName, pageSize } from './schemas/common.ts'
+import { Bytes, Count, EntryName, Failure, Missing, NodeName, pageSize } from './schemas/common.ts'
 import * as groups from './schemas/groups.ts'
 import * as jobs from './schemas/jobs.ts'
 import * as nodes from './schemas/nodes.ts'
@@ -27,7 +27,7 @@ export type Operation = {
 )
 
 const key = z.object({ key: Bytes })
-const entry = key.extend({ id: EntryId })
+const entry = key.extend({ id: EntryName })
 const group = key.extend({ group: Bytes })
 const job = key.extend({ job: Bytes })
 const node = z.object({ node: NodeName })
@@ -90,8 +90,9 @@ export const OPERATIONS = {
     response: Outcome,
   },
 
-  getJobQueue: { params: key, response: jobs.JobQueue },
-  configureJobQueue: { params: key, body: jobs.QueueSettings.partial(), response: Empty },
+  getJobQueue: { params: key, query: jobs.QueueQuery, response: jobs.JobQueue },
+  configureJobQueue: { params: key, body: jobs.QueueChange, response: Empty },
+  deleteJobQueue: { params: key, response: Deleted },
   listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },
   addJobs: { params: key, body: jobs.NewJobs, response: jobs.AddedJobs },
   getJob: { params: job, query: jobs.JobQuery, response: jobs.Job },

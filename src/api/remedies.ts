@@ -5,6 +5,7 @@
 // entries, as before. No remedy loses an entry, wherever it is interrupted, and each can be repeated.
 
 import { nameText } from './display.ts'
+import { onParts, type Part, type Parts, sumOf } from './parts.ts'
 import type { Outcome } from './schemas/groups.ts'
 import { type Arg, bufferOf, fieldsOf, listOf, numberOf, type Run, textOf } from './value.ts'
 
@@ -41,8 +42,87 @@ type Progress = Pick<Outcome, 'done' | 'remaining'>
 
 const NOTHING: Progress = { done: 0, remaining: 0 }
 
-/** The methods reject with what `run` rejects with, or with RemedyRefused. */
+/** What a remedy has done to one stream. `say` words the progress in all partitions. */
+type Result = Omit<Outcome, 'text'> & { readonly say: (total: Progress) => string }
+type Ids = { readonly ids: readonly string[] }
+
+const NOT_PENDING = result(NOTHING, false, () => 'No such entry is pending.')
+
+/** For a stream or a partitioned queue. The methods reject as `run` does, or with RemedyRefused or PartsRefused. */
 export class Remedies {
+  readonly #run: Run
+  readonly #key: Arg
+  readonly #in: (part: Part) => StreamRemedies
+
+  constructor(run: Run, key: Arg, group: Arg) {
+    this.#run = run
+    this.#key = key
+    this.#in = part => new StreamRemedies(run, part.key, group)
+  }
+
+  /** Gives pending entries back: the next read of any worker gets them. Their last delivery does not count. */
+  release(which: Ids | { consumer: Arg }): Promise<Outcome> {
+    return this.#apply(parts =>
+      'ids' in which
+        ? parts.eachWith(which.ids, (part, ids) => this.#in(part).release({ ids }))
+        : parts.each(part => this.#in(part).release(which)),
+    )
+  }
+
+  /** Makes pending entries dead letters, from which `redrive` brings them back. */
+  setAside(ids: readonly string[], reason = REASON): Promise<Outcome> {
+    return this.#apply(parts =>
+      parts.eachWith(ids, (part, own) => this.#in(part).setAside(own, reason, parts.count === 0)),
+    )
+  }
+
+  /** Makes `consumer` the owner of pending entries. Their delivery counts stay. */
+  claim(consumer: Arg, which: Ids | { from: Arg }): Promise<Outcome> {
+    return this.#apply(parts =>
+      'ids' in which
+        ? parts.eachWith(which.ids, (part, ids) => this.#in(part).claim(consumer, { ids }))
+        : parts.each(part => this.#in(part).claim(consumer, which)),
+    )
+  }
+
+  /** Gives the first `count` dead letters to the group again, as new entries. */
+  redrive(count = Number.POSITIVE_INFINITY): Promise<Outcome> {
+    let left = count
+    const redrive = async (part: Part): Promise<Result> => {
+      const own = await this.#in(part).redrive(left)
+      left -= own.done + own.remaining
+      return own
+    }
+    return this.#apply(parts =>
+      Number.isFinite(count) ? parts.inTurn(redrive) : parts.each(redrive),
+    )
+  }
+
+  /** @param force gives its pending entries back first; without it, a consumer that has any is refused */
+  deleteConsumer(consumer: Arg, force: boolean): Promise<Outcome> {
+    return this.#apply(async parts => {
+      const pending = sumOf(await parts.each(part => this.#in(part).pendingOf(consumer)))
+      if (pending > 0 && !force)
+        throw new RemedyRefused(
+          `${nameText(consumer)} has ${entries(pending)} pending: nack them, or force the deletion`,
+        )
+      return parts.each(part => this.#in(part).deleteConsumer(consumer, pending > 0))
+    })
+  }
+
+  async #apply(remedy: (parts: Parts) => Promise<Result[]>): Promise<Outcome> {
+    const results = await onParts(this.#run, this.#key, remedy)
+    const total = {
+      done: sumOf(results.map(({ done }) => done)),
+      remaining: sumOf(results.map(({ remaining }) => remaining)),
+      madeManaged: results.some(({ madeManaged }) => madeManaged),
+    }
+    const text = (results.find(each => each !== NOT_PENDING) ?? NOT_PENDING).say(total)
+    return { ...total, text: total.madeManaged ? `${text} ${MADE_MANAGED}` : text }
+  }
+}
+
+class StreamRemedies {
   readonly #run: Run
   /** The key and the group. */
   readonly #names: readonly [Arg, Arg]
@@ -52,14 +132,13 @@ export class Remedies {
     this.#names = [key, group]
   }
 
-  /** Gives pending entries back: the next read of any worker gets them. Their last delivery does not count. */
-  async release(which: { ids: readonly string[] } | { consumer: Arg }): Promise<Outcome> {
+  async release(which: Ids | { consumer: Arg }): Promise<Result> {
     const settings = await this.#settings()
     const isNeeded =
       'ids' in which
         ? await this.#isAnyPending(which.ids)
-        : (await this.#pendingOf(which.consumer)) > 0
-    if (!isNeeded) return outcome(NOTHING, false, 'No such entry is pending.')
+        : (await this.pendingOf(which.consumer)) > 0
+    if (!isNeeded) return NOT_PENDING
     const madeManaged = await this.#manage(settings)
     const progress =
       'ids' in which
@@ -68,28 +147,25 @@ export class Remedies {
     const next = settings.isPaused
       ? 'The group is paused, and delivers nothing until it is resumed.'
       : 'Workers receive them on their next read.'
-    return outcome(progress, madeManaged, `Nacked ${entries(progress.done)}. ${next}`)
+    return result(progress, madeManaged, ({ done }) => `Nacked ${entries(done)}. ${next}`)
   }
 
-  /** Makes pending entries dead letters, from which `redrive` brings them back. */
-  async setAside(ids: readonly string[], reason = REASON): Promise<Outcome> {
+  async setAside(ids: readonly string[], reason: string, namesKey: boolean): Promise<Result> {
     const settings = await this.#settings()
     if (settings.deadLetterKey === null)
       throw new RemedyRefused(
         'this group has no dead-letter stream: set one in the slot of its stream first',
       )
-    if (!(await this.#isAnyPending(ids)))
-      return outcome(NOTHING, false, 'No such entry is pending.')
+    if (!(await this.#isAnyPending(ids))) return NOT_PENDING
     const madeManaged = await this.#manage(settings)
     const progress = await inSteps(ids, LETTERS_STEP, some =>
       this.#nack('FATAL', some, 'REASON', reason),
     )
-    const text = `Rejected ${entries(progress.done)}. The dead letters are in ${settings.deadLetterKey}.`
-    return outcome(progress, madeManaged, text)
+    const place = namesKey ? ` The dead letters are in ${settings.deadLetterKey}.` : ''
+    return result(progress, madeManaged, ({ done }) => `Rejected ${entries(done)}.${place}`)
   }
 
-  /** Makes `consumer` the owner of pending entries. Their delivery counts stay. */
-  async claim(consumer: Arg, which: { ids: readonly string[] } | { from: Arg }): Promise<Outcome> {
+  async claim(consumer: Arg, which: Ids | { from: Arg }): Promise<Result> {
     if ('from' in which && bufferOf(which.from).equals(bufferOf(consumer)))
       throw new RemedyRefused('the consumer already has these entries')
     const { hasLease } = await this.#settings()
@@ -99,12 +175,14 @@ export class Remedies {
     }
     const progress =
       'ids' in which ? await inSteps(which.ids, STEP, claim) : await this.#walk(which.from, claim)
-    const text = `${nameText(consumer)} has claimed ${entries(progress.done)}. A worker that asks only for new entries gets them ${hasLease ? 'when their lease expires' : 'only if you nack them'}.`
-    return outcome(progress, false, progress.done === 0 ? 'No such entry is pending.' : text)
+    const say = ({ done }: Progress): string =>
+      done === 0
+        ? NOT_PENDING.say(NOTHING)
+        : `${nameText(consumer)} has claimed ${entries(done)}. A worker that asks only for new entries gets them ${hasLease ? 'when their lease expires' : 'only if you nack them'}.`
+    return result(progress, false, say)
   }
 
-  /** Gives the oldest `count` dead letters to the group again, as new entries. */
-  async redrive(count = Number.POSITIVE_INFINITY): Promise<Outcome> {
+  async redrive(count: number): Promise<Result> {
     const { deadLetters } = await this.#settings()
     const wanted = Math.min(count, deadLetters)
     let done = 0
@@ -117,31 +195,22 @@ export class Remedies {
       if (moved === 0) missesLeft -= 1
     }
     const remaining = missesLeft === 0 || done === 0 ? 0 : wanted - done
-    const text = `Redrove ${entries(done)}.`
-    return outcome({ done, remaining }, false, text)
+    return result({ done, remaining }, false, total => `Redrove ${entries(total.done)}.`)
   }
 
-  /** @param force gives its pending entries back first; without it, a consumer that has any is refused */
-  async deleteConsumer(consumer: Arg, force: boolean): Promise<Outcome> {
+  async deleteConsumer(consumer: Arg, hasPending: boolean): Promise<Result> {
     const name = nameText(consumer)
     const settings = await this.#settings()
-    const pending = await this.#pendingOf(consumer)
-    if (pending > 0 && !force)
-      throw new RemedyRefused(
-        `${name} has ${entries(pending)} pending: nack them, or force the deletion`,
-      )
     // The consumer may get an entry at any moment. A managed group gives it back, a plain one would drop it. The group
     // stays managed, because another remedy may rely on that meanwhile.
     const madeManaged = await this.#manage(settings)
-    const released = pending > 0 ? await this.#releaseAll(consumer) : NOTHING
-    if (released.remaining > 0) {
-      const text = `Nacked ${entries(released.done)}. ${name} has more.`
-      return outcome(released, madeManaged, text)
-    }
+    const released = hasPending ? await this.#releaseAll(consumer) : NOTHING
+    const say = ({ done, remaining }: Progress): string =>
+      (done > 0 ? `Nacked ${entries(done)}. ` : '') +
+      (remaining > 0 ? `${name} has more.` : `Deleted ${name}.`)
+    if (released.remaining > 0) return result(released, madeManaged, say)
     const late = numberOf(await this.#run(['XGROUP', 'DELCONSUMER', ...this.#names, consumer]))
-    const done = released.done + late
-    const text = `${done > 0 ? `Nacked ${entries(done)}. ` : ''}Deleted ${name}.`
-    return outcome({ done, remaining: 0 }, madeManaged, text)
+    return result({ done: released.done + late, remaining: 0 }, madeManaged, say)
   }
 
   async #settings(): Promise<Settings> {
@@ -171,7 +240,7 @@ export class Remedies {
     return false
   }
 
-  async #pendingOf(consumer: Arg): Promise<number> {
+  async pendingOf(consumer: Arg): Promise<number> {
     const [, , , owners] = listOf(await this.#run(['XPENDING', ...this.#names]))
     const wanted = bufferOf(consumer)
     const owner = listOf(owners).find(pair => bufferOf(listOf(pair)[0]).equals(wanted))
@@ -217,7 +286,7 @@ export class Remedies {
       if (rows.length < STEP) return { done, remaining: 0 }
       start = `(${textOf(rows.at(-1)?.[0])}`
     }
-    return { done, remaining: await this.#pendingOf(consumer) }
+    return { done, remaining: await this.pendingOf(consumer) }
   }
 }
 
@@ -237,6 +306,6 @@ function entries(count: number): string {
   return `${count} ${count === 1 ? 'entry' : 'entries'}`
 }
 
-function outcome(progress: Progress, madeManaged: boolean, text: string): Outcome {
-  return { ...progress, madeManaged, text: madeManaged ? `${text} ${MADE_MANAGED}` : text }
+function result(progress: Progress, madeManaged: boolean, say: Result['say']): Result {
+  return { ...progress, madeManaged, say }
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Overview } from '../../src/api/schemas/overview.ts'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { Connection, fieldOf, listOf, pendingOf } from '../chaos/connection.ts'
 import {
   cells,
@@ -420,6 +421,69 @@ test(
       assert.equal(await run('pdf', 'XLEN {pdf}:dead:workers'), 0)
     })
   },
+)
+
+test(
+  'a partitioned queue is created, mended, replayed and deleted by its name',
+  needsChromium,
+  () =>
+    stage().visit('streams', async page => {
+      const keys = partitionKeysOf('wide', 3)
+      await press(page, 'Create a queue')
+      await confirm(page, { Name: 'wide', Partitions: '3', 'Further groups': 'search' })
+      await press(page, 'Retention')
+      await confirm(page, { Retention: '7 d' })
+      for (const [i, key] of keys.entries()) {
+        assert.equal(fieldOf(await run(key, `XINFO SETTINGS ${key}`), 'maxage'), 604_800_000)
+        await run(key, `XGROUP CFGSET ${key} workers LEASE 600000`)
+        await run(key, `XADD ${key} 1-0 data ${i}`)
+        await run(key, `XREADGROUP GROUP workers w STREAMS ${key} >`)
+      }
+      await press(page, 'Add a job')
+      assert.match(await confirm(page, { Data: '7', Order: 'a' }), /^Added the job \S+@0\./)
+      await page.getByRole('button', { name: 'Show the partitions' }).click()
+      await settles(
+        () => cells(section(page, 'Partitions'), 'Stream', 'Waiting', 'Running'),
+        keys.map((key, i) => [key, i === 0 ? '1' : '0', '1']),
+      )
+      await press(page, 'Add a group')
+      await confirm(page, { Name: 'replay', From: '1 h' })
+      await settles(
+        async () => (await cells(section(page, 'Groups'), 'Name', 'Lag')).map(String).sort(),
+        ['replay,1', 'search,4', 'workers,1'],
+      )
+      await press(page, 'Pause')
+      await confirm(page)
+
+      await section(page, 'Groups').getByRole('link', { name: 'workers' }).click()
+      await settles(() => cells(section(page, 'Consumers'), 'Name', 'Pending'), [['w', '3']])
+      await press(page, 'Resume')
+      await confirm(page)
+      await press(page, 'Settings')
+      await confirm(page, { Lease: '1 h' })
+      await settles(() => figure(page, 'Lease'), '1 h')
+      for (const id of ['1-0@0', '1-0@2']) await page.getByLabel(`Select ${id}`).check()
+      await press(section(page, 'Pending entries'), 'Reject')
+      await confirm(page)
+      const letters = section(page, 'Dead letters')
+      await settles(() => cells(letters, 'Entry'), [['1-0@0'], ['1-0@2']])
+      await letters.getByRole('button', { name: '1-0@2' }).click()
+      await settles(() => page.getByRole('dialog').locator('pre').allTextContents(), ['2'])
+      await page.keyboard.press('Escape')
+      await press(letters, 'Redrive')
+      assert.match(await confirm(page), /^Redrove 2 entries/)
+
+      await goTo(page, 'streams/wide?partitions=shown')
+      await page.setViewportSize({ width: 375, height: 800 })
+      await loaded(page, /Streams \/ wide/)
+      await settles(() => overflow(page), 0)
+      await section(page, 'Partitions').getByRole('link', { name: 'wide:1' }).click()
+      await page.getByText('This is partition 1 of').getByRole('link').click()
+      await section(page, 'Partitions').waitFor()
+      await press(page, 'Delete')
+      await confirm(page, { 'Type wide to confirm': 'wide' })
+      for (const key of ['wide', ...keys]) assert.equal(await run(key, `EXISTS ${key}`), 0)
+    }),
 )
 
 test('a leader is transferred, slots move, and the picture follows', needsChromium, () =>

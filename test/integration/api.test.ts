@@ -7,7 +7,7 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { ApiClient, succeeded } from './api/api-client.ts'
 
 // In this order, and after the cluster has started.
-for (const part of ['queues', 'remedies', 'jobs', 'nodes', 'rights', 'failures'])
+for (const part of ['queues', 'remedies', 'jobs', 'partitions', 'nodes', 'rights', 'failures'])
   await import(`./api/${part}.ts`)
 
 test('a standalone node answers too, and offers no change of a cluster', () =>

@@ -6,6 +6,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { eventually } from '../support/until.ts'
@@ -363,6 +364,48 @@ async function jobs({ ctl, json, command }: Bench): Promise<void> {
   await words('DEL pdf {pdf}:dead:workers')
 }
 
+async function partitions({ ctl, json, command }: Bench): Promise<void> {
+  await ctl(
+    'configure-queue wide --partitions 3 --groups a,b --retention 7d --lease 1h',
+    /retention +7d\n +further groups +a, b\n +partitions +3\n$/,
+  )
+  const keys = partitionKeysOf('wide', 3)
+  for (const key of keys) {
+    for (const id of ['1-0', '2-0']) await command('XADD', key, id, 'data', '1')
+    await command('XREADGROUP', 'GROUP', 'workers', 'w', 'STREAMS', key, '>')
+  }
+  await Promise.all([
+    ctl('add wide a=b', /partitioned queue: use `slotcast ctl add-job wide/, 1),
+    ctl('tail wide', /partitioned queue: name a partition/, 1),
+    ctl('ack wide workers 1-0@0 1-0', /such as 1-0@0/, 1),
+    ctl('group wide none', /wide has no group none/, 1),
+    ctl('delete-queue wide', /6 unfinished jobs .*add --yes/, 1),
+    ctl("streams 'wide*'", /PARTITIONS\nwide +stream +6 .* 3\n$/),
+    ctl('groups wide', /\nworkers +\w+ +0 +6 .* 3\n/),
+    ctl('tail wide --from 2-0@1 --no-follow', /^2-0@1 data=1\n$/),
+    ctl('jobs wide --partitions', /running +6\n.*\n +2 +0 +0 +2 +0 +0 +0 +wide:2\{/s),
+    ctl(
+      'pending wide workers --after 1-0@1 --count 2',
+      /RUNNING\n1-0@2 .*s\n2-0@0 .*\n.*--after 2-0@0\n$/,
+    ),
+  ])
+  await ctl('ack wide workers 2-0@0 2-0@1', /Acknowledged 2 of 2/)
+  await ctl('reject wide workers 1-0@0 1-0@1 1-0@2', /^Rejected 3 entries\.\n$/)
+  await ctl('entry wide 1-0@2', /^1-0@2 is in.*group workers: dead letter/s)
+  const { after } = await json('dead-letters wide workers --count 2')
+  await ctl(`dead-letters wide workers --after ${after}`, /^\S+@2: was "?1-0@2/)
+  await ctl('configure wide workers --pause', /until resumed.*leased +1\n.*dead letters +3\n/s)
+  await ctl(`remove-job wide dead:${after} --by entry`)
+  assert.deepEqual(await json('redrive wide workers'), { redriven: 2, left: 0 })
+  await ctl('seek wide replay 1970-01-01T00:00:00.002Z', /^Created the group replay/)
+  for (const key of keys) {
+    const read = await command('XREADGROUP', 'GROUP', 'replay', 'w', 'STREAMS', key, '>')
+    assert.deepEqual(JSON.stringify(read).match(/\d+-0/g), ['2-0'])
+  }
+  await ctl('delete-queue wide --yes', /^Deleted the queue wide/)
+  for (const key of ['wide', ...keys]) assert.equal(await command('EXISTS', key), 0)
+}
+
 test('ctl knows queues', { timeout: 300_000 }, async t => {
   const options = { settings: { join_token: JOIN_TOKEN }, peer: () => ({ secret: PEER_SECRET }) }
   await LocalCluster.run(options, async cluster => {
@@ -374,6 +417,7 @@ test('ctl knows queues', { timeout: 300_000 }, async t => {
     await t.test('the commands that health prints get stuck groups going', () => stuckGroups(bench))
     await t.test('claim, ack, configure and seek', () => remedies(bench))
     await t.test('jobs are added, shown, retried, awaited and removed', () => jobs(bench))
+    await t.test('a partitioned queue goes by its name', () => partitions(bench))
     await t.test('top draws in place, and restores the terminal', { skip: NO_TERMINAL }, own =>
       top(bench, own),
     )

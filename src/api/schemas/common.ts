@@ -16,6 +16,11 @@ export const EntryId = z
   .string()
   .regex(/^\d{1,20}(-\d{1,20})?$/, 'expected an ID such as 1764079872123-0')
 
+export const EntryName = z
+  .string()
+  .regex(/^\d{1,20}(-\d{1,20})?(@\d\d?)?$/, 'expected an ID such as 1764079872123-0')
+  .describe('An ID. In a partitioned queue it ends in `@` and the partition.')
+
 export const NodeName = z.string().regex(/^n[1-9]\d{0,8}$/, 'expected a name such as n2')
 
 export const May = z
@@ -24,7 +29,7 @@ export const May = z
 
 export const Missing = z
   .array(z.string())
-  .describe('Nodes or shards that did not answer. The response lacks their part.')
+  .describe('Nodes, shards or partitions that did not answer. The response lacks their part.')
 
 export const Failure = z.object({ error: z.string() }).meta({ id: 'Failure' })
 

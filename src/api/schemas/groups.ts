@@ -1,7 +1,7 @@
 // Schemas of a group, its pending entries and dead letters, and of the requests that get it going.
 
 import * as z from 'zod'
-import { Bytes, Count, EntryId, May, pageSize, UnixMs } from './common.ts'
+import { Bytes, Count, EntryId, EntryName, May, Missing, pageSize, UnixMs } from './common.ts'
 import { GroupSummary } from './queues.ts'
 import { Attempt, Entry } from './streams.ts'
 
@@ -42,11 +42,12 @@ export const Group = z.object({
     .nullable()
     .describe('The 1,000 with the most pending entries. Null: not allowed, or too many to list.'),
   settings: GroupSettings.nullable().describe('Null if the user may not see them.'),
+  missing: Missing,
   may: May,
 })
 export type Group = z.infer<typeof Group>
 
-const After = EntryId.optional().describe('Only entries after this ID.')
+const After = EntryName.optional().describe('Only entries after this ID.')
 const Next = z.string().nullable().describe('The value of `after` for the next page.')
 
 export const PendingQuery = z.object({
@@ -71,7 +72,8 @@ export const DeadLettersQuery = z.object({ after: After, count: pageSize(50, 500
 
 export const DeadLetter = z.object({
   ...Entry.shape,
-  id: z.string().describe('Its ID in the dead-letter stream.'),
+  id: z.string().describe('Its ID in that stream, then `@` and its partition, if any.'),
+  key: Bytes.optional().describe('The dead-letter stream of its partition.'),
   entryId: z.string().describe('The ID that it had in its stream.'),
   consumer: Bytes,
   deliveries: z.number(),
@@ -82,13 +84,13 @@ export const DeadLetter = z.object({
 export type DeadLetter = z.infer<typeof DeadLetter>
 
 export const DeadLetterPage = z.object({
-  key: Bytes.nullable().describe('The dead-letter stream.'),
-  entries: z.array(DeadLetter).describe('Oldest first.'),
+  key: Bytes.nullable().describe('The dead-letter stream; null with partitions.'),
+  entries: z.array(DeadLetter).describe('Oldest first, one partition after the other.'),
   next: Next,
 })
 export type DeadLetterPage = z.infer<typeof DeadLetterPage>
 
-const Ids = z.array(EntryId).min(1).max(1_000)
+const Ids = z.array(EntryName).min(1).max(1_000)
 
 export const Ack = z.union([z.object({ ids: z.array(z.string()) }), z.array(z.string())])
 
@@ -108,9 +110,14 @@ export const Redrive = z.strictObject({
   count: z.int().min(1).optional().describe('By default all, the oldest first.'),
 })
 
-export const Position = z.strictObject({
-  id: z.union([EntryId, z.literal('$')]).describe('`0`: the beginning. `$`: the end.'),
-})
+export const Position = z.union([
+  z.strictObject({
+    id: z.union([EntryId, z.literal('$')]).describe('`0`: the beginning. `$`: the end.'),
+  }),
+  z.strictObject({
+    time: Count.describe('In Unix ms. For queues of jobs: it creates a missing group.'),
+  }),
+])
 
 export const ConsumerQuery = z.object({
   force: z.boolean().default(false).describe('Nacks its pending entries first.'),

@@ -1,7 +1,7 @@
 // Schemas of jobs and their queues. The broker checks the ranges of values.
 
 import * as z from 'zod'
-import { Bytes, Count, May, pageSize, UnixMs } from './common.ts'
+import { Bytes, Count, May, Missing, pageSize, UnixMs } from './common.ts'
 
 const JobState = z.enum(['delayed', 'waiting', 'running', 'done', 'dead'])
 const Listed = z.enum([...JobState.options, 'schedules'])
@@ -12,7 +12,9 @@ export const Job = z
     id: z.string().nullable(),
     entry: z
       .string()
-      .describe('An ID, perhaps after `later:` or `dead:`. It changes when the job moves.'),
+      .describe(
+        'An ID, perhaps after `later:` or `dead:`, and before `@` and its partition. It changes when the job moves.',
+      ),
     state: JobState,
     data: Bytes.nullable().describe('JSON text. Null once its entry is deleted, and after a wait.'),
     progress: Bytes.nullable().describe('JSON text.'),
@@ -36,7 +38,7 @@ export const Job = z
   .meta({ id: 'Job' })
 export type Job = z.infer<typeof Job>
 
-export const QueueSettings = z.strictObject({
+const QueueSettings = z.strictObject({
   leaseMs: Count,
   maxDeliveries: Count.describe('0: no limit.'),
   backoff: z.strictObject({ minMs: Count, maxMs: Count }),
@@ -44,10 +46,26 @@ export const QueueSettings = z.strictObject({
   keepFinished: z.int().min(-1).describe('-1 keeps all finished entries.'),
   timeoutMs: Count.describe('The time limit of an attempt; 0: none.'),
   paused: z.boolean(),
+  retentionMs: Count.describe('Finished entries are kept until they are this old; 0: not by age.'),
+  groups: z.array(z.string()).describe('Those beside `workers`. A change only adds groups.'),
 })
 
+export const QueueChange = QueueSettings.extend({
+  partitions: z.int().min(1).describe('Creates the queue with so many. The count cannot change.'),
+}).partial()
+
+export const QueueQuery = z.object({
+  allowPartial: z.boolean().default(false).describe('Leaves out partitions that do not answer.'),
+})
+
+const Counts = z.record(Listed, Count).describe('`done` includes jobs that are forgotten.')
+
 export const JobQueue = z.object({
-  counts: z.record(Listed, Count).describe('`done` includes jobs that are forgotten.'),
+  counts: Counts,
+  partitions: z
+    .array(z.object({ key: z.string(), counts: Counts.nullable(), error: z.string().nullable() }))
+    .describe('By their numbers. One that has not answered has an error and no counts.'),
+  missing: Missing,
   settings: QueueSettings.nullable().describe('Null until the queue has had a worker or settings.'),
   may: May,
 })

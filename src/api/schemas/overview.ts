@@ -11,7 +11,7 @@ export const Session = z.object({
   version: z.string(),
   mode: z.enum(['cluster', 'no-slots', 'standalone']),
   may: May.describe(
-    'The operations without a key that this user may do, and `appendEntry` if it may append to some key.',
+    'The operations without a key that this user may do, and `appendEntry` and `configureJobQueue` if it may create some stream or partitioned queue.',
   ),
 })
 export type Session = z.infer<typeof Session>

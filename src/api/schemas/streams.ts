@@ -1,7 +1,7 @@
 // Schemas of streams, their entries, and lists.
 
 import * as z from 'zod'
-import { Bytes, Count, EntryId, May, pageSize, UnixMs } from './common.ts'
+import { Bytes, Count, EntryId, May, Missing, pageSize, UnixMs } from './common.ts'
 import { GroupSummary, Queue } from './queues.ts'
 
 const Limit = z.number().nullable().describe('Null: no limit.')
@@ -20,6 +20,7 @@ export const Stream = z.object({
   ...Queue.shape,
   settings: StreamSettings.nullable().describe('Null if the user may not see them.'),
   groups: z.array(GroupSummary).describe('There may be fewer than `groupCount`.'),
+  missing: Missing,
   may: May,
 })
 export type Stream = z.infer<typeof Stream>

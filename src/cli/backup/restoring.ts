@@ -1,6 +1,5 @@
 // `slotcast restore`.
 
-import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
 import type { Counts } from '../../backup/restore/forecast.ts'
 import {
@@ -16,6 +15,7 @@ import { EXIT_REFUSED } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { counted, spellBytes } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
+import { confirm } from '../confirm.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
@@ -116,20 +116,14 @@ function keysOf({ keys, rename, replace, merge, each, before }: Flags): RestoreO
 }
 
 async function confirmLosses({ counts, time, mayBeEarly }: RestorePlan): Promise<void> {
+  const declined = 'nothing was loaded'
   // Scripts only get the warning, since they have never needed --yes for this.
-  if (mayBeEarly && process.stdin.isTTY) await confirm(`With --at, ${EARLY_WARNING}`)
+  if (mayBeEarly && process.stdin.isTTY) await confirm(`With --at, ${EARLY_WARNING}`, declined)
   if (counts.replaced > 0)
     await confirm(
       `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`,
+      declined,
     )
-}
-
-async function confirm(what: string): Promise<void> {
-  if (!process.stdin.isTTY) refuse(`${what}. To accept this, add --yes`)
-  const terminal = createInterface({ input: process.stdin, output: process.stderr })
-  const answer = await terminal.question(`${what}. Continue? [y/N] `).catch(() => '')
-  terminal.close()
-  if (!/^y(es)?$/i.test(answer.trim())) refuse('nothing was loaded')
 }
 
 function keysIn({ counts }: RestorePlan): number {

@@ -50,6 +50,12 @@ export type ControlFlags = AccessFlags & {
   readonly backoff?: string
   readonly rate?: string
   readonly keepFinished?: string
+  /** A count for `configure-queue`, and a switch for `jobs`. */
+  readonly partitions?: string | true
+  readonly groups?: string
+  readonly group?: string
+  readonly retention?: string
+  readonly yes?: boolean
 }
 
 export type ControlCommand = (flags: ControlFlags, args: string[]) => Promise<void>

@@ -10,9 +10,10 @@ export const JOB_SECTION: Section = {
   rows: [
     [
       'jobs <queue> [state]',
-      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules.',
+      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules.\nExits with 10 if the counts lack partitions that do not answer.',
       ['--count <n>', 'how many (default: 100)'],
       ['--after <cursor>', 'the cursor that the previous page printed'],
+      ['--partitions', 'also the counts and the key of each partition'],
     ],
     ['job <queue> <job>', 'one job: state, data, progress, result, error and times', BY],
     [
@@ -41,7 +42,10 @@ export const JOB_SECTION: Section = {
     ],
     [
       'configure-queue <queue>',
-      'store settings that the defaults of workers leave alone; creates the queue',
+      'store settings that the defaults of workers leave alone; creates the queue\n\nExample: slotcast ctl configure-queue orders --partitions 16 --groups search --retention 7d',
+      ['--partitions <n>', 'create the queue with this many partitions; the count cannot change'],
+      ['--groups <a,b>', 'add groups beside workers, each of which gets every job'],
+      ['--retention <time>', 'keep finished entries until they are this old; off: not by age'],
       ['--lease <time>', "how long a dead worker's jobs wait for another"],
       ['--max-deliveries <n>', 'failures before a job is dead; off: no limit'],
       ['--backoff <min,max>', 'the first and the longest wait after a failure, such as 1s,1m'],
@@ -50,6 +54,12 @@ export const JOB_SECTION: Section = {
       ['--time-limit <time>', 'an attempt fails after this time; off: no limit'],
       ['--pause', 'begin no jobs until --resume'],
       ['--resume', 'resume a paused queue'],
+    ],
+    [
+      'delete-queue <queue>',
+      'delete a queue with its partitions, jobs, dead letters and ids\n\nIf it is interrupted, run it again.',
+      ['--group <name>', 'delete only this group'],
+      ['--yes', 'do not ask'],
     ],
   ],
 }

@@ -1,5 +1,6 @@
 // IDs of entries and places in a stream, as operators type them. The parsers throw OperationalError CONFIG.
 
+import { entryIn, splitEntry } from '../../base/partitions.ts'
 import { tidied } from '../../config/written.ts'
 import { refuse } from './output/output.ts'
 import { shown } from './output/untrusted.ts'
@@ -30,6 +31,12 @@ export function parseId(text: string): string {
   return partsOf(text)?.join('-') ?? refuse(`${shown(text)} is not an ID such as 1798223000900-0`)
 }
 
+/** As `parseId`, and it may end in `@` and a partition. */
+export function parseEntry(text: string): string {
+  const { index, entry } = splitEntry(text)
+  return entryIn(index, parseId(entry))
+}
+
 export function isAfter(id: string, other: string): boolean {
   const rank = (text: string): bigint => {
     const [ms, sequence] = partsOf(text) ?? [0n, 0n]
@@ -49,6 +56,12 @@ export function idBefore(what: string, text: string, nowMs: number): string {
   const [ms, sequence] = partsOf(text) ?? [BigInt(Math.max(0, parseTime(what, text, nowMs))), 0n]
   if (sequence > 0n) return `${ms}-${sequence - 1n}`
   return ms === 0n ? BEFORE_ALL : `${ms - 1n}-${PART_MAX}`
+}
+
+/** The Unix ms of a place as `idBefore` takes it. */
+export function timeAt(what: string, text: string, nowMs: number): number {
+  if (isWord(text, 'start')) return 0
+  return Number(partsOf(text)?.[0] ?? Math.max(0, parseTime(what, text, nowMs)))
 }
 
 function parseTime(what: string, text: string, nowMs: number): number {

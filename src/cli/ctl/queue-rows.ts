@@ -81,14 +81,14 @@ Examples:
       ['entry <stream> <id>', 'what has happened to an entry in each group'],
       [
         'dead-letters <stream> <group>',
-        'the dead letters of a group, oldest first, with reason and history',
+        'the dead letters of a group, oldest first, with reason and history\n\nThe partitions of a queue are listed in turn.',
         count(20),
         AFTER_ID,
       ],
       [
         'redrive <stream> <group>',
         'redeliver dead letters to their group',
-        ['--count <n>', 'only the oldest n (default: all)'],
+        ['--count <n>', 'only the first n that dead-letters lists (default: all)'],
       ],
       [
         'nack <stream> <group> [ids...]',
@@ -119,7 +119,7 @@ Examples:
       ],
       [
         'seek <stream> <group> <position>',
-        'move the position of a group: to start, end, after an ID, or to a time\n\nWrite a time as 2026-01-31T09:00Z, or as 10m for ten minutes ago.',
+        'move the position of a group: to start, end, after an ID, or to a time\n\nWrite a time as 2026-01-31T09:00Z, or as 10m for ten minutes ago.\nIn a partitioned queue, start or a time creates a missing group.',
       ],
     ],
   },

@@ -9,7 +9,7 @@ import { executeAt } from './calls.ts'
 import { CallError } from './connection.ts'
 import { nextMark } from './producer.ts'
 
-const READS: ReadonlySet<unknown> = new Set(['XINFO', 'XPENDING'])
+const READS: ReadonlySet<unknown> = new Set(['XINFO', 'XPENDING', 'XJOB'])
 
 /** Each write takes effect once, also if its leader dies. */
 export function runner(cluster: AnyNode): Run {

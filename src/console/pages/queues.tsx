@@ -1,5 +1,6 @@
 // Streams, lists or both, searched by a pattern.
 
+import { createQueue } from './jobs/queue-actions.tsx'
 import type { OperationId } from '../../api/routes.ts'
 import type { Queue } from '../../api/schemas/queues.ts'
 import { ActionButton } from '../parts/action.tsx'
@@ -37,7 +38,7 @@ export function QueuesPage({ type, may }: Props) {
         action={() => addEntry(null)}
       >
         Add an entry
-      </ActionButton>
+</ActionButton><ActionButton may={type === 'stream' && may.includes('configureJobQueue')} action={createQueue}>Create a queue</ActionButton>
     </>
   )
   return (

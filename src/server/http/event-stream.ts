@@ -44,8 +44,9 @@ export class EventStream {
     response.on('drain', () => this.#requestNext())
   }
 
-  begin(): void {
-    this.#open(0)
+  /** @param refuse ends the response if one of the first commands fails */
+  begin(refuse: (reply: ErrorReply) => void): void {
+    this.#open(0, refuse)
   }
 
   /** Entries of this group were acknowledged. */
@@ -56,16 +57,20 @@ export class EventStream {
 
   end(): void {
     if (this.#isOver) return
+    this.#release()
+    this.#response.end()
+  }
+
+  #release(): void {
     this.#isOver = true
     if (this.#beat !== null) clearInterval(this.#beat)
     if (this.#again !== null) clearTimeout(this.#again)
     this.#session.end()
-    this.#response.end()
     this.#ended()
   }
 
   /** Sends the feed's first commands, from number `i` on, before the first event. */
-  #open(i: number): void {
+  #open(i: number, refuse: (reply: ErrorReply) => void): void {
     const args = this.#feed.opening[i]
     if (args === undefined) {
       this.#begin()
@@ -73,19 +78,13 @@ export class EventStream {
     }
     this.#session.execute(args, reply => {
       if (reply.kind === 'error' && !reply.text.startsWith(BUSY_GROUP)) {
-        this.#refuse(reply)
+        this.#release()
+        refuse(reply)
         return
       }
       if (i === this.#feed.opening.length - 1) this.#feed.opened(reply)
-      this.#open(i + 1)
+      this.#open(i + 1, refuse)
     })
-  }
-
-  #refuse(reply: ErrorReply): void {
-    const { status, headers, error } = httpErrorOf(reply, this.#request)
-    this.#response.writeHead(status, { ...headers, 'content-type': 'application/json' })
-    this.#response.write(`${JSON.stringify({ error })}\n`)
-    this.end()
   }
 
   #begin(): void {

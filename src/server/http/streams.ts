@@ -5,6 +5,7 @@
 
 import type { OperationId } from '../../api/routes.ts'
 import type { Arg } from '../../api/value.ts'
+import { PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { BrokerPort } from '../broker-port.ts'
@@ -83,7 +84,7 @@ export class StreamRoutes {
     }
     const trim = most < 0 ? [] : ['MAXLEN', '~', String(most)]
     const args = ['XADD', nameIn(match, 'key'), ...trim, query.text('id') ?? '*', ...fields]
-    this.#once(incoming, match, args, reply => ({ status: 201, body: { id: textOf(reply) } }))
+    this.#once(incoming, match, args, null, reply => ({ status: 201, body: { id: textOf(reply) } }))
   }
 
   #acknowledge(incoming: AuthenticatedRequest, match: Match, body: unknown): void {
@@ -95,7 +96,11 @@ export class StreamRoutes {
       refuse(response, 400, ids)
       return
     }
-    this.#once(incoming, match, ['XACK', key, group, ...ids], reply => {
+    if (ids.some(id => id.includes('@'))) {
+      this.#handOver(incoming, match, ids)
+      return
+    }
+    this.#once(incoming, match, ['XACK', key, group, ...ids], ids, reply => {
       const of = sourceOf(key, group)
       for (const [stream, source] of this.#open) if (source === of) stream.poke()
       const acknowledged = reply.kind === 'integer' ? Number(reply.value) : 0
@@ -103,20 +108,45 @@ export class StreamRoutes {
     })
   }
 
-  /** Runs one command and answers with its reply. */
+  #refuse(
+    incoming: AuthenticatedRequest,
+    match: Match,
+    ids: readonly string[] | null,
+    reply: ErrorReply,
+  ): void {
+    if (reply.text.startsWith('WRONGTYPE ') && this.#broker.map().level >= PARTITIONS_LEVEL) {
+      this.#handOver(incoming, match, ids)
+      return
+    }
+    const { status, headers, error } = httpErrorOf(reply, incoming.request)
+    refuse(incoming.response, status, error, headers)
+  }
+
+  /** The key may be the name of a partitioned queue. */
+  #handOver(incoming: AuthenticatedRequest, match: Match, ids: readonly string[] | null): void {
+    import('./api/partitions.ts')
+      .then(({ answerForQueue }) => answerForQueue(this.#broker, incoming, match, ids))
+      .catch(error =>
+        guarded(this.#broker.faults, incoming.response, () => {
+          throw error
+        }),
+      )
+  }
+
+  /** Runs one command and answers with its reply. @param ids those that it acknowledges */
   #once(
     incoming: AuthenticatedRequest,
     match: Match,
     args: readonly Arg[],
+    ids: readonly string[] | null,
     answer: (reply: Reply) => { readonly status: number; readonly body: unknown },
   ): void {
-    const { request, response } = incoming
+    const { response } = incoming
     const session = this.#sessionOf(incoming, match)
     response.on('close', () => session.end())
     session.execute(args, reply => {
       if (reply.kind === 'error') {
-        const { status, headers, error } = httpErrorOf(reply, request)
-        refuse(response, status, error, headers)
+        this.#refuse(incoming, match, ids, reply)
       } else {
         const { status, body } = answer(reply)
         response.writeHead(status, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
@@ -139,8 +169,7 @@ export class StreamRoutes {
     }
     const denial = group === null ? null : this.#refusalToConsume(incoming, key)
     if (denial !== null) {
-      const { status, headers, error } = httpErrorOf(denial, request)
-      refuse(response, status, error, headers)
+      this.#refuse(incoming, match, null, denial)
       return
     }
     if (!this.#count.admit(response)) return
@@ -149,7 +178,7 @@ export class StreamRoutes {
       this.#open.delete(stream),
     )
     this.#open.set(stream, sourceOf(key, group))
-    stream.begin()
+    stream.begin(reply => this.#refuse(incoming, match, null, reply))
   }
 
   /** The first read of a worker comes when the status is sent already, so its right is asked before. */

@@ -27,7 +27,13 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
     ...{ getGroup: group, listPending: group, listDeadLetters: group, redriveDeadLetters: group },
     ...{ canStopNode: node, activateNode: node, maintainNode: node, drainNode: node },
     ...{ removeNode: node, readmitNode: node, saveSnapshots: node },
-    ...{ getJobQueue: stream, getJob: job, retryJob: noJob, removeJob: noJob },
+    ...{
+      getJobQueue: stream,
+      deleteJobQueue: absent,
+      getJob: job,
+      retryJob: noJob,
+      removeJob: noJob,
+    },
     waitForJob: { ...job, query: { timeoutMs: 0 } },
     listJobs: { ...stream, query: { state: 'waiting' } },
     addJobs: { ...stream, body: { jobs: [{ data: '1' }] } },
@@ -72,7 +78,7 @@ async function mayOf(api: ApiClient, key: string): Promise<Set<OperationId>> {
   const answers = [await api.send('getGroup', getGroup), await api.send('getList', getList)]
   const { may } = await api.ask('getSession')
   return new Set([
-    ...may.filter(id => id !== 'appendEntry'),
+    ...may.filter(id => !ROUTES[id].path.includes('{key}')),
     ...answers.flatMap(({ json }) => (json as { may?: OperationId[] }).may ?? []),
   ])
 }
@@ -129,7 +135,8 @@ for (const user of Object.keys(USERS))
       assert.equal(may.has('listEntries'), user !== 'none' && key !== 'bank:1')
       if (user === 'default') assert.equal(may.size, OPERATION_IDS.length)
     }
-    assert.equal((await api.ask('getSession')).may.includes('appendEntry'), !onlyReads)
+    for (const id of ['appendEntry', 'configureJobQueue'] as const)
+      assert.equal((await api.ask('getSession')).may.includes(id), !onlyReads)
   })
 
 test('refused-after-200: a worker without the right to read for its group gets 403, not an event', async () => {

@@ -16,9 +16,10 @@ import {
   warningOfReturns,
 } from '../entry-input.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
-import { requireStream, withNames } from '../keyed.ts'
+import { requireStream, withParts } from '../keyed.ts'
 import { refuse, toJson } from '../output/output.ts'
 import { nextMark } from '../producer.ts'
+import { nameWord } from '../shell-words.ts'
 
 export const ADD_COMMANDS: Readonly<Record<string, ControlCommand>> = { add }
 
@@ -31,7 +32,8 @@ function add(flags: ControlFlags, [stream = '', ...words]: string[]): Promise<vo
   const given = readsInput ? null : fieldsOfWords(words)
   // A reader of the IDs that leaves, such as `head`, must not end the appends.
   process.stdout.removeAllListeners('error').on('error', () => {})
-  return withNames(flags, [stream], async (cluster, { key }) => {
+  return withParts(flags, [stream], async (cluster, { key }, parts) => {
+    parts.requirePlain(`use \`${flags.invocation} add-job ${nameWord(key)} <json>\``)
     const append = async (fields: Field[]): Promise<void> => {
       const request = {
         ...StreamServiceAppendRequest.create(),

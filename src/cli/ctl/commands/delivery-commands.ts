@@ -1,5 +1,7 @@
 // The commands of `slotcast ctl` for groups, their pending entries and dead letters and single entries.
 
+import { type Part, type Parts, sumOf } from '../../../api/parts.ts'
+import { entryIn, splitEntry } from '../../../base/partitions.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
 import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
 import type { AnyNode } from '../any-node.ts'
@@ -7,9 +9,10 @@ import { isNotServed } from '../calls.ts'
 import { type DeadLetter, deadLetterOf } from '../dead-letter.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { isWorkers, runningTimes } from '../job-calls.ts'
-import { type Names, withNames } from '../keyed.ts'
+import { type Names, withParts } from '../keyed.ts'
 import { refuse, show } from '../output/output.ts'
 import {
+  addGroupFacts,
   type EntryFacts,
   entryFacts,
   groupFacts,
@@ -19,7 +22,7 @@ import {
 } from '../output/print-delivery.ts'
 import { pendingFacts, printPending } from '../output/print-queues.ts'
 import { shown } from '../output/untrusted.ts'
-import { idBefore, isId, parseId } from '../positions.ts'
+import { idBefore, isId, parseEntry } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { nameWord, parseName, shownName } from '../shell-words.ts'
 import { parseCount, parseDuration } from '../values.ts'
@@ -37,7 +40,7 @@ const SEARCHED_LETTERS_MAX = 5_000
 const SEARCHED_GROUPS_MAX = 20
 
 export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
-  group: ofGroup(group),
+  group: ofGroup(showGroup),
   pending: ofGroup(pending),
   'dead-letters': ofGroup(deadLetters),
   entry,
@@ -45,31 +48,51 @@ export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
 }
 
 function ofGroup(
-  work: (flags: ControlFlags, cluster: AnyNode, names: Names) => Promise<void>,
+  work: (flags: ControlFlags, cluster: AnyNode, names: Names, parts: Parts) => Promise<void>,
 ): ControlCommand {
-  return (flags, args) => withNames(flags, args, (cluster, names) => work(flags, cluster, names))
+  return (flags, args) =>
+    withParts(flags, args, (cluster, names, parts) => work(flags, cluster, names, parts))
 }
 
-async function group(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
-  const facts = groupFacts(await cluster.requestLeader(groups.describe, names))
+export async function showGroup(
+  flags: ControlFlags,
+  cluster: AnyNode,
+  { group }: Names,
+  parts: Parts,
+): Promise<void> {
+  const all = await parts.each(({ key }) => cluster.requestLeader(groups.describe, { key, group }))
+  const facts = all.map(groupFacts).reduce(addGroupFacts)
   show(flags, facts, () => printGroup(facts))
 }
 
-async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+async function pending(
+  flags: ControlFlags,
+  cluster: AnyNode,
+  names: Names,
+  parts: Parts,
+): Promise<void> {
   const { after, minIdle, consumer = '' } = flags
   const count = parseCount('--count', flags.count ?? PENDING_LISTED, PENDING_MAX)
-  const found = await cluster.requestLeader(groups.pendingEntries, {
+  const request = {
     ...names,
     minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle, 'ms'),
-    start: after === undefined ? '-' : `(${parseId(after)}`,
     end: '+',
     count: BigInt(count + 1),
     consumer: parseName(consumer),
-  })
-  const entries = found.entries.slice(0, count)
-  const next = found.entries.length > count ? (entries.at(-1)?.id ?? null) : null
+  }
+  const found = await parts.merged(
+    after === undefined ? after : parseEntry(after),
+    async ({ key }, start) =>
+      (await cluster.requestLeader(groups.pendingEntries, { ...request, key, start })).entries,
+  )
+  const entries = found.slice(0, count)
+  const next = found.length > count ? (entries.at(-1)?.id ?? null) : null
   const isFiltered = after !== undefined || minIdle !== undefined || consumer !== ''
-  const running = await runningTimes(cluster, names.key, isWorkers(names.group) ? entries : [])
+  const running = await runningTimes(
+    cluster,
+    parts,
+    isWorkers(names.group) ? entries.map(({ id }) => id) : [],
+  )
   const facts = entries.map(each => ({ ...pendingFacts(each), runningMs: running.get(each.id) }))
   show(flags, { entries: facts, next }, () =>
     [
@@ -81,10 +104,12 @@ async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
   )
 }
 
-function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
-  return withNames(flags, [stream], async (cluster, { key }) => {
-    const job = `${flags.invocation} job ${nameWord(key)} ${nameWord(Buffer.from(id))}`
-    if (!isId(id)) refuse(`${shown(id)} is not the ID of an entry. For a job's id, use \`${job}\``)
+function entry(flags: ControlFlags, [stream = '', given = '']: string[]): Promise<void> {
+  return withParts(flags, [stream], async (cluster, names, parts) => {
+    const job = `${flags.invocation} job ${nameWord(names.key)} ${nameWord(Buffer.from(given))}`
+    if (!isId(splitEntry(given).entry))
+      refuse(`${shown(given)} is not the ID of an entry. For a job's id, use \`${job}\``)
+    const { key, id, index } = parts.find(given)
     const facts = entryFacts(await cluster.requestLeader(streams.entry, { key, id }))
     const unknown = facts.groups.filter(({ outcome }) => outcome === 'unknown')
     for (const inGroup of unknown.slice(0, SEARCHED_GROUPS_MAX))
@@ -92,6 +117,7 @@ function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<v
         // The dead letters are in another key, with its own rights and type.
         if (!isNotServed(error) && !error.message.includes('WRONGTYPE')) throw error
       })
+    facts.id = entryIn(index, facts.id)
     show(flags, facts, () => printEntry(facts))
   })
 }
@@ -121,17 +147,24 @@ async function noteDeadLetter(
   }
 }
 
-async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+async function deadLetters(
+  flags: ControlFlags,
+  cluster: AnyNode,
+  names: Names,
+  parts: Parts,
+): Promise<void> {
   const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
   if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; continue with --after`)
-  const { settings } = await cluster.requestLeader(groups.describe, names)
-  const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
+  const sources = await parts.each(async part => {
+    const { settings } = await cluster.requestLeader(groups.describe, { ...names, key: part.key })
+    const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
+    return { part, key, after: parts.resumeIn(part, flags.after || undefined) }
+  })
+  const key = parts.count > 0 ? null : sources[0]?.key
   const found: DeadLetter[] = []
   let bytes = 0
   let after: string | null = null
-  for await (const letter of lettersIn(cluster, key, flags.after ?? '')) {
-    // Several groups may share a dead-letter stream.
-    if (letter.stream !== names.key.toString() || letter.group !== names.group.toString()) continue
+  for await (const letter of lettersOfGroup(cluster, names, sources)) {
     if (found.length === count || bytes > LISTED_BYTES_MAX) {
       after = found.at(-1)?.id ?? null
       break
@@ -143,11 +176,32 @@ async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names):
     [
       ...found.map(printDeadLetter),
       ...(found.length === 0
-        ? [`There are no dead letters of this group in ${shownName(key)}.`]
+        ? [`There are no dead letters of this group in ${shownName(key ?? names.key)}.`]
         : []),
       ...(after === null ? [] : [`There are more: add --after ${after}`]),
     ].join('\n'),
   )
+}
+
+/** @param sources the dead-letter streams, with `after` as `Parts.resumeIn` returns it */
+async function* lettersOfGroup(
+  cluster: AnyNode,
+  names: Names,
+  sources: readonly { part: Part; key: Buffer; after: string | null }[],
+): AsyncIterable<DeadLetter> {
+  for (const { part, key, after } of sources) {
+    if (after === null) continue
+    for await (const letter of lettersIn(cluster, key, after)) {
+      // Several groups may share a dead-letter stream.
+      if (letter.stream !== `${part.key}` || letter.group !== `${names.group}`) continue
+      yield {
+        ...letter,
+        stream: `${names.key}`,
+        id: entryIn(part.index, letter.id),
+        originalId: entryIn(part.index, letter.originalId),
+      }
+    }
+  }
 }
 
 async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIterable<DeadLetter> {
@@ -163,8 +217,32 @@ async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIt
   } while (pageToken !== '')
 }
 
-async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+async function redrive(
+  flags: ControlFlags,
+  cluster: AnyNode,
+  { group }: Names,
+  parts: Parts,
+): Promise<void> {
   const count = flags.count === undefined ? Infinity : parseCount('--count', flags.count)
+  let redriven = 0
+  const step = async ({ key }: Part): Promise<number> => {
+    const own = await redriveStream(cluster, { key, group }, count - redriven)
+    redriven += own.redriven
+    return own.left
+  }
+  const left = sumOf(await (Number.isFinite(count) ? parts.inTurn(step) : parts.each(step)))
+  show(
+    flags,
+    { redriven, left },
+    () => `Redriven: ${redriven}. Left in the dead-letter stream: ${left}.`,
+  )
+}
+
+async function redriveStream(
+  cluster: AnyNode,
+  names: Names,
+  count: number,
+): Promise<{ redriven: number; left: number }> {
   const dead = async () => Number((await cluster.requestLeader(groups.describe, names)).dead)
   // Entries that fail again meanwhile must not keep it going.
   const before = await dead()
@@ -181,10 +259,5 @@ async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
     if (moved === 0) missesLeft -= 1
     redriven += moved
   }
-  const left = await dead()
-  show(
-    flags,
-    { redriven, left },
-    () => `Redriven: ${redriven}. Left in the dead-letter stream: ${left}.`,
-  )
+  return { redriven, left: await dead() }
 }

@@ -2,12 +2,14 @@
 
 import { isUtf8 } from 'node:buffer'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
+import { counted } from '../../../base/readable.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceGetRequest,
   type JobServiceListRequest,
   JobServiceService as service,
 } from '../../../gen/slotcast/v1/job_service.ts'
+import { confirm } from '../../confirm.ts'
 import { AnyNode, isTransient } from '../any-node.ts'
 import { asOperational, CALL_MS, call, type Method } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
@@ -29,6 +31,8 @@ const LISTED = '100'
 const PAGE_MAX = 1_000
 /** A wait asks again after this time, so that a node that hangs is noticed. */
 const WAIT_SLICE_MS = 4_000
+/** A deletion visits every id and record. */
+const DELETE_MS = 600_000
 
 const LISTS = new Map<string, JobServiceListRequest['which']>([
   ['delayed', { $case: 'state', value: JobState.JOB_STATE_DELAYED }],
@@ -48,7 +52,8 @@ export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   'wait-job': onQueue(waitForJob),
   'retry-job': onQueue(retryJob),
   'remove-job': onQueue(removeJob),
-  'configure-queue': onQueue(configureQueue),
+  'configure-queue': onQueue(on => storeSettings(on).then(() => describeQueue(on))),
+  'delete-queue': onQueue(deleteQueue),
 }
 
 function onQueue(work: (on: OnQueue, argument: string) => Promise<void>): ControlCommand {
@@ -57,7 +62,10 @@ function onQueue(work: (on: OnQueue, argument: string) => Promise<void>): Contro
 }
 
 function parseText(word: string): string {
-  const name = parseName(word)
+  return textOfName(parseName(word))
+}
+
+export function textOfName(name: Buffer): string {
   return isUtf8(name) ? name.toString() : refuse('the names of queues and jobs must be UTF-8')
 }
 
@@ -66,18 +74,23 @@ function named({ flags, queue }: OnQueue, name: string): JobServiceGetRequest {
 }
 
 function refuseUnknown({ flags: { by = 'id' }, queue }: OnQueue, name: string): never {
-  const hint = by === 'id' && /\d{13}-\d+$/.test(name) ? '. `job --by entry` takes an entry' : ''
+  const hint =
+    by === 'id' && /\d{13}-\d+(@\d+)?$/.test(name) ? '. `job --by entry` takes an entry' : ''
   return refuse(
     `${shownName(queue)} knows no job with the ${by} ${shownName(name)}: it was never added, was removed, or is forgotten${hint}`,
   )
 }
 
 async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> {
-  const facts = jobQueueFacts(await cluster.request(service.describe, { queue }))
-  show(flags, facts, () => printJobQueue(facts))
+  const facts = jobQueueFacts(
+    await cluster.request(service.describe, { queue, allowPartial: true }),
+  )
+  show(flags, facts, () => printJobQueue(facts, flags.partitions === true))
+  if (facts.missing.length > 0) process.exitCode = EXIT_REFUSED
 }
 
 async function listJobs({ flags, cluster, queue }: OnQueue, state: string): Promise<void> {
+  if (flags.partitions) refuse('--partitions shows counts, and takes no state')
   const which =
     LISTS.get(state.toLowerCase()) ??
     refuse(`${shown(state)} is not one of ${[...LISTS.keys()].join(', ')}`)
@@ -191,7 +204,7 @@ function parseKept(text: string): bigint {
   return isWord(text, '0') ? 0n : BigInt(parseCount('--keep-finished', text))
 }
 
-async function configureQueue(on: OnQueue): Promise<void> {
+export async function storeSettings(on: OnQueue): Promise<void> {
   const {
     lease,
     maxDeliveries: most,
@@ -201,6 +214,9 @@ async function configureQueue(on: OnQueue): Promise<void> {
     timeLimit,
     pause,
     resume,
+    retention,
+    groups,
+    partitions: count,
   } = on.flags
   if (pause && resume) refuse('--pause and --resume cannot be combined')
   const settings = QueueSettings.create()
@@ -219,8 +235,42 @@ async function configureQueue(on: OnQueue): Promise<void> {
   if (timeLimit !== undefined)
     settings.timeout = isOff(timeLimit) ? asDuration(0) : parseDuration('--time-limit', timeLimit)
   if (pause || resume) settings.paused = pause === true
-  if (Object.values(settings).every(value => value === undefined))
+  if (retention !== undefined)
+    settings.retention = isOff(retention) ? asDuration(0) : parseDuration('--retention', retention)
+  settings.groups = groups?.split(',').map(name => parseText(name.trim())) ?? []
+  const partitions = typeof count === 'string' ? parseCount('--partitions', count) : undefined
+  if (Object.values({ ...settings, groups, partitions }).every(value => value === undefined))
     refuse('configure-queue needs a setting: --help lists them')
-  await on.cluster.request(service.configure, { queue: on.queue, settings })
-  await describeQueue(on)
+  await on.cluster.request(service.configure, { queue: on.queue, settings, partitions })
+}
+
+/** What a deletion takes, as far as the queue tells: one that is half deleted does not. */
+async function contentsOf({ cluster, queue }: OnQueue): Promise<string> {
+  const request = { queue, allowPartial: false }
+  const found = await call(cluster.address, service.describe, request, CALL_MS).catch(() => null)
+  if (found?.counts === undefined) return 'all its jobs'
+  const { delayed, waiting, running, dead } = found.counts
+  return `all its groups, ${counted(Number(delayed + waiting + running), 'unfinished job')} and ${counted(Number(dead), 'dead letter')}`
+}
+
+async function deleteQueue(on: OnQueue): Promise<void> {
+  const { flags, cluster, queue } = on
+  const group = flags.group === undefined ? undefined : parseText(flags.group)
+  const what =
+    group === undefined
+      ? `queue ${shownName(queue)}`
+      : `group ${shownName(group)} of ${shownName(queue)}`
+  if (!flags.yes) {
+    const lost = group === undefined ? await contentsOf(on) : 'its position and its pending entries'
+    await confirm(`The ${what} would be deleted, with ${lost}`, 'nothing was deleted')
+  }
+  // It is not repeated, since a new queue may have the name by then.
+  const { address } = cluster
+  const outcome = await call(address, service.delete, { queue, group }, DELETE_MS).catch(error => {
+    const failure = asOperational(address, error)
+    if (isTransient(error)) refuse(`${failure.message}. Run it again to finish the deletion`)
+    throw failure
+  })
+  if (!outcome.deleted) refuse(`there is no ${what}`)
+  show(flags, outcome, () => `Deleted the ${what}.`)
 }

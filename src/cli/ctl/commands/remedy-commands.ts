@@ -1,20 +1,27 @@
 // The commands of `slotcast ctl` that get a stuck group going. api/remedies.ts has the steps, as for the console.
 
+import { onParts, type Parts, sumOf } from '../../../api/parts.ts'
 import { Remedies, RemedyRefused } from '../../../api/remedies.ts'
 import type { Outcome } from '../../../api/schemas/groups.ts'
 import { NOT_UPGRADED } from '../../../base/error-texts.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
+import { JobServiceService as jobs } from '../../../gen/slotcast/v1/job_service.ts'
+import type { AnyNode } from '../any-node.ts'
+import { isoTime } from '../dead-letter.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { isWorkers } from '../job-calls.ts'
-import { withNames } from '../keyed.ts'
+import { type Names, withNames, withParts } from '../keyed.ts'
 import { refuse, show } from '../output/output.ts'
-import { groupFacts, printGroup } from '../output/print-delivery.ts'
 import { safeText } from '../output/untrusted.ts'
-import { idBefore, isId, isWord, parseId } from '../positions.ts'
+import { idBefore, isId, isWord, parseEntry, parseId, timeAt } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { runner } from '../runner.ts'
 import { nameWord, parseName, shownName } from '../shell-words.ts'
-import { isOff, parseCount, parseMs } from '../values.ts'
+import { asDuration, isOff, parseCount, parseMs } from '../values.ts'
+import { showGroup } from './delivery-commands.ts'
+import { storeSettings, textOfName } from './job-commands.ts'
+
+const NO_IDS = 'an ID names a place in only one partition, so give start, end or a time'
 
 export const REMEDY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   nack,
@@ -26,7 +33,7 @@ export const REMEDY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
 }
 
 function nack(flags: ControlFlags, args: string[]): Promise<void> {
-  const ids = args.slice(2).map(parseId)
+  const ids = args.slice(2).map(parseEntry)
   const { consumer } = flags
   if (ids.length > 0 === (consumer !== undefined)) refuse('nack needs either IDs or --consumer')
   const which = consumer === undefined ? { ids } : { consumer: parseName(consumer) }
@@ -34,13 +41,13 @@ function nack(flags: ControlFlags, args: string[]): Promise<void> {
 }
 
 function reject(flags: ControlFlags, args: string[]): Promise<void> {
-  const ids = args.slice(2).map(parseId)
+  const ids = args.slice(2).map(parseEntry)
   return apply(flags, args, undefined, remedies => remedies.setAside(ids, flags.reason))
 }
 
 function claim(flags: ControlFlags, args: string[]): Promise<void> {
   const to = parseName(args[2] ?? '')
-  const ids = args.slice(3).map(parseId)
+  const ids = args.slice(3).map(parseEntry)
   const { from } = flags
   if (ids.length > 0 === (from !== undefined)) refuse('claim needs either IDs or --from')
   const which = from === undefined ? { ids } : { from: parseName(from) }
@@ -62,7 +69,10 @@ function apply(
       })
     const rounds = [await round()]
     if (owner !== undefined && rounds[0]?.done === 0) {
-      const { consumers } = await cluster.requestLeader(groups.listConsumers, { key, group })
+      const lists = await onParts(runner(cluster), key, parts =>
+        parts.each(part => cluster.requestLeader(groups.listConsumers, { key: part.key, group })),
+      )
+      const consumers = lists.flatMap(list => list.consumers)
       if (!consumers.some(({ name }) => name.equals(owner)))
         refuse(`${shownName(group)} has no consumer ${shownName(owner)}`)
     }
@@ -89,12 +99,16 @@ function report(flags: ControlFlags, outcome: Outcome): void {
 }
 
 function ack(flags: ControlFlags, args: string[]): Promise<void> {
-  const ids = [...new Set(args.slice(2).map(parseId))]
-  return withNames(flags, args, async (cluster, names) => {
-    const request = { ...names, ids, producer: nextMark() }
-    const done = Number((await cluster.requestLeader(groups.ack, request)).acknowledged)
-    // An acknowledgement does not tell that the group is missing.
-    if (done === 0) await cluster.requestLeader(groups.describe, names)
+  const ids = [...new Set(args.slice(2).map(parseEntry))]
+  return withParts(flags, args, async (cluster, { group }, parts) => {
+    const counts = await parts.eachWith(ids, async ({ key }, own) => {
+      const request = { key, group, ids: own, producer: nextMark() }
+      const { acknowledged } = await cluster.requestLeader(groups.ack, request)
+      // An acknowledgement does not tell that the group is missing.
+      if (acknowledged === 0n) await cluster.requestLeader(groups.describe, { key, group })
+      return Number(acknowledged)
+    })
+    const done = sumOf(counts)
     const text = done === 0 ? 'No such entry is pending.' : `Acknowledged ${done} of ${ids.length}.`
     report(flags, { done, remaining: 0, madeManaged: false, text })
   })
@@ -111,15 +125,18 @@ function configure(flags: ControlFlags, args: string[]): Promise<void> {
   if (pause || resume) options.push('PAUSE', pause ? '-1' : '0')
   if (options.length === 0)
     refuse('configure needs one of --lease, --max-deliveries, --pause and --resume')
-  return withNames(flags, args, async (cluster, names) => {
+  return withParts(flags, args, async (cluster, names, parts) => {
     const set = (...mark: string[]): Promise<unknown> =>
-      runner(cluster)(['XGROUP', 'CFGSET', names.key, names.group, ...mark, ...options])
+      parts.each(({ key }) =>
+        runner(cluster)(['XGROUP', 'CFGSET', key, names.group, ...mark, ...options]),
+      )
+    if (parts.count > 0 && isWorkers(names.group))
+      await storeSettings({ flags, cluster, queue: `${names.key}` })
     // Without PIN the next worker that starts would put its defaults back.
-    if (isWorkers(names.group))
+    else if (parts.count > 0 || isWorkers(names.group))
       await set('PIN').catch(error => (lacksPins(error) ? set() : Promise.reject(error)))
     else await set()
-    const facts = groupFacts(await cluster.requestLeader(groups.describe, names))
-    show(flags, facts, () => printGroup(facts))
+    await showGroup(flags, cluster, names, parts)
   })
 }
 
@@ -130,8 +147,10 @@ function lacksPins({ message }: Error): boolean {
 
 function seek(flags: ControlFlags, args: string[]): Promise<void> {
   const [, , place = ''] = args
+  if (place.includes('@')) refuse(`seek moves all partitions: ${NO_IDS}`)
   const id = isWord(place, 'end') ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
-  return withNames(flags, args, async (cluster, names) => {
+  return withParts(flags, args, async (cluster, names, parts) => {
+    if (parts.count > 0) return seekQueue(flags, cluster, names, parts, place)
     const position = async () => {
       const all = await cluster.requestLeader(groups.listGroups, names)
       return all.groups.find(({ name }) => name.equals(names.group))?.lastDeliveredId
@@ -146,4 +165,38 @@ function seek(flags: ControlFlags, args: string[]): Promise<void> {
       () => `The group continues after ${after}. \`${undo}\` undoes this.`,
     )
   })
+}
+
+async function seekQueue(
+  flags: ControlFlags,
+  cluster: AnyNode,
+  names: Names,
+  parts: Parts,
+  place: string,
+): Promise<void> {
+  if (isWord(place, 'end')) {
+    await parts.each(({ key }) =>
+      cluster.requestLeader(groups.setId, { ...names, key, id: '$', producer: nextMark() }),
+    )
+    return show(
+      flags,
+      { time: null, created: false },
+      () => 'The group continues after the last entry of each partition.',
+    )
+  }
+  if (isId(place) && place.includes('-')) parts.requirePlain(NO_IDS)
+  const time = timeAt('seek', place, Date.now())
+  const lists = await parts.each(({ key }) => cluster.requestLeader(groups.listGroups, { key }))
+  const created = !lists.some(list => list.groups.some(({ name }) => name.equals(names.group)))
+  await cluster.request(jobs.seek, {
+    queue: `${names.key}`,
+    group: textOfName(names.group),
+    time: asDuration(time),
+  })
+  const subject = created ? `Created the group ${shownName(names.group)}. It` : 'The group'
+  show(
+    flags,
+    { time, created },
+    () => `${subject} gets the kept entries from ${time === 0 ? 'the start' : isoTime(time)} on.`,
+  )
 }

@@ -1,16 +1,17 @@
 // `slotcast ctl tail`. Each read names the last ID that was printed, so a change of leader makes no gap and no repeat.
 
 import { isUtf8 } from 'node:buffer'
+import { entryIn, splitEntry } from '../../../base/partitions.ts'
 import type { StreamEntry } from '../../../gen/slotcast/v1/stream.ts'
 import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
 import { type AnyNode, isTransient } from '../any-node.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
-import { requireStream, withNames } from '../keyed.ts'
+import { requireStream, withParts } from '../keyed.ts'
 import { endWhenReaderLeaves } from '../output/closed-pipe.ts'
 import { bytesJson, refuse, toJson, writeLines } from '../output/output.ts'
 import { safeJson, safeText } from '../output/untrusted.ts'
 import { BEFORE_ALL, idBefore, isAfter } from '../positions.ts'
-import { shownName } from '../shell-words.ts'
+import { nameWord, shownName } from '../shell-words.ts'
 import { parseCount } from '../values.ts'
 
 const LAST = '10'
@@ -29,10 +30,16 @@ function tail(flags: ControlFlags, args: string[]): Promise<void> {
   const { from, follow = true } = flags
   if (from !== undefined && flags.last !== undefined) refuse('--last and --from cannot be combined')
   const last = flags.last === '0' ? 0 : parseCount('--last', flags.last ?? LAST)
-  const start = from === undefined ? null : idBefore('--from', from, Date.now())
+  const { index, entry: place } = splitEntry(from ?? '')
+  const start = from === undefined ? null : idBefore('--from', place, Date.now())
   let left =
     flags.count === undefined ? Number.POSITIVE_INFINITY : parseCount('--count', flags.count)
-  return withNames(flags, args, async (cluster, { key }) => {
+  return withParts(flags, args, async (cluster, names, parts) => {
+    if (index === null)
+      parts.requirePlain(
+        `name a partition, as in --from 10m@0, or use \`${flags.invocation} jobs ${nameWord(names.key)} waiting\``,
+      )
+    const { key } = parts.find(from ?? '')
     await requireStream(cluster, flags, key)
     const recent = await recentIds(cluster, key, start === null ? last : 0)
     // Without an end, a stream that grows faster than it is printed would keep --no-follow going.
@@ -43,7 +50,8 @@ function tail(flags: ControlFlags, args: string[]): Promise<void> {
       const page = await read(cluster, key, after, follow)
       const entries = page.filter(({ id }) => isWanted(id)).slice(0, left)
       if (entries.length === 0 && !follow) return
-      await writeLines(entries.map(flags.json ? entryJson : entryLine))
+      const named = entries.map(entry => ({ ...entry, id: entryIn(index, entry.id) }))
+      await writeLines(named.map(flags.json ? entryJson : entryLine))
       after = entries.at(-1)?.id ?? after
       left -= entries.length
     }

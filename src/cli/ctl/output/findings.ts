@@ -27,6 +27,9 @@ function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[]
       return [`job ${nameWord(key)} ${entryId} --by entry`]
     case 'no-worker':
       return [`jobs ${nameWord(key)} waiting`]
+    case 'hot-partition':
+    case 'missing-partitions':
+      return [`jobs ${nameWord(key)} --partitions`]
     case 'paused':
       return [`configure ${names} --resume`]
     default:

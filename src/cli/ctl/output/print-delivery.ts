@@ -53,6 +53,21 @@ export function groupFacts({
 type GroupFacts = ReturnType<typeof groupFacts>
 export type Row = readonly [name: string, value: string | number | bigint | null | undefined]
 
+/** A group in two partitions as one. It is paused if either is. */
+export function addGroupFacts(a: GroupFacts, b: GroupFacts): GroupFacts {
+  const sum = { ...(b.paused ? b : a) }
+  for (const name of ['ready', 'waiting', 'leased', 'held', 'dead'] as const)
+    sum[name] = a[name] + b[name]
+  for (const [name, pick] of [
+    ['oldestMs', Math.max],
+    ['nextChangeMs', Math.min],
+  ] as const) {
+    const [x, y] = [a[name], b[name]]
+    sum[name] = x === null || y === null ? (x ?? y) : pick(x, y)
+  }
+  return { ...sum, settings: { ...sum.settings, deadLetterKey: null } }
+}
+
 export function printGroup(facts: GroupFacts): string {
   const state: Row[] = [
     ['ready', facts.ready],

@@ -14,6 +14,7 @@ import { safeText } from './untrusted.ts'
 /** Longer values are cut. `--json` has them whole. */
 const VALUE_BYTES_MAX = 2048
 const CELL_BYTES_MAX = 80
+const DAY_MS = 86_400_000
 
 export function jobFacts(job: Job) {
   const [data, progress, result] = [job.data, job.progress, job.result].map(value =>
@@ -82,33 +83,82 @@ export function printJobs(jobs: readonly Job[]): string {
   )
 }
 
-export function jobQueueFacts({ counts, settings }: JobServiceDescribeResponse) {
-  if (settings === undefined) return { counts, settings: null }
-  const { lease, backoff, rate, timeout, ...same } = settings
-  return {
+export function jobQueueFacts({ counts, settings, partitions }: JobServiceDescribeResponse) {
+  const figures = {
     counts,
+    partitions: partitions.map(({ key, counts, error }) => ({
+      key,
+      counts: error ? null : counts,
+      error: error || null,
+    })),
+    missing: partitions.flatMap(({ error }, index) => (error ? `partition ${index}` : [])),
+  }
+  if (settings === undefined) return { ...figures, settings: null }
+  const { lease, backoff, rate, timeout, retention, ...same } = settings
+  return {
+    ...figures,
     settings: {
       ...same,
       leaseMs: msOf(lease) ?? 0,
       backoff: { minMs: msOf(backoff?.min) ?? 0, maxMs: msOf(backoff?.max) ?? 0 },
       rate: rate?.count ? { count: rate.count, perMs: msOf(rate.period) } : null,
       timeoutMs: msOf(timeout) ?? 0,
+      retentionMs: msOf(retention) ?? 0,
     },
   }
 }
 
-export function printJobQueue({ counts, settings }: ReturnType<typeof jobQueueFacts>): string {
-  const head = ['Jobs', ...Object.entries<bigint>({ ...counts }).map(line)]
-  if (settings === null) return [...head, 'No worker has set this queue up.'].join('\n')
+type QueueFacts = ReturnType<typeof jobQueueFacts>
+
+export function printJobQueue(facts: QueueFacts, withPartitions: boolean): string {
+  const { counts, partitions, missing } = facts
+  return [
+    missing.length === 0
+      ? 'Jobs'
+      : `Jobs (partial: no answer from ${missing.length} of ${partitions.length} partitions)`,
+    ...Object.entries<bigint>({ ...counts }).map(line),
+    ...settingsLines(facts),
+    ...(withPartitions ? ['', printPartitions(facts)] : []),
+  ].join('\n')
+}
+
+function printPartitions({ counts: total, partitions, missing }: QueueFacts): string {
+  if (partitions.length === 0) return 'This queue has no partitions.'
+  const states = Object.keys({ ...total }) as (keyof NonNullable<typeof total>)[]
+  const head = ['PARTITION>', ...states.map(state => `${state.toUpperCase()}>`), 'KEY']
+  if (missing.length > 0) head.push('ERROR')
+  const rows = partitions.map(({ key, counts, error }, index) => [
+    `${index}`,
+    ...states.map(state => `${counts?.[state] ?? '?'}`),
+    shownName(key),
+    safeText(error ?? '-'),
+  ])
+  return columns(
+    head,
+    rows.map(row => row.slice(0, head.length)),
+  )
+}
+
+function settingsLines({ settings, partitions, missing }: QueueFacts): string[] {
+  if (settings === null) return missing.length > 0 ? [] : ['No worker has set this queue up.']
   const { leaseMs, maxDeliveries, backoff, rate, keepFinished, timeoutMs, paused } = settings
   const rows: Row[] = [
     ['lease', leaseMs ? msText(leaseMs) : 'no limit'],
     ['max deliveries', maxDeliveries || 'no limit'],
     ['backoff', `${msText(backoff.minMs)} to ${msText(backoff.maxMs)}`],
     ['rate', rate ? `${rate.count} per ${msText(rate.perMs)}` : 'no limit'],
-    ['keep finished', keepFinished === -1n ? 'all' : keepFinished],
+    [
+      'keep finished',
+      keepFinished === -1n ? (settings.retentionMs > 0 ? 'by age' : 'all') : keepFinished,
+    ],
     ['time limit', timeoutMs ? msText(timeoutMs) : 'none'],
     ['paused', paused ? 'yes' : 'no'],
   ]
-  return [...head, 'Settings', ...rows.map(line)].join('\n')
+  const days = settings.retentionMs / DAY_MS
+  if (days > 0)
+    rows.push(['retention', Number.isInteger(days) ? `${days}d` : msText(settings.retentionMs)])
+  if (settings.groups.length > 0)
+    rows.push(['further groups', settings.groups.map(shownName).join(', ')])
+  if (partitions.length > 0) rows.push(['partitions', partitions.length])
+  return ['Settings', ...rows.map(line)]
 }

@@ -1,6 +1,6 @@
 // Streams, lists, groups and pending entries in the output of `slotcast ctl`. The facts are what `--json` prints.
 
-import { stateText } from '../../../api/display.ts'
+import { partitionsText, stateText } from '../../../api/display.ts'
 import { bytesText } from '../../../base/readable.ts'
 import type { PendingDelivery } from '../../../gen/slotcast/v1/group_service.ts'
 import type { GroupSummary, Queue } from '../../../gen/slotcast/v1/queues.ts'
@@ -25,6 +25,7 @@ export function queueFacts(queue: Queue) {
 /** @param nameMax longer names are cut */
 export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_INFINITY): string {
   const hasDisk = queues.some(({ diskBytes }) => diskBytes > 0n)
+  const hasPartitions = queues.some(({ partitions }) => partitions > 0)
   const rows = queues.map(queue => {
     const name = shownName(queue.key)
     const oldestAt = msOf(queue.oldestAt)
@@ -41,11 +42,14 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       ofGroups(queue.lag),
       ofGroups(queue.pending),
       stateText(queue.state, queue.deliveryRate) || '-',
+      ...(hasPartitions ? [partitionsText(queue) ?? '-'] : []),
     ]
   })
   const sizes = hasDisk ? 'SIZE> ON-DISK>' : 'SIZE>'
   return columns(
-    `NAME TYPE LENGTH> IN/S> ${sizes} OLDEST> GROUPS> LAG> PENDING> STATE`.split(' '),
+    `NAME TYPE LENGTH> IN/S> ${sizes} OLDEST> GROUPS> LAG> PENDING> STATE${hasPartitions ? ' PARTITIONS' : ''}`.split(
+      ' ',
+    ),
     rows,
   )
 }
@@ -71,10 +75,11 @@ export function printGroups(groups: readonly GroupSummary[]): string {
     `${group.consumers}`,
     rateText(group.deliveryRate),
     `${group.deadLetters}`,
-    group.lastDeliveredId,
+    partitionsText(group) ?? group.lastDeliveredId,
   ])
+  const last = groups[0]?.partitions ? 'PARTITIONS' : 'POSITION'
   return columns(
-    'GROUP STATE LAG> PENDING> OLDEST> CONSUMERS> OUT/S> DEAD> POSITION'.split(' '),
+    `GROUP STATE LAG> PENDING> OLDEST> CONSUMERS> OUT/S> DEAD> ${last}`.split(' '),
     rows,
   )
 }

@@ -170,7 +170,7 @@ export function removeConsumer(group: Group, { name, pending }: Consumer): Actio
 export function setPosition(group: Group): Action {
   return {
     title: `Seek ${shortName(group.group)} to a position`,
-    says: `The group continues reading after its position, currently ${group.lastDeliveredId}. If you seek backward, its workers receive entries a second time. If you seek forward, they never receive the entries in between.`,
+    says: `The group continues reading after its position${group.partitions ? ', in all partitions' : `, currently ${group.lastDeliveredId}`}. If you seek backward, its workers receive entries a second time. If you seek forward, they never receive the entries in between.`,
     fields: (
       <Field
         name="id"

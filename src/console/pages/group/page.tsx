@@ -1,12 +1,13 @@
 // One group: what is wrong with it and the remedies, its figures, consumers, pending entries and dead letters.
 
+import { PartitionNote } from '../jobs/links.tsx'
 import { useState } from 'preact/hooks'
-import { age } from '../../../api/display.ts'
+import { age, partitionsText } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Group } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
 import { Charts } from '../../parts/charts.tsx'
-import { Empty, Facts, Heading, Loaded } from '../../parts/layout.tsx'
+import { Empty, Facts, Heading, Loaded, Missing } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { State } from '../../parts/state.tsx'
 import { useResource } from '../../state/resource.ts'
@@ -38,7 +39,7 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
       <Loaded of={resource} absent={absent}>
         {group => (
           <>
-            <Diagnosis group={group} />
+            <Missing nodes={group.missing} /><PartitionNote stream={key} /><Diagnosis group={group} />
             <Charts
               of={{ key, group: name }}
               now={{ deliveryRate: group.deliveryRate, lag: group.lag, pending: group.pending }}
@@ -46,7 +47,8 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
             <Facts
               of={{
                 'Oldest pending': age(group.oldestPendingMs),
-                'Last delivered': group.lastDeliveredId,
+                'Last delivered': group.partitions ? null : group.lastDeliveredId,
+ Partitions: partitionsText(group),
                 ...(group.settings && settingsInWords(group.settings, group.managed)),
               }}
             />
@@ -80,7 +82,7 @@ function Tools({ group }: { group: Group }) {
         Seek
       </ActionButton>
       <ActionButton
-        may={may.includes('deleteGroup')}
+        may={may.includes('deleteGroup') && !(group.partitions && group.group === 'workers')}
         look="danger"
         action={() => deleteGroup(group)}
       >

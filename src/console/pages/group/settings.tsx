@@ -96,7 +96,7 @@ export function changeSettings(group: Group): Action {
             hint="The wait doubles with each failure."
           />
           <Field name="max" label="Longest wait" value={durationText(backoff?.maxMs)} />
-          <Field
+          {!group.partitions && <><Field
             name="flight"
             label="Entries in flight"
             value={maxInFlight || ''}
@@ -107,7 +107,7 @@ export function changeSettings(group: Group): Action {
             label="Prefetch per consumer"
             value={prefetch || ''}
             placeholder="no limit"
-          />
+          /></>}
         </div>
       </>
     ),

@@ -1,4 +1,4 @@
-// The ways to a queue's page: from the search for a job's id, and from the stream of its delayed jobs.
+// The ways to a queue's page: from the search for a job's id, from its partitions, and from its delayed jobs.
 
 import type { Bytes } from '../../../api/schemas/common.ts'
 import { Section } from '../../parts/layout.tsx'
@@ -12,6 +12,18 @@ function targetOfLater(key: Bytes): string | null {
   const [, plain, tagged] =
     (typeof key === 'string' && /^(?:\{([^}]+)\}|(.*\}.*)):later$/s.exec(key)) || []
   return plain ?? tagged ?? null
+}
+
+const PARTITION = /^([^{}]+):(\d\d?)\{of\d\d?\.[a-z]{4}\}$/
+
+export function PartitionNote({ stream }: { stream: Bytes }) {
+  const [, queue, index] = (typeof stream === 'string' && PARTITION.exec(stream)) || []
+  if (queue === undefined) return null
+  return (
+    <p class="note">
+      This is partition {index} of <Name of={queue} path={streamPath(queue)} />. Changes here apply only to it.
+    </p>
+  )
 }
 
 export function LaterNote({ stream }: { stream: Bytes }) {

@@ -1,10 +1,13 @@
 // The jobs on the page of their queue: counts by state, a list for each, and the search by id.
 
+import { Partitions } from './partitions.tsx'
+import { setPaused } from './queue-actions.tsx'
+import { ActionButton } from '../../parts/action.tsx'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
-import { Empty, Loaded, Section } from '../../parts/layout.tsx'
+import { Empty, Loaded, Missing, Section } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { SearchBox, useSearch } from '../../parts/search-box.tsx'
@@ -18,7 +21,7 @@ import { type InQueue, JobDetail, JobTools, labelOf, ruleOf, showJob } from './j
 const PAGE_SIZE = 15
 /** A page of finished jobs scans keys. */
 const DONE_EVERY_MS = 30_000
-const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}$/
+const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}(?:@\d\d?)?$/
 const TITLES: Readonly<Record<Listed, string>> = {
   running: 'Running',
   waiting: 'Waiting',
@@ -31,16 +34,17 @@ const LISTS = Object.keys(TITLES) as readonly Listed[]
 
 /** @param otherwise is shown if the key is no queue of jobs */
 export function Jobs({ queue, otherwise }: { queue: Bytes; otherwise?: ComponentChildren }) {
-  const found = useResource('getJobQueue', { key: queue })
+  const found = useResource('getJobQueue', { key: queue }, { query: { allowPartial: true } })
   const { data } = found
   const first = LISTS.find(list => data !== null && data.counts[list] > 0)
-  if (data === null || (data.settings === null && first === undefined)) return <>{otherwise}</>
+  const isQueue = data !== null && (data.settings !== null || data.partitions.length > 0)
+  if (data === null || (!isQueue && first === undefined)) return <>{otherwise}</>
   const section = (
     <Loaded of={found}>
-      {() => <JobSection queue={queue} of={data} first={first ?? 'waiting'} />}
+      {() => <><JobSection queue={queue} of={data} first={first ?? 'waiting'} />{data.partitions.length > 0 && <Partitions partitions={data.partitions} />}</>}
     </Loaded>
   )
-  if (data.settings !== null || first === undefined) return section
+  if (isQueue || first === undefined) return section
   return (
     <IfJobs queue={queue} state={first} otherwise={otherwise}>
       {section}
@@ -70,7 +74,7 @@ function noteOf(settings: JobQueue['settings']): string {
 
 function JobSection({
   queue,
-  of: { counts, settings, may },
+  of: { counts, settings, may, partitions, missing },
   first,
 }: {
   queue: Bytes
@@ -83,8 +87,9 @@ function JobSection({
     setListed(list)
     setParameters({ match: null })
   }
+  const isEntry = ENTRY.test(id) && id.includes('@') === partitions.length > 0
   const tools = (
-    <>
+    <><ActionButton may={partitions.length > 0 && may.includes('configureJobQueue')} action={() => setPaused(queue, !settings?.paused)}>{settings?.paused ? 'Resume' : 'Pause'}</ActionButton>
       {may.includes('getJob') && <SearchBox label="Find a job by its id" />}
       <div class="tools switch wrapping">
         {LISTS.map(list => (
@@ -101,11 +106,11 @@ function JobSection({
     </>
   )
   return (
-    <Section title="Jobs" note={noteOf(settings)} tools={tools}>
+    <Section title="Jobs" note={noteOf(settings)} tools={tools}><Missing nodes={missing} />
       {id === '' ? (
         <JobList queue={queue} may={may} state={listed} />
       ) : (
-        <JobDetail queue={queue} may={may} sought={{ id, entry: ENTRY.test(id) ? id : null }} />
+        <JobDetail queue={queue} may={may} sought={{ id, entry: isEntry ? id : null }} />
       )}
     </Section>
   )

@@ -2,7 +2,7 @@
 
 import type { Arg, Value } from '../../../api/value.ts'
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../base/level.ts'
 import type { Ms, NodeId } from '../../../base/types.ts'
 import type { Cancel, ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
 import { unanswered } from '../../../broker/forwarding/refusals.ts'
@@ -79,13 +79,17 @@ export class Commands {
     return this.broker.map().level >= JOBS_LEVEL
   }
 
+  get hasPartitions(): boolean {
+    return this.broker.map().level >= PARTITIONS_LEVEL
+  }
+
   /** @param waitMs how long the call blocks on purpose */
   readJobs<T>(call: JobCall<T>, waitMs: Ms = 0): Promise<T> {
     return this.#onJobs(call, { ...READ, ms: READ.ms + waitMs })
   }
 
-  changeJobs<T>(call: JobCall<T>): Promise<T> {
-    return this.#onJobs(call, CHANGE)
+  changeJobs<T>(call: JobCall<T>, ms = CHANGE.ms): Promise<T> {
+    return this.#onJobs(call, { ...CHANGE, ms })
   }
 
   /** The nodes of the cluster. */

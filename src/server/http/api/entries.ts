@@ -1,5 +1,6 @@
 // The entries of a stream, and the dead letters of a group: pages of them, one in full, and its deletion.
 
+import type { Parts } from '../../../api/parts.ts'
 import type { DeadLetter } from '../../../api/schemas/groups.ts'
 import type { Attempt, Entry, EntryInGroup } from '../../../api/schemas/streams.ts'
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../../api/value.ts'
 import { assert } from '../../../base/assert.ts'
 import { limits } from '../../../base/limits.ts'
+import { entryIn } from '../../../base/partitions.ts'
 import { type EntryFields, type Notes, readNotes } from '../../../machine/stream/delivery/notes.ts'
 import { HALF_MAX } from '../../../machine/stream/stream-id.ts'
 import { itemsOf } from '../entry-json.ts'
@@ -20,6 +22,7 @@ import { FETCHED_BYTES_MAX, inBatches, VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { HttpFault } from './faults.ts'
 import type { Handlers } from './handler.ts'
+import { READ_A_PARTITION, withParts } from './partitions.ts'
 import { argOf, bytesOf, bytesOrNull, cut, numberOrNull, plainOf } from './replies.ts'
 import { mayUnder } from './rights.ts'
 
@@ -40,6 +43,12 @@ const ENDS = { asc: `${HALF_MAX}-${HALF_MAX}`, desc: '0-0' }
 const ATTEMPT = /^(.*?) (\d{12,}) (.*)$/
 
 type Row = { readonly id: string; readonly fields: EntryFields; readonly bytes: number }
+/** `key` is the dead-letter stream of `stream`, which is latin1. */
+type LetterRow = Row & {
+  readonly key: Buffer
+  readonly stream: string
+  readonly index: number | null
+}
 
 /** @param args XRANGE or XREVRANGE */
 async function readRows(commands: Commands, args: readonly Arg[]): Promise<Row[]> {
@@ -116,13 +125,14 @@ function wholeOf(value: Value | undefined): number {
   return Number.isFinite(number) ? number : 0
 }
 
-function letterOf(id: string, own: EntryFields, notes: Notes): DeadLetter {
+function letterOf({ id, key, index }: LetterRow, own: EntryFields, notes: Notes): DeadLetter {
   const bytes = (latin1 = ''): Buffer => Buffer.from(latin1.slice(0, VALUE_BYTES_SHOWN), 'latin1')
   const note = (name: string): Buffer => bytes(notes.get(name))
   const lines = (notes.get('@history') ?? '').slice(0, PREVIEW.bytes).split('\n')
   return {
     ...entryOf(id, own, PREVIEW),
-    entryId: textOf(note('@id')),
+    ...(index !== null && { key: bytesOf(key) }),
+    entryId: entryIn(index, textOf(note('@id'))),
     deliveries: wholeOf(note('@deliveries')),
     ...attemptOf(note('@consumer'), note('@at'), note('@reason')),
     history: lines.flatMap(line => {
@@ -132,59 +142,83 @@ function letterOf(id: string, own: EntryFields, notes: Notes): DeadLetter {
   }
 }
 
+/** The dead-letter stream of a plain stream's group, and the rows of all such streams in turn. */
+async function letterRows(
+  commands: Commands,
+  parts: Parts,
+  group: Arg,
+  after: string | undefined,
+  most: number,
+): Promise<{ key: Value; rows: AsyncGenerator<LetterRow> }> {
+  const sources = await parts.each(async part => {
+    const fields = fieldsOf(await commands.read(['XINFO', 'SETTINGS', part.key, group]))
+    return { part, key: fields.get('deadletter') ?? null, isEmpty: fields.get('dead') === 0 }
+  })
+  async function* rows(): AsyncGenerator<LetterRow> {
+    for (const { part, key, isEmpty } of sources) {
+      const last = parts.resumeIn(part, after)
+      if (key === null || last === null || (isEmpty && parts.count > 0)) continue
+      const source = { key: bufferOf(key), stream: part.key.toString('latin1'), index: part.index }
+      for await (const row of rowsFrom(commands, source.key, 'asc', last ? `(${last}` : '-', most))
+        yield { ...row, ...source, id: entryIn(part.index, row.id) }
+    }
+  }
+  return { key: parts.count > 0 ? null : (sources[0]?.key ?? null), rows: rows() }
+}
+
 export const entryHandlers = {
-  async listEntries({ commands, params, query: { order, from, count } }) {
-    const entries: Entry[] = []
-    let fetched = 0
-    for await (const row of rowsFrom(commands, argOf(params.key), order, from, count + 1)) {
-      if (entries.length === count || fetched >= FETCHED_BYTES_MAX) return { entries, next: row.id }
-      entries.push(entryOf(row.id, row.fields, PREVIEW))
-      fetched += row.bytes
-    }
-    return { entries, next: null }
-  },
+  listEntries: ({ commands, params, query: { order, from, count } }) =>
+    withParts(commands, params.key, async parts => {
+      parts.requirePlain(READ_A_PARTITION)
+      const entries: Entry[] = []
+      let fetched = 0
+      for await (const row of rowsFrom(commands, argOf(params.key), order, from, count + 1)) {
+        if (entries.length === count || fetched >= FETCHED_BYTES_MAX)
+          return { entries, next: row.id }
+        entries.push(entryOf(row.id, row.fields, PREVIEW))
+        fetched += row.bytes
+      }
+      return { entries, next: null }
+    }),
 
-  async getEntry({ commands, params }) {
-    const key = argOf(params.key)
-    const id = params.id.includes('-') ? params.id : `${params.id}-0`
-    const [row] = await readRows(commands, ['XRANGE', key, id, id])
-    if (row === undefined) throw new HttpFault(404, `the stream has no entry ${id}`)
-    const args = ['XINFO', 'ENTRY', key, id]
-    const info = commands.allows(args) ? fieldsOf(await commands.read(args)) : null
-    return {
-      ...entryOf(row.id, row.fields, WHOLE),
-      endsAt: info && numberOrNull(info.get('ends-at')),
-      groups: info && listOf(info.get('groups')).slice(0, GROUPS_MAX).map(inGroup),
-      may: mayUnder(commands, '/v1/streams/', key),
-    }
-  },
+  getEntry: ({ commands, params }) =>
+    withParts(commands, params.key, async parts => {
+      const { key, index, id: given } = parts.find(params.id)
+      const id = given.includes('-') ? given : `${given}-0`
+      const [row] = await readRows(commands, ['XRANGE', key, id, id])
+      if (row === undefined) throw new HttpFault(404, `the stream has no entry ${id}`)
+      const args = ['XINFO', 'ENTRY', key, id]
+      const info = commands.allows(args) ? fieldsOf(await commands.read(args)) : null
+      return {
+        ...entryOf(entryIn(index, row.id), row.fields, WHOLE),
+        endsAt: info && numberOrNull(info.get('ends-at')),
+        groups: info && listOf(info.get('groups')).slice(0, GROUPS_MAX).map(inGroup),
+        may: mayUnder(commands, '/v1/streams/', key),
+      }
+    }),
 
-  async deleteEntry({ commands, params }) {
-    return { deleted: numberOf(await commands.change(['XDEL', argOf(params.key), params.id])) }
-  },
+  deleteEntry: ({ commands, params }) =>
+    withParts(commands, params.key, async parts => {
+      const { key, id } = parts.find(params.id)
+      return { deleted: numberOf(await commands.change(['XDEL', key, id])) }
+    }),
 
   async listDeadLetters({ commands, params, query: { after, count } }) {
-    const names = [argOf(params.key), argOf(params.group)]
-    const [stream, group] = names.map(name => bufferOf(name).toString('latin1'))
-    const found = fieldsOf(await commands.read(['XINFO', 'SETTINGS', ...names])).get('deadletter')
-    const key = bytesOrNull(found)
+    const group = bufferOf(argOf(params.group)).toString('latin1')
+    const found = await withParts(commands, params.key, parts =>
+      letterRows(commands, parts, argOf(params.group), after, count + 1),
+    )
+    const key = bytesOrNull(found.key)
     const entries: DeadLetter[] = []
-    if (key === null) return { key, entries, next: null }
     let last: string | null = null
     let fetched = 0
     let searched = 0
-    for await (const row of rowsFrom(
-      commands,
-      argOf(key),
-      'asc',
-      after && `(${after}`,
-      count + 1,
-    )) {
+    for await (const row of found.rows) {
       if (entries.length === count || fetched >= FETCHED_BYTES_MAX || searched === LETTERS_SEARCHED)
         return { key, entries, next: last }
       const { own, notes } = readNotes(row.fields) ?? {}
-      if (own !== undefined && notes?.get('@key') === stream && notes?.get('@group') === group)
-        entries.push(letterOf(row.id, own, notes as Notes))
+      if (own !== undefined && notes?.get('@key') === row.stream && notes?.get('@group') === group)
+        entries.push(letterOf(row, own, notes as Notes))
       last = row.id
       fetched += row.bytes
       searched += 1

@@ -1,6 +1,7 @@
 // Why an operation fails, and the response for it.
 
 import type { IncomingMessage } from 'node:http'
+import { PartsRefused } from '../../../api/parts.ts'
 import { RemedyRefused } from '../../../api/remedies.ts'
 import { type ErrorReply, internalError } from '../../../machine/replies/reply.ts'
 import { type HttpError, httpErrorOf } from '../http-error.ts'
@@ -43,7 +44,8 @@ export function isUnavailable(error: unknown): boolean {
 
 /** @throws `error` if it is a bug */
 export function httpErrorFor(error: unknown, request: IncomingMessage): HttpError {
-  if (error instanceof RemedyRefused) return { status: 409, headers: {}, error: error.message }
+  if (error instanceof RemedyRefused || error instanceof PartsRefused)
+    return { status: 409, headers: {}, error: error.message }
   if (error instanceof HttpFault) {
     const { status, message } = error
     return { status, headers: status === 503 ? { 'retry-after': '1' } : {}, error: message }

@@ -1,5 +1,6 @@
 // One group: its consumers, settings and pending entries, and the remedies of api/remedies.ts.
 
+import type { Parts } from '../../../api/parts.ts'
 import { Remedies } from '../../../api/remedies.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Consumer, GroupSettings, PendingEntry } from '../../../api/schemas/groups.ts'
@@ -8,14 +9,17 @@ import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Commands } from './commands.ts'
 import { HttpFault, isTooLarge } from './faults.ts'
 import type { ApiCall, Handlers } from './handler.ts'
+import { configureQueue, deleteQueue, utf8 } from './jobs.ts'
+import { reachable, withParts } from './partitions.ts'
 import { Groups } from './queues.ts'
 import { argOf, bytesOf, bytesOrNull, decode, numberOrNull, option } from './replies.ts'
 import { mayUnder } from './rights.ts'
 
 const CONSUMERS_MAX = 1_000
 /** The commands of remedies that change nothing. */
-const READS: ReadonlySet<Arg | undefined> = new Set(['XINFO', 'XPENDING'])
+const READS: ReadonlySet<Arg | undefined> = new Set(['XINFO', 'XPENDING', 'XJOB'])
 
+type Change = ApiCall<'setGroupSettings'>['body']
 type Params = { readonly key: Bytes; readonly group: Bytes }
 type Names = readonly [key: Arg, group: Arg]
 
@@ -49,6 +53,25 @@ async function consumersOf(commands: Commands, names: Names): Promise<Consumer[]
     }))
 }
 
+/** One row for each consumer of any partition. */
+function mergeConsumers(lists: readonly (Consumer[] | null)[]): Consumer[] | null {
+  if (lists.includes(null)) return null
+  const byName = Map.groupBy(
+    lists.flatMap(list => list ?? []),
+    ({ name }) => JSON.stringify(name),
+  )
+  const merged = [...byName.values()].map(rows =>
+    rows.reduce((a, b) => ({
+      name: a.name,
+      pending: a.pending + b.pending,
+      idleMs: Math.min(a.idleMs, b.idleMs),
+      inactiveMs:
+        a.inactiveMs === null ? b.inactiveMs : Math.min(a.inactiveMs, b.inactiveMs ?? Infinity),
+    })),
+  )
+  return merged.sort((a, b) => b.pending - a.pending).slice(0, CONSUMERS_MAX)
+}
+
 async function settingsOf(commands: Commands, names: Names): Promise<GroupSettings | null> {
   const args = ['XINFO', 'SETTINGS', ...names]
   if (!commands.allows(args)) return null
@@ -74,7 +97,7 @@ async function settingsOf(commands: Commands, names: Names): Promise<GroupSettin
 }
 
 /** The options of XGROUP CFGSET after RESET. */
-function optionsOf(change: ApiCall<'setGroupSettings'>['body']): Arg[] {
+function optionsOf(change: Change): Arg[] {
   const { backoff, filter, rate, deadLetterKey, orderBy } = change
   return [
     option('LEASE', change.leaseMs),
@@ -94,6 +117,25 @@ function optionsOf(change: ApiCall<'setGroupSettings'>['body']): Arg[] {
   ].flat()
 }
 
+/** Refuses what partitions cannot have, and stores with the queue what a partition needs if it is made again. */
+async function prepareQueue(
+  commands: Commands,
+  parts: Parts,
+  params: Params,
+  change: Change,
+): Promise<void> {
+  for (const name of ['rate', 'maxInFlight', 'prefetch'] as const)
+    if (change[name])
+      parts.requirePlain(`it cannot have ${name}, since no shard sees all deliveries`)
+  if (change.deadLetterKey) parts.requirePlain('each partition has its own dead-letter stream')
+  if (change.reset || change.orderBy !== undefined)
+    parts.requirePlain('reset and orderBy would end the order of its jobs. Change single settings')
+  const { leaseMs, maxDeliveries, backoff, pauseMs = 1 } = change
+  const stored = { leaseMs, maxDeliveries, backoff, paused: pauseMs > 0 ? undefined : pauseMs < 0 }
+  if (params.group === WORKERS && Object.values(stored).some(value => value !== undefined))
+    await configureQueue(commands, params.key, stored)
+}
+
 /** A row of XPENDING. */
 function pendingOf(row: Value): PendingEntry {
   const [id, consumer, idle, deliveries] = listOf(row)
@@ -108,13 +150,21 @@ function pendingOf(row: Value): PendingEntry {
 
 export const groupHandlers = {
   async getGroup({ commands, params }) {
-    const names = namesOf(params)
-    const [key, group] = names
-    const [reply, consumerList, settings] = await Promise.all([
+    const [key, group] = namesOf(params)
+    const [reply, { found, missing }] = await Promise.all([
       commands.report(['GROUPS', key, 'GROUP', group]),
-      consumersOf(commands, names),
-      settingsOf(commands, names),
+      withParts(commands, params.key, parts =>
+        reachable(parts, part =>
+          Promise.all([
+            consumersOf(commands, [part.key, group]),
+            settingsOf(commands, [part.key, group]),
+          ]),
+        ),
+      ),
     ])
+    const consumerList = mergeConsumers(found.map(([consumers]) => consumers))
+    // A group can be resumed while any of its partitions is paused.
+    const [, settings = null] = found.find(([, each]) => each?.pauseMs) ?? found[0] ?? []
     const [summary] = decode(Groups, reply).groups
     if (summary === undefined) throw new HttpFault(404, 'the stream has no such group')
     // The dead letters are in another key, with rights of its own.
@@ -125,16 +175,21 @@ export const groupHandlers = {
       ...summary,
       consumerList,
       settings,
+      missing,
       may: may.filter(id => id !== 'listDeadLetters' || seesLetters),
     }
   },
 
   async listPending({ commands, params, query: { consumer, minIdle, after, count } }) {
-    const range = [after === undefined ? '-' : `(${after}`, '+', String(count + 1)]
     const owner = consumer === undefined ? [] : [argOf(consumer)]
-    const args = ['XPENDING', ...namesOf(params), ...option('IDLE', minIdle), ...range, ...owner]
-    const rows = listOf(await commands.read(args))
-    const entries = rows.slice(0, count).map(pendingOf)
+    const rows = await withParts(commands, params.key, parts =>
+      parts.merged(after, async ({ key }, start) => {
+        const range = [...option('IDLE', minIdle), start, '+', String(count + 1)]
+        const args = ['XPENDING', key, argOf(params.group), ...range, ...owner]
+        return listOf(await commands.read(args)).map(pendingOf)
+      }),
+    )
+    const entries = rows.slice(0, count)
     return { entries, next: rows.length > count ? (entries.at(-1)?.id ?? null) : null }
   },
 
@@ -156,22 +211,39 @@ export const groupHandlers = {
   deleteConsumer: ({ commands, params, query }) =>
     remediesOf(commands, params).deleteConsumer(argOf(params.consumer), query.force),
 
-  async deleteGroup({ commands, params }) {
-    return { deleted: numberOf(await commands.change(['XGROUP', 'DESTROY', ...namesOf(params)])) }
-  },
+  deleteGroup: ({ commands, params }) =>
+    withParts(commands, params.key, async ({ count }) => {
+      if (count > 0) return deleteQueue(commands, params.key, params.group)
+      return { deleted: numberOf(await commands.change(['XGROUP', 'DESTROY', ...namesOf(params)])) }
+    }),
 
   async setPosition({ commands, params, body }) {
-    await commands.change(['XGROUP', 'SETID', ...namesOf(params), body.id])
+    if ('time' in body) {
+      const request = { queue: utf8(params.key), group: utf8(params.group), time: body.time }
+      await commands.changeJobs<null>((jobs, caller, done) => jobs.seek(caller, request, done))
+      return {}
+    }
+    await withParts(commands, params.key, parts =>
+      parts.each(({ key }) =>
+        commands.change(['XGROUP', 'SETID', key, argOf(params.group), body.id]),
+      ),
+    )
     return {}
   },
 
   async setGroupSettings({ commands, params, body }) {
     const options = optionsOf(body)
-    // Otherwise the next worker that starts would put its defaults back.
-    if (options.length > 0 && params.group === WORKERS && commands.hasJobs) options.unshift('PIN')
-    if (body.reset === true) options.unshift('RESET')
-    if (options.length === 0) throw new HttpFault(400, 'the body names no setting')
-    await commands.change(['XGROUP', 'CFGSET', ...namesOf(params), ...options])
+    if (options.length === 0 && !body.reset) throw new HttpFault(400, 'the body names no setting')
+    await withParts(commands, params.key, async parts => {
+      if (parts.count > 0) await prepareQueue(commands, parts, params, body)
+      // Otherwise the next worker that starts would put its defaults back.
+      const pins =
+        options.length > 0 && (params.group === WORKERS || parts.count > 0) && commands.hasJobs
+      const words = [...(body.reset ? ['RESET'] : []), ...(pins ? ['PIN'] : []), ...options]
+      await parts.each(({ key }) =>
+        commands.change(['XGROUP', 'CFGSET', key, argOf(params.group), ...words]),
+      )
+    })
     return {}
   },
 } satisfies Partial<Handlers>

@@ -3,18 +3,25 @@
 import { runningMsOf } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue } from '../../../api/schemas/jobs.ts'
+import type { Ms } from '../../../base/types.ts'
 import type { AddedJob } from '../../../broker/jobs/adding.ts'
 import type { JobList, OfJob, QueueDescription } from '../../../broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import type { QueueSettings } from '../../../broker/jobs/settings.ts'
 import { isError } from '../../../machine/command.ts'
 import { VALUE_BYTES_SHOWN } from './batches.ts'
+import type { Commands } from './commands.ts'
 import { CommandFault, HttpFault } from './faults.ts'
 import type { ApiCall, Handlers } from './handler.ts'
 import { bytesOf, cut } from './replies.ts'
-import { mayUnder } from './rights.ts'
+import { demandRights, mayUnder } from './rights.ts'
 
-function utf8(name: Bytes): string {
+/** A deletion visits every id and record. The console waits a little longer. */
+const DELETE_MS: Ms = 55_000
+/** For the broker to give up on partitions. */
+const PARTIAL_MS: Ms = 7_000
+
+export function utf8(name: Bytes): string {
   if (typeof name === 'string') return name
   throw new HttpFault(400, 'the names of queues and jobs must be UTF-8')
 }
@@ -54,33 +61,69 @@ function settingsIn({ settings }: QueueDescription): JobQueue['settings'] {
   const { backoffMs, rate, ...same } = settings
   return {
     ...same,
+    groups: [...same.groups],
     backoff: { minMs: backoffMs[0], maxMs: backoffMs[1] },
     rate: rate[0] === 0 ? null : { count: rate[0], perMs: rate[1] },
   }
 }
 
+export async function configureQueue(
+  commands: Commands,
+  key: Bytes,
+  change: ApiCall<'configureJobQueue'>['body'],
+): Promise<void> {
+  const { backoff, rate, partitions, ...same } = change
+  const settings: QueueSettings = {
+    ...same,
+    backoffMs: backoff && [backoff.minMs, backoff.maxMs],
+    rate: rate === null ? [0, 0] : rate && [rate.count, rate.perMs],
+  }
+  const request = { queue: utf8(key), settings, partitions }
+  await commands.changeJobs<null>((jobs, caller, done) => jobs.configure(caller, request, done))
+}
+
+/** @param group deletes only this one */
+export async function deleteQueue(
+  commands: Commands,
+  key: Bytes,
+  group?: Bytes,
+): Promise<{ deleted: number }> {
+  const request = { queue: utf8(key), ...(group !== undefined && { group: utf8(group) }) }
+  if (group === undefined) demandRights(commands, 'deleteJobQueue', request.queue)
+  const isDeleted = await commands.changeJobs<boolean>(
+    (jobs, caller, done) => jobs.delete(caller, request, done),
+    DELETE_MS,
+  )
+  return { deleted: Number(isDeleted) }
+}
+
 export const jobHandlers = {
-  async getJobQueue({ commands, params }) {
+  async getJobQueue({ commands, params, query: { allowPartial } }) {
     const queue = utf8(params.key)
-    const found = await commands.readJobs<QueueDescription>((jobs, caller, done) =>
-      jobs.describe(caller, { queue }, done),
+    const found = await commands.readJobs<QueueDescription>(
+      (jobs, caller, done) => jobs.describe(caller, { queue, allowPartial }, done),
+      allowPartial ? PARTIAL_MS : 0,
     )
-    const may = mayUnder(commands, '/v1/streams/', queue)
-    return { counts: found.counts, settings: settingsIn(found), may }
+    return {
+      counts: found.counts,
+      settings: settingsIn(found),
+      partitions: found.partitions.map(({ key, counts, error }) => ({
+        key,
+        counts: error ? null : counts,
+        error: error || null,
+      })),
+      missing: found.partitions.flatMap(({ error }, index) => (error ? `partition ${index}` : [])),
+      may: mayUnder(commands, '/v1/streams/', queue),
+    }
   },
 
   async configureJobQueue({ commands, params, body }) {
     if (Object.keys(body).length === 0) throw new HttpFault(400, 'the body names no setting')
-    const { backoff, rate, ...same } = body
-    const settings: QueueSettings = {
-      ...same,
-      backoffMs: backoff && [backoff.minMs, backoff.maxMs],
-      rate: rate === null ? [0, 0] : rate && [rate.count, rate.perMs],
-    }
-    const request = { queue: utf8(params.key), settings }
-    await commands.changeJobs<null>((jobs, caller, done) => jobs.configure(caller, request, done))
+    await configureQueue(commands, params.key, body)
     return {}
   },
+
+  deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
 
   async listJobs({ commands, params, query: { state, count, after } }) {
     const listed = state === 'schedules' ? 'recurring' : state

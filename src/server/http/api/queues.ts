@@ -1,25 +1,31 @@
 // Streams and lists as a whole: the search, one of them, and its deletion.
 
 import * as z from 'zod'
-import type { Bytes } from '../../../api/schemas/common.ts'
+import { Parts, partsOf, sumOf } from '../../../api/parts.ts'
 import { GroupSummary, type Queue, QueuePage } from '../../../api/schemas/queues.ts'
 import type { List, StreamSettings } from '../../../api/schemas/streams.ts'
 import { type Arg, bufferOf, fieldsOf, listOf, numberOf, textOf } from '../../../api/value.ts'
+import { canHavePartitions, PARTITIONS_MAX } from '../../../base/partitions.ts'
 import { wrongType } from '../../../machine/replies/reply.ts'
 import { FETCHED_BYTES_MAX, inBatches, VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { CommandFault, HttpFault } from './faults.ts'
 import type { Handlers } from './handler.ts'
+import { deleteQueue } from './jobs.ts'
+import { reachable, withParts } from './partitions.ts'
 import { argOf, bytesOf, bytesOrNull, cut, decode, numberOrNull, option } from './replies.ts'
 import { mayUnder } from './rights.ts'
 
 export const Groups = z.object({ groups: z.array(GroupSummary) })
+
+const NO_LIST = 'look for it among the streams, where it is shown and deleted as a whole'
 
 /** Rejects if the key is missing or of another type. */
 async function queueOf(commands: Commands, key: Arg, type: Queue['type']): Promise<Queue> {
   const { queues, missing } = decode(QueuePage, await commands.report(['QUEUES', 'KEYS', '1', key]))
   const [queue] = queues
   if (queue?.type === type) return queue
+  new Parts(key, queue?.partitions ?? 0).requirePlain(NO_LIST)
   if (queue !== undefined) throw new CommandFault(wrongType)
   if (missing.length > 0) throw new HttpFault(503, `${missing.join(', ')} did not answer`)
   throw new HttpFault(404, `there is no such ${type}`)
@@ -64,10 +70,26 @@ async function itemsOf(
   return items
 }
 
-/** @param lengthCommand it refuses a key of another type */
-async function remove(commands: Commands, name: Bytes, lengthCommand: string) {
-  await commands.read([lengthCommand, argOf(name)])
-  return { deleted: numberOf(await commands.change(['DEL', argOf(name)])) }
+async function remove(commands: Commands, key: Arg): Promise<{ deleted: number }> {
+  return { deleted: numberOf(await commands.change(['DEL', key])) }
+}
+
+/** Rejects unless the key is missing or an ordinary list. Without its list, nobody would find the jobs of a queue. */
+async function requireList(commands: Commands, key: Arg): Promise<void> {
+  const length = numberOf(await commands.read(['LLEN', key]))
+  const mayBeQueue =
+    length > 0 && length <= PARTITIONS_MAX && canHavePartitions(bufferOf(key).toString('latin1'))
+  if (!mayBeQueue || !commands.hasPartitions) return
+  if (commands.allows(['XJOB', 'PARTITIONS', key]))
+    return (await partsOf(args => commands.read(args), key)).requirePlain(NO_LIST)
+  // Lists need no right on jobs, and LLEN too tells that a stream has the key of a partition.
+  const supposed = new Parts(key, length)
+  const probe = ['LLEN', supposed.all[0]?.key ?? '']
+  if (!commands.allows(probe)) return
+  await commands.read(probe).catch((error: Error) => {
+    if (error.message === wrongType.text) supposed.requirePlain(NO_LIST)
+    throw error
+  })
 }
 
 export const queueHandlers = {
@@ -87,23 +109,43 @@ export const queueHandlers = {
   async getStream({ commands, params }) {
     const key = argOf(params.key)
     const queue = await queueOf(commands, key, 'stream')
-    const [settings, groups] = await Promise.all([
-      settingsOf(commands, key),
+    const [{ found, missing }, groups] = await Promise.all([
+      reachable(new Parts(key, queue.partitions ?? 0), part =>
+        settingsOf(commands, part.key),
+      ).catch((error: Error) => {
+        // An interrupted deletion may have left only the list.
+        if (!queue.partitions || !error.message.startsWith('ERR no such key')) throw error
+        return { found: [], missing: [] }
+      }),
       commands.report(['GROUPS', key]),
     ])
+    const [first = null] = found
     return {
       ...queue,
-      settings,
+      settings: first && {
+        ...first,
+        trimmedUnread: sumOf(found.map(each => each?.trimmedUnread ?? 0)),
+      },
+      missing,
       groups: decode(Groups, groups).groups,
       may: mayUnder(commands, '/v1/streams/', key),
     }
   },
 
-  deleteStream: ({ commands, params }) => remove(commands, params.key, 'XLEN'),
+  deleteStream: ({ commands, params }) =>
+    withParts(commands, params.key, async ({ name, count }) => {
+      if (count > 0) return deleteQueue(commands, params.key)
+      // It refuses a key of another type.
+      await commands.read(['XLEN', name])
+      return remove(commands, name)
+    }),
 
   async trimStream({ commands, params, body }) {
     const bound = 'minId' in body ? ['MINID', body.minId] : ['MAXLEN', String(body.maxLength)]
-    return { deleted: numberOf(await commands.change(['XTRIM', argOf(params.key), ...bound])) }
+    return withParts(commands, params.key, async parts => {
+      parts.requirePlain('set retentionMs or keepFinished with PATCH /v1/streams/{key}/queue')
+      return { deleted: numberOf(await commands.change(['XTRIM', parts.name, ...bound])) }
+    })
   },
 
   async getList({ commands, params, query: { start, count } }) {
@@ -115,5 +157,8 @@ export const queueHandlers = {
     return { ...queue, items, next, may: mayUnder(commands, '/v1/lists/', key) }
   },
 
-  deleteList: ({ commands, params }) => remove(commands, params.key, 'LLEN'),
+  async deleteList({ commands, params }) {
+    await requireList(commands, argOf(params.key))
+    return remove(commands, argOf(params.key))
+  },
 } satisfies Partial<Handlers>

@@ -28,6 +28,7 @@ const OVERVIEW = any('SLOTCAST FINDINGS', 'SLOTCAST OVERVIEW', 'SLOTCAST HEALTH'
 const JOB_NEEDS = {
   getJobQueue: all('XJOB DESCRIBE KEY'),
   configureJobQueue: all('XJOB DESCRIBE KEY', 'XGROUP CREATE KEY g 0', CFGSET, 'XCFGSET KEY PIN'),
+  deleteJobQueue: all('XJOB PARTITIONS KEY', 'XJOB KEYS KEY 0', 'XJOB DROP KEY END', 'UNLINK KEY'),
   listJobs: all('XJOB LIST KEY dead 0 1'),
   addJobs: all(XADD),
   getJob: all('XJOB GET KEY ID j'),
@@ -136,6 +137,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   if (mode === 'standalone' && ONLY_IN_CLUSTER.has(id)) return false
   if (mode !== 'cluster' && ONLY_WITH_SLOTS.has(id)) return false
   if (id in JOB_NEEDS && !commands.hasJobs) return false
+  if (id === 'deleteJobQueue' && !commands.hasPartitions) return false
   return lacking(commands, id, key) === null
 }
 
@@ -152,12 +154,19 @@ export function mayUnder(commands: Commands, path: string, key?: Arg): Operation
   return OPERATION_IDS.filter(id => ROUTES[id].path.startsWith(path) && mayDo(commands, id, key))
 }
 
-/** The operations without a key that the user may do, and `appendEntry` if it may append to some key. */
+/** Operations that create their key, with the command that does. */
+const CREATING: Partial<Record<OperationId, string>> = {
+  appendEntry: XADD,
+  configureJobQueue: 'XJOB CREATE KEY 1 s',
+}
+
+/** The operations without a key that the user may do, and those by which it may create some key. */
 export function mayWithoutKey(commands: Commands): OperationId[] {
   const { broker, caller } = commands
-  return OPERATION_IDS.filter(id =>
-    id === 'appendEntry'
-      ? broker.access.allowsSomeKey(caller.account, argsOf(XADD, ''))
-      : !ROUTES[id].path.includes('{key}') && mayDo(commands, id),
-  )
+  return OPERATION_IDS.filter(id => {
+    const creating = CREATING[id]
+    if (creating === undefined) return !ROUTES[id].path.includes('{key}') && mayDo(commands, id)
+    if (id in JOB_NEEDS && !commands.hasPartitions) return false
+    return broker.access.allowsSomeKey(caller.account, argsOf(creating, ''))
+  })
 }

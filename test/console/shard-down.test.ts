@@ -1,0 +1,46 @@
+// While a shard is down, the console and `slotcast ctl` count the other partitions of a queue, and say so.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { askAt } from '../chaos/connection.ts'
+import { run, SLOTCAST } from '../integration/ctl-process.ts'
+import { cells, launch, needsChromium, section, settles, visit } from './browser.ts'
+
+const skip = needsChromium.skip || (!process.env['SLOTCAST_TEST_FULL'] && 'only in the full run')
+
+test('the counts of a queue are marked as partial', { skip }, () =>
+  LocalCluster.run({ settings: { replicas_per_shard: 1 } }, async cluster => {
+    const ctl = (line: string) =>
+      run([SLOTCAST, 'ctl', ...line.split(' ')], { SLOTCAST_ADDRESS: cluster.grpcAddress(1) })
+    // n1 has the name and partition 0 of `bar`, and n3 those of `foo`.
+    const lost = { bar: 2, foo: 0 }
+    for (const [name, index] of Object.entries(lost)) {
+      assert.equal((await ctl(`configure-queue ${name} --partitions 3`)).code, 0)
+      for (const [i, key] of partitionKeysOf(name, 3).entries()) {
+        const leader = await cluster.leaderOf(key)
+        assert.equal(leader === 3, i === index)
+        await askAt(cluster.respPort(leader), ['XADD', key, '*', 'data', 1])
+      }
+    }
+    await cluster.node(3).kill()
+    await using browser = await launch()
+    const check = async ([name, index]: [string, number]): Promise<void> => {
+      const printed = ctl(`jobs ${name} --partitions`)
+      const url = `http://127.0.0.1:${cluster.httpPort(1)}/#/streams/${name}?partitions=shown`
+      await visit(browser, url, async page => {
+        await page.getByText(`Incomplete: partition ${index} did not answer.`).waitFor()
+        await settles(
+          () => cells(section(page, 'Partitions'), 'State', 'Waiting'),
+          [0, 1, 2].map(i => (i === index ? ['no answer', '–'] : ['', '1'])),
+        )
+      })
+      const { code, stdout, stderr } = await printed
+      assert.equal(code, 10, stderr)
+      assert.match(stdout, /^Jobs \(partial: no answer from 1 of 3 partitions\).*waiting +2\n/s)
+      assert.match(stdout, new RegExp(`^ +${index}( +\\?){6} +${name}:`, 'm'))
+    }
+    await Promise.all(Object.entries(lost).map(check))
+  }),
+)
