@@ -46,10 +46,12 @@ class Workers {
   }
 
   start(): void {
-    const [language, [file, ...args]] =
-      this.#commands[this.languageOfPid.size % this.#commands.length]
+    const [language, words] = this.#commands[this.languageOfPid.size % this.#commands.length]
     const output = openSync(this.#path, 'a')
-    const child = spawn(file, args, { stdio: ['pipe', output, 'inherit'] })
+    // Unbuffered, Python writes a line and its end apart.
+    const env = { ...process.env, PYTHONUNBUFFERED: '' }
+    // Dozens of processes would take the CPU from the nodes.
+    const child = spawn('nice', words, { env, stdio: ['pipe', output, 'inherit'] })
     closeSync(output)
     child.stdin.on('error', () => {})
     child.stdin.write(`${JSON.stringify({ do: 'work', queue: QUEUE, concurrency: 5 })}\n`)
