@@ -31,7 +31,7 @@ type directory struct {
 	lookups map[string]*lookup
 }
 
-// lookup is a call of Locate. Those for one name take turns, and those that wait with the same question share an answer.
+// lookup is a call of Locate. Those for one name take turns, and callers with the same question share an answer.
 type lookup struct {
 	question
 	done  chan struct{}
