@@ -138,9 +138,14 @@ export class OpenRequests<R> {
     const blocking = this.#machine.blocking ?? null
     const hints =
       blocking &&
-      new Hints(this.#host.clock, blocking, queue => {
-        this.#waiters.queues.ready.add(queue)
-        this.#host.schedule()
+      new Hints({
+        clock: this.#host.clock,
+        blocking,
+        log: this.#raft,
+        recheck: queue => {
+          this.#waiters.queues.ready.add(queue)
+          this.#host.schedule()
+        },
       })
     return new Retries(
       this.#waiters,
