@@ -6,7 +6,7 @@ import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
 import { run, SLOTCAST } from '../integration/ctl-process.ts'
-import { cells, launch, needsChromium, section, settles, visit } from './browser.ts'
+import { cells, figure, launch, needsChromium, section, settles, visit } from './browser.ts'
 
 const skip = needsChromium.skip || (!process.env['SLOTCAST_TEST_FULL'] && 'only in the full run')
 
@@ -35,6 +35,9 @@ test('the counts of a queue are marked as partial', { skip }, () =>
           () => cells(section(page, 'Partitions'), 'State', 'Waiting'),
           [0, 1, 2].map(i => (i === index ? ['no answer', '–'] : ['', '1'])),
         )
+        await section(page, 'Groups').getByRole('link', { name: 'workers' }).click()
+        await section(page, 'Consumers').waitFor()
+        await settles(() => figure(page, 'Partitions'), 'only 2 of 3')
       })
       const { code, stdout, stderr } = await printed
       assert.equal(code, 10, stderr)

@@ -1,8 +1,8 @@
 // A table of streams and lists, and what stands in its place in an empty cluster.
 
-import { partitionsText } from '../../api/display.ts'
 import type { ComponentChildren } from 'preact'
 import { segmentOf } from '../../api/address.ts'
+import { partitionsText } from '../../api/display.ts'
 import type { Query } from '../../api/operations.ts'
 import type { OperationId } from '../../api/routes.ts'
 import type { Queue } from '../../api/schemas/queues.ts'
@@ -102,8 +102,11 @@ export function QueueTable({ queues, type, empty, sorting }: Props) {
             ofGroups(({ pending }) => <Amount of={pending} />),
             { isMinor: true, hint: PENDING_HINT },
           ),
-queues.some(({ partitions }) => partitions) && figure('Partitions', partitionsText, { isMinor: true }),
-figure('Leader', ({ node, partitions }) => !partitions && <span class="dim">{node}</span>, { isMinor: true }),
+        queues.some(({ partitions }) => partitions) &&
+          figure('Partitions', partitionsText, { isMinor: true }),
+        figure('Leader', ({ node, partitions }) => !partitions && <span class="dim">{node}</span>, {
+          isMinor: true,
+        }),
       ]}
     />
   )

@@ -1,6 +1,5 @@
 // Streams, lists or both, searched by a pattern.
 
-import { createQueue } from './jobs/queue-actions.tsx'
 import type { OperationId } from '../../api/routes.ts'
 import type { Queue } from '../../api/schemas/queues.ts'
 import { ActionButton } from '../parts/action.tsx'
@@ -13,6 +12,7 @@ import { useStore } from '../state/store.ts'
 import { count } from '../text/format.ts'
 import { patternOf } from '../text/pattern.ts'
 import { FoundJobs } from './jobs/links.tsx'
+import { createQueue } from './jobs/queue-actions.tsx'
 import { NoQueues, QueueTable, SORTED_COLUMNS, type Sort } from './queue-table.tsx'
 import { addEntry } from './stream/actions.tsx'
 
@@ -38,7 +38,13 @@ export function QueuesPage({ type, may }: Props) {
         action={() => addEntry(null)}
       >
         Add an entry
-</ActionButton><ActionButton may={type === 'stream' && may.includes('configureJobQueue')} action={createQueue}>Create a queue</ActionButton>
+      </ActionButton>
+      <ActionButton
+        may={type === 'stream' && may.includes('configureJobQueue')}
+        action={createQueue}
+      >
+        Create a queue
+      </ActionButton>
     </>
   )
   return (

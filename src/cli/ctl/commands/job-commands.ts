@@ -220,6 +220,7 @@ export async function storeSettings(on: OnQueue): Promise<void> {
   } = on.flags
   if (pause && resume) refuse('--pause and --resume cannot be combined')
   const settings = QueueSettings.create()
+  if (lease !== undefined && isOff(lease)) refuse('the workers of a queue need a lease')
   if (lease !== undefined) settings.lease = parseDuration('--lease', lease, 'ms')
   if (most !== undefined)
     settings.maxDeliveries = isOff(most) ? 0 : parseCount('--max-deliveries', most)

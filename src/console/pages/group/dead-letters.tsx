@@ -48,7 +48,9 @@ export function DeadLetters({ group }: { group: Group }) {
 }
 
 function Letters({ stream, letters }: { stream: Bytes; letters: readonly DeadLetter[] }) {
-  const link = (letter: DeadLetter) => <EntryLink stream={letter.key ?? stream} id={letter.id.replace(/@.*/, '')} letter={letter} />
+  const link = (letter: DeadLetter) => (
+    <EntryLink stream={letter.key ?? stream} id={letter.id.replace(/@.*/, '')} letter={letter} />
+  )
   return (
     <Table<DeadLetter>
       rows={letters}

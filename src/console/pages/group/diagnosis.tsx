@@ -1,10 +1,10 @@
 // The findings of a group, each with its remedies.
 
-import { streamPath } from '../../state/route.ts'
 import type { Group } from '../../../api/schemas/groups.ts'
 import type { Finding } from '../../../api/schemas/queues.ts'
 import { ActionButton } from '../../parts/action.tsx'
 import { Cause, keyOfFinding } from '../../parts/verdict.tsx'
+import { streamPath } from '../../state/route.ts'
 import { showJob } from '../jobs/job.tsx'
 import { showEntry } from '../stream/entry.tsx'
 import { giveBack, handOver, redrive, setAside } from './actions.tsx'
@@ -35,7 +35,11 @@ export function Diagnosis({ group }: { group: Group }) {
           <Cause key={keyOfFinding(finding)} text={finding.text} advice={finding.advice}>
             {finding.cause === 'long-job' ? (
               <JobButton group={group} entry={finding.entryId} />
-            ) : finding.cause === 'hot-partition' || finding.cause === 'missing-partitions' ? (<a class="button" href={`#/${streamPath(group.key)}?partitions=shown`}>Show the partitions</a>) : (
+            ) : finding.cause === 'hot-partition' || finding.cause === 'missing-partitions' ? (
+              <a class="button" href={`#/${streamPath(group.key)}?partitions=shown`}>
+                Show the partitions
+              </a>
+            ) : (
               <Remedies group={group} finding={finding} />
             )}
           </Cause>

@@ -1,6 +1,5 @@
 // One group: what is wrong with it and the remedies, its figures, consumers, pending entries and dead letters.
 
-import { PartitionNote } from '../jobs/links.tsx'
 import { useState } from 'preact/hooks'
 import { age, partitionsText } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
@@ -13,6 +12,7 @@ import { State } from '../../parts/state.tsx'
 import { useResource } from '../../state/resource.ts'
 import { streamPath } from '../../state/route.ts'
 import { shortName } from '../../text/bytes.ts'
+import { PartitionNote } from '../jobs/links.tsx'
 import { deleteGroup, setPosition } from './actions.tsx'
 import { Consumers } from './consumers.tsx'
 import { DeadLetters } from './dead-letters.tsx'
@@ -39,7 +39,9 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
       <Loaded of={resource} absent={absent}>
         {group => (
           <>
-            <Missing nodes={group.missing} /><PartitionNote stream={key} /><Diagnosis group={group} />
+            <Missing nodes={group.missing} />
+            <PartitionNote stream={key} />
+            <Diagnosis group={group} />
             <Charts
               of={{ key, group: name }}
               now={{ deliveryRate: group.deliveryRate, lag: group.lag, pending: group.pending }}
@@ -48,7 +50,7 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
               of={{
                 'Oldest pending': age(group.oldestPendingMs),
                 'Last delivered': group.partitions ? null : group.lastDeliveredId,
- Partitions: partitionsText(group),
+                Partitions: partitionsText(group),
                 ...(group.settings && settingsInWords(group.settings, group.managed)),
               }}
             />

@@ -96,18 +96,22 @@ export function changeSettings(group: Group): Action {
             hint="The wait doubles with each failure."
           />
           <Field name="max" label="Longest wait" value={durationText(backoff?.maxMs)} />
-          {!group.partitions && <><Field
-            name="flight"
-            label="Entries in flight"
-            value={maxInFlight || ''}
-            placeholder="no limit"
-          />
-          <Field
-            name="prefetch"
-            label="Prefetch per consumer"
-            value={prefetch || ''}
-            placeholder="no limit"
-          /></>}
+          {!group.partitions && (
+            <>
+              <Field
+                name="flight"
+                label="Entries in flight"
+                value={maxInFlight || ''}
+                placeholder="no limit"
+              />
+              <Field
+                name="prefetch"
+                label="Prefetch per consumer"
+                value={prefetch || ''}
+                placeholder="no limit"
+              />
+            </>
+          )}
         </div>
       </>
     ),

@@ -21,7 +21,8 @@ export function PartitionNote({ stream }: { stream: Bytes }) {
   if (queue === undefined) return null
   return (
     <p class="note">
-      This is partition {index} of <Name of={queue} path={streamPath(queue)} />. Changes here apply only to it.
+      This is partition {index} of <Name of={queue} path={streamPath(queue)} />. Changes here apply
+      only to it.
     </p>
   )
 }

@@ -14,12 +14,18 @@ type Partition = JobQueue['partitions'][number]
 export function Partitions({ partitions }: Pick<JobQueue, 'partitions'>): VNode {
   const isShown = useStore(route).parameters.has('partitions')
   const toggle = (
-    <button type="button" aria-expanded={isShown} onClick={() => setParameters({ partitions: isShown ? null : 'shown' })}>
+    <button
+      type="button"
+      aria-expanded={isShown}
+      onClick={() => setParameters({ partitions: isShown ? null : 'shown' })}
+    >
       {isShown ? 'Hide' : 'Show'} the partitions
     </button>
   )
   const amount = (title: string, state: Listed): Column<Partition> =>
-    figure(title, ({ counts }) => (counts === null ? '–' : <Amount of={counts[state]} />), { isMinor: state !== 'waiting' })
+    figure(title, ({ counts }) => (counts === null ? '–' : <Amount of={counts[state]} />), {
+      isMinor: state !== 'waiting',
+    })
   return (
     <Section title="Partitions" note={`${partitions.length}`} tools={toggle}>
       <Table<Partition>
@@ -27,8 +33,15 @@ export function Partitions({ partitions }: Pick<JobQueue, 'partitions'>): VNode 
         keyOf={({ key }) => key}
         columns={[
           { title: 'Partition', cell: each => partitions.indexOf(each) },
-          { title: 'Stream', kind: 'fill', cell: ({ key }) => <Name of={key} path={streamPath(key)} /> },
-          partitions.some(({ error }) => error !== null) && { title: 'State', cell: ({ error }) => error !== null && <Tag tone="bad">no answer</Tag> },
+          {
+            title: 'Stream',
+            kind: 'fill',
+            cell: ({ key }) => <Name of={key} path={streamPath(key)} />,
+          },
+          partitions.some(({ error }) => error !== null) && {
+            title: 'State',
+            cell: ({ error }) => error !== null && <Tag tone="bad">no answer</Tag>,
+          },
           amount('Waiting', 'waiting'),
           amount('Running', 'running'),
           amount('Delayed', 'delayed'),

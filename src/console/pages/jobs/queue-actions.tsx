@@ -17,16 +17,39 @@ export function QueueTools({ stream }: { stream: Stream }): VNode {
   const mayConfigure = may.includes('configureJobQueue')
   return (
     <>
-      <ActionButton may={may.includes('addJobs')} action={() => addJob(key)}>Add a job</ActionButton>
-      <ActionButton may={mayConfigure && may.includes('setPosition')} action={() => addGroup(stream)}>Add a group</ActionButton>
-      <ActionButton may={mayConfigure} action={() => setRetention(stream)}>Retention</ActionButton>
-      <ActionButton may={may.includes('deleteJobQueue')} look="danger" action={() => deleteQueue(stream)}>Delete</ActionButton>
+      <ActionButton may={may.includes('addJobs')} action={() => addJob(key)}>
+        Add a job
+      </ActionButton>
+      <ActionButton
+        may={mayConfigure && may.includes('setPosition')}
+        action={() => addGroup(stream)}
+      >
+        Add a group
+      </ActionButton>
+      <ActionButton may={mayConfigure} action={() => setRetention(stream)}>
+        Retention
+      </ActionButton>
+      <ActionButton
+        may={may.includes('deleteJobQueue')}
+        look="danger"
+        action={() => deleteQueue(stream)}
+      >
+        Delete
+      </ActionButton>
     </>
   )
 }
 
 function Retention({ ms = 0 }: { ms?: number }): VNode {
-  return <Field name="retention" label="Retention" value={ms ? exactDuration(ms) : ''} placeholder="none" hint="How long finished jobs stay for a replay, such as 7 d." />
+  return (
+    <Field
+      name="retention"
+      label="Retention"
+      value={ms ? exactDuration(ms) : ''}
+      placeholder="none"
+      hint="How long finished jobs stay for a replay, such as 7 d."
+    />
+  )
 }
 
 export function createQueue(): Action {
@@ -36,17 +59,34 @@ export function createQueue(): Action {
     fields: (
       <>
         <Field name="key" label="Name" isRequired />
-        <Field name="partitions" label="Partitions" value={16} hint="The count cannot change later." isRequired />
-        <Field name="groups" label="Further groups" hint="Separated by commas. Each gets every job." />
+        <Field
+          name="partitions"
+          label="Partitions"
+          value={16}
+          hint="The count cannot change later."
+          isRequired
+        />
+        <Field
+          name="groups"
+          label="Further groups"
+          hint="Separated by commas. Each gets every job."
+        />
         <Retention />
       </>
     ),
     verb: 'Create',
     run: async answers => {
       const key = answers.raw('key').toWellFormed()
-      const groups = answers.text('groups').split(/\s*,\s*/).filter(Boolean)
+      const groups = answers
+        .text('groups')
+        .split(/\s*,\s*/)
+        .filter(Boolean)
       const retentionMs = answers.duration('retention')
-      const body = { partitions: answers.whole('partitions'), groups, ...(retentionMs > 0 && { retentionMs }) }
+      const body = {
+        partitions: answers.whole('partitions'),
+        groups,
+        ...(retentionMs > 0 && { retentionMs }),
+      }
       await call('configureJobQueue', { key }, { body })
       go(streamPath(key))
       return `The queue ${shortName(key)} is ready.`
@@ -62,14 +102,24 @@ function addJob(key: Bytes): Action {
       <>
         <Field name="data" label="Data" placeholder='{"to": "ann"}' hint="JSON." isRequired />
         <Field name="order" label="Order" hint="Jobs with the same value run one at a time." />
-        <Field name="job" label="Id" hint="A job with an id that the queue remembers is not added again." />
+        <Field
+          name="job"
+          label="Id"
+          hint="A job with an id that the queue remembers is not added again."
+        />
       </>
     ),
     verb: 'Add',
     run: async answers => {
-      const job = { data: answers.text('data'), order: answers.raw('order') || undefined, id: answers.raw('job') || undefined }
+      const job = {
+        data: answers.text('data'),
+        order: answers.raw('order') || undefined,
+        id: answers.raw('job') || undefined,
+      }
       const [added] = (await call('addJobs', { key }, { body: { jobs: [job] } })).jobs
-      return added?.duplicate ? 'Not added: the queue remembers this id.' : `Added the job ${added?.entry}.`
+      return added?.duplicate
+        ? 'Not added: the queue remembers this id.'
+        : `Added the job ${added?.entry}.`
     },
   }
 }
@@ -87,7 +137,8 @@ function addGroup({ key, groups }: Stream): Action {
     verb: 'Add',
     run: async answers => {
       const group = answers.raw('group').toWellFormed()
-      if (groups.some(each => each.group === group)) throw new Error('this group exists: seek it on its own page')
+      if (groups.some(each => each.group === group))
+        throw new Error('this group exists: seek it on its own page')
       const position = parsePosition(answers.text('from'))
       if (position === null || position.includes('-')) throw new Error(`type ${TIME_FORMS}`)
       const time = Number(position)
@@ -105,7 +156,11 @@ function setRetention({ key, settings }: Stream): Action {
     verb: 'Save',
     isDangerous: true,
     run: async answers => {
-      await call('configureJobQueue', { key }, { body: { retentionMs: answers.duration('retention') } })
+      await call(
+        'configureJobQueue',
+        { key },
+        { body: { retentionMs: answers.duration('retention') } },
+      )
       return 'Retention saved.'
     },
   }
@@ -115,7 +170,9 @@ export function setPaused(key: Bytes, paused: boolean): Action {
   const verb = paused ? 'Pause' : 'Resume'
   return {
     title: `${verb} ${shortName(key)}`,
-    says: paused ? 'Its workers receive no more jobs, but can finish the ones they have. Further groups go on.' : 'Its workers receive jobs again.',
+    says: paused
+      ? 'Its workers receive no more jobs, but can finish the ones they have. Further groups go on.'
+      : 'Its workers receive jobs again.',
     verb,
     isDangerous: paused,
     run: async () => {

@@ -1,12 +1,10 @@
 // The jobs on the page of their queue: counts by state, a list for each, and the search by id.
 
-import { Partitions } from './partitions.tsx'
-import { setPaused } from './queue-actions.tsx'
-import { ActionButton } from '../../parts/action.tsx'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
+import { ActionButton } from '../../parts/action.tsx'
 import { Empty, Loaded, Missing, Section } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
@@ -17,6 +15,8 @@ import { setParameters } from '../../state/route.ts'
 import { short } from '../../text/bytes.ts'
 import { count, duration, exactDuration, moment } from '../../text/format.ts'
 import { type InQueue, JobDetail, JobTools, labelOf, ruleOf, showJob } from './job.tsx'
+import { Partitions } from './partitions.tsx'
+import { setPaused } from './queue-actions.tsx'
 
 const PAGE_SIZE = 15
 /** A page of finished jobs scans keys. */
@@ -41,7 +41,12 @@ export function Jobs({ queue, otherwise }: { queue: Bytes; otherwise?: Component
   if (data === null || (!isQueue && first === undefined)) return <>{otherwise}</>
   const section = (
     <Loaded of={found}>
-      {() => <><JobSection queue={queue} of={data} first={first ?? 'waiting'} />{data.partitions.length > 0 && <Partitions partitions={data.partitions} />}</>}
+      {() => (
+        <>
+          <JobSection queue={queue} of={data} first={first ?? 'waiting'} />
+          {data.partitions.length > 0 && <Partitions partitions={data.partitions} />}
+        </>
+      )}
     </Loaded>
   )
   if (isQueue || first === undefined) return section
@@ -89,7 +94,13 @@ function JobSection({
   }
   const isEntry = ENTRY.test(id) && id.includes('@') === partitions.length > 0
   const tools = (
-    <><ActionButton may={partitions.length > 0 && may.includes('configureJobQueue')} action={() => setPaused(queue, !settings?.paused)}>{settings?.paused ? 'Resume' : 'Pause'}</ActionButton>
+    <>
+      <ActionButton
+        may={partitions.length > 0 && may.includes('configureJobQueue')}
+        action={() => setPaused(queue, !settings?.paused)}
+      >
+        {settings?.paused ? 'Resume' : 'Pause'}
+      </ActionButton>
       {may.includes('getJob') && <SearchBox label="Find a job by its id" />}
       <div class="tools switch wrapping">
         {LISTS.map(list => (
@@ -106,7 +117,8 @@ function JobSection({
     </>
   )
   return (
-    <Section title="Jobs" note={noteOf(settings)} tools={tools}><Missing nodes={missing} />
+    <Section title="Jobs" note={noteOf(settings)} tools={tools}>
+      <Missing nodes={missing} />
       {id === '' ? (
         <JobList queue={queue} may={may} state={listed} />
       ) : (

@@ -1,6 +1,5 @@
 // One stream: its figures, its groups and its entries.
 
-import { QueueTools } from '../jobs/queue-actions.tsx'
 import { segmentOf } from '../../../api/address.ts'
 import { age, partitionsText } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
@@ -21,6 +20,7 @@ import { useStore } from '../../state/store.ts'
 import { isSame, shortName } from '../../text/bytes.ts'
 import { ago, count, entries, exactDuration, rate, size } from '../../text/format.ts'
 import { LaterNote, PartitionNote } from '../jobs/links.tsx'
+import { QueueTools } from '../jobs/queue-actions.tsx'
 import { Jobs } from '../jobs/section.tsx'
 import { addEntry, deleteStream, trim } from './actions.tsx'
 import { Entries } from './entries.tsx'
@@ -44,19 +44,22 @@ export function StreamPage({ name: key }: { name: Bytes }) {
         {data => (
           <>
             <Findings stream={data} />
-            <LaterNote stream={key} /><PartitionNote stream={key} />
+            <LaterNote stream={key} />
+            <PartitionNote stream={key} />
             <Facts
               of={{
                 Size: size(data.bytes),
                 'In memory': size(data.bytes - (data.diskBytes ?? 0)),
                 'On disk': size(data.diskBytes),
                 'Oldest entry': data.oldestAt === null ? null : ago(data.oldestAt),
-'Last ID': data.partitions ? null : data.lastId,
+                'Last ID': data.partitions ? null : data.lastId,
                 Retention: data.settings && retentionOf(data.settings),
                 'Trimmed unread': data.settings?.trimmedUnread
                   ? count(data.settings.trimmedUnread)
                   : null,
-                ...(data.partitions ? { Partitions: partitionsText(data) } : { Shard: data.shard, Leader: data.node }),
+                ...(data.partitions
+                  ? { Partitions: partitionsText(data) }
+                  : { Shard: data.shard, Leader: data.node }),
               }}
             />
             {mayHaveJobs(data) && <Jobs queue={key} />}
@@ -66,21 +69,21 @@ export function StreamPage({ name: key }: { name: Bytes }) {
           </>
         )}
       </Loaded>
-{/* Partitions may answer while the shard of their name does not. */}
-{stream.data === null && stream.error?.status === 503 && <Jobs queue={key} />}
     </>
   )
 }
 
 function mayHaveJobs({ key, may, groups, partitions = 0 }: Stream): boolean {
   const fits =
-partitions > 0 || groups.length === 0 || groups.some(({ group, managed }) => managed && group === 'workers')
+    partitions > 0 ||
+    groups.length === 0 ||
+    groups.some(({ group, managed }) => managed && group === 'workers')
   return fits && typeof key === 'string' && may.includes('getJobQueue') && may.includes('listJobs')
 }
 
 function Tools({ stream }: { stream: Stream }) {
   const { may, key } = stream
- if (stream.partitions) return <QueueTools stream={stream} />
+  if (stream.partitions) return <QueueTools stream={stream} />
   return (
     <>
       <ActionButton may={may.includes('appendEntry')} action={() => addEntry(key)}>

@@ -65,9 +65,10 @@ export class Commands {
     return this.#run(args, node, node === undefined ? READ : PART)
   }
 
-  /** Runs a subcommand of SLOTCAST that changes nothing. */
+  /** Runs a subcommand of SLOTCAST that changes nothing. It runs here, since its key may have no leader. */
   async report(args: readonly Arg[]): Promise<Value> {
-    return plainOf(await this.#run(['SLOTCAST', ...args], undefined, REPORT))
+    const self = this.broker.map().nodes.get(this.broker.self.id)
+    return plainOf(await this.#run(['SLOTCAST', ...args], self, REPORT))
   }
 
   async change(args: readonly Arg[], node?: NamedNode): Promise<Value> {

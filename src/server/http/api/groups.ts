@@ -1,13 +1,13 @@
 // One group: its consumers, settings and pending entries, and the remedies of api/remedies.ts.
 
-import type { Parts } from '../../../api/parts.ts'
+import { Parts } from '../../../api/parts.ts'
 import { Remedies } from '../../../api/remedies.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Consumer, GroupSettings, PendingEntry } from '../../../api/schemas/groups.ts'
 import { type Arg, fieldsOf, listOf, numberOf, textOf, type Value } from '../../../api/value.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Commands } from './commands.ts'
-import { HttpFault, isTooLarge } from './faults.ts'
+import { HttpFault, isTooLarge, isUnavailable } from './faults.ts'
 import type { ApiCall, Handlers } from './handler.ts'
 import { configureQueue, deleteQueue, utf8 } from './jobs.ts'
 import { reachable, withParts } from './partitions.ts'
@@ -151,21 +151,28 @@ function pendingOf(row: Value): PendingEntry {
 export const groupHandlers = {
   async getGroup({ commands, params }) {
     const [key, group] = namesOf(params)
-    const [reply, { found, missing }] = await Promise.all([
-      commands.report(['GROUPS', key, 'GROUP', group]),
-      withParts(commands, params.key, parts =>
-        reachable(parts, part =>
-          Promise.all([
-            consumersOf(commands, [part.key, group]),
-            settingsOf(commands, [part.key, group]),
-          ]),
-        ),
-      ),
+    const report = commands
+      .report(['GROUPS', key, 'GROUP', group])
+      .then(reply => decode(Groups, reply).groups[0])
+    const details = (parts: Parts) =>
+      reachable(parts, part =>
+        Promise.all([
+          consumersOf(commands, [part.key, group]),
+          settingsOf(commands, [part.key, group]),
+        ]),
+      )
+    const [summary, { found, missing }] = await Promise.all([
+      report,
+      withParts(commands, params.key, details).catch(async error => {
+        // Partitions may answer while the shard of their name does not.
+        const count = isUnavailable(error) && (await report)?.partitions
+        if (!count) throw error
+        return details(new Parts(key, count))
+      }),
     ])
     const consumerList = mergeConsumers(found.map(([consumers]) => consumers))
     // A group can be resumed while any of its partitions is paused.
     const [, settings = null] = found.find(([, each]) => each?.pauseMs) ?? found[0] ?? []
-    const [summary] = decode(Groups, reply).groups
     if (summary === undefined) throw new HttpFault(404, 'the stream has no such group')
     // The dead letters are in another key, with rights of its own.
     const letters = settings?.deadLetterKey ?? null
