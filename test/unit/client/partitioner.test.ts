@@ -88,6 +88,7 @@ test('held jobs are bounded, keep their deadlines and signals, and hold up no ot
   await reply('d1 p0')
   const ending = [add('a2', { deadlineMs: 1 }), add('a3', { signal: controller.signal })]
   for (const id of ['a4', 'a5']) void add(id)
+  assert.deepEqual(open(), ['p1'])
   controller.abort()
   await Promise.all(ending)
   await tell('p1', ['p0', 'p1'])
