@@ -146,7 +146,7 @@ export class Queue<Data = unknown, Input = Data> {
     this.#destination = { name, partitions, schema, rememberIdsMs, propagator: host.propagator }
   }
 
-  /** Creates the declared partitions, or checks their count. Adds, workers and `configure` send the count themselves. */
+  /** Creates the declared partitions, or checks their count. Adds, workers and `configure` send it themselves. */
   async #declare(options: CallOptions): Promise<void> {
     if (this.partitions === undefined || this.#isDeclared) return
     await this.#host.locator.locate(this.name, { partitions: this.partitions }, options)
@@ -331,7 +331,7 @@ export class Queue<Data = unknown, Input = Data> {
     return await redrive(this.#host, this.name, options)
   }
 
-  /** Lets a group go on with the kept jobs that have arrived since `time`, a date or Unix ms. A missing group is created. */
+  /** Lets a group go on with the jobs kept since `time`, a date or Unix ms. A missing group is created. */
   async seek(group: string, time: Date | number, options: CallOptions = {}): Promise<void> {
     CALL_NAMES.check(options)
     checkText('group', group ?? '')
