@@ -213,7 +213,8 @@ export class OpenRequests<R> {
 
   /**
    * Lets a command wait at once, if running it now would only find that it has to. That saves a log entry. The push
-   * that serves it is one, and proves that this replica still leads. If its time is over before, the command runs then.
+   * that serves it is one, and proves that this replica still leads. If its time is over before, the command runs then,
+   * unless it only asks for a hint.
    *
    * @returns false: it has to run
    */
@@ -221,7 +222,7 @@ export class OpenRequests<R> {
     const wait = this.#machine.blocking?.waits(argv) ?? null
     if (wait === null) return false
     const waiter = this.#waiters.add(requester, tag, wait, { argv: argv.copy(), producer: null })
-    if (waiter !== null) waiter.isUntried = true
+    if (waiter !== null) waiter.isUntried = !this.#machine.blocking?.takesHints(wait.queue)
     return true
   }
 

@@ -299,3 +299,83 @@ test('workers and producers need one more command, and the keys of the partition
   site.put([{}])
   site.nth(site.worker({ partitions: [4] }), 1)
 })
+
+test('idle workers write nothing, also with more waits than their node forwards', () => {
+  const site = new Parted('many', 4, {}, { shards: 1 })
+  site.put([{ id: 'a' }], { queue: 'plain' })
+  for (let i = 0; i < 1_024; i += 1) site.begin('wait', { queue: 'plain', id: 'a' })
+  const worker = site.worker()
+  site.pass(1_500)
+  const before = site.entryCount
+  site.pass(3_000)
+  assert.equal(site.entryCount, before)
+  site.put([{}])
+  site.nth(worker, 1)
+})
+
+test('many searches for jobs with an order leave room to forward other commands', () => {
+  const site = new Parted('searches', 64, {}, { shards: 1 })
+  const jobs = numbered(100).map(({ data }) => ({ id: `j${data}`, order: data }))
+  const added = site.put(jobs)
+  const errors = new Set()
+  const { forwarder } = site.cluster.front(site.at).broker
+  const atLeader = forwarder.atLeader.bind(forwarder)
+  forwarder.atLeader = (caller, argv, end) =>
+    atLeader(caller, argv, reply => {
+      if (reply.kind === 'error') errors.add(reply.text)
+      end(reply)
+    })
+  const calls = jobs.map(({ id }) => site.begin('get', { by: 'id', name: id }))
+  assert.deepEqual(
+    calls.map(call => call().entry),
+    added.map(({ entry }) => entry),
+  )
+  assert.deepEqual([...errors], [])
+})
+
+test('a missing right is named, and leaves no queue half deleted', () => {
+  const site = new Parted('halves', 2)
+  site.redis('ACL SETUSER default -unlink')
+  site.pass(500)
+  assert.match(site.call('delete').text, /^NOPERM.*unlink/)
+  assert.equal(site.call('configure', { settings: {} }), null)
+  site.redis('ACL SETUSER default -xgroup|create')
+  site.pass(500)
+  assert.match(site.call('locate', { queue: 'new', partitions: 2 }).text, /^NOPERM/)
+  assert.match(site.put([{}], { queue: 'new' })[0].text, /^ERR.*NOPERM.*xgroup\|create/)
+})
+
+test('full nodes delete a group and a queue', () => {
+  const site = new Parted('full', 2, { groups: ['unused'] })
+  site.put([{ id: 'a' }, { id: 'b' }])
+  for (const node of site.cluster.nodes) new RedisClient(site, node).ask('CONFIG SET maxmemory 1')
+  site.pass(2_000)
+  assert.match(site.call('delete', { group: 'unused' }).text, /^OOM the group is deleted/)
+  assert.deepEqual(site.call('describe').settings.groups, [])
+  assert.deepEqual([site.call('delete'), site.keyCount], [true, 0])
+})
+
+test('stored settings of another shape count as none', () => {
+  const site = new Parted('edited', 1)
+  for (const text of ['{"groups":null}', '{"backoffMs":[]}', '{"rate":[0,0,"PAUSE",-1]}']) {
+    site.onKey('q:settings{q}', `SET KEY ${text}`)
+    site.onKey(site.keys[0], 'DEL KEY')
+    assert.deepEqual(site.call('locate', { missing: site.keys[0] }), site.keys)
+    assert.equal(site.call('describe').settings.paused, false)
+  }
+})
+
+test('a search passes over a shard that is down, and does not call its jobs unknown', () => {
+  const site = new Parted('search', 8, {}, { replicas: 1 })
+  const down = site.leader('q')
+  site.at = site.followers('q')[0]
+  const jobs = numbered(20).map(({ data }) => ({ id: `j${data}`, order: data }))
+  const isUp = added => site.leader(site.keys[partitionOf(added)]) !== down
+  const expected = site.put(jobs).map(added => (isUp(added) ? 'waiting' : 'error'))
+  pause(site, down)
+  const found = jobs.map(({ id }) => site.begin('get', { by: 'id', name: id })).map(call => call())
+  assert.deepEqual(
+    found.map(({ state, kind }) => state ?? kind),
+    expected,
+  )
+})

@@ -58,6 +58,11 @@ const tooLarge = fail(
   `ERR a batch has at most ${BATCH_JOBS_MAX} jobs and ${limits.transactionBytesMax} bytes. None was added`,
 )
 
+/** It keeps the code ERR, because a repetition with the same sequence would not help. */
+function notMended({ text }: ErrorReply): ErrorReply {
+  return fail(`${missingPartition.text}. Making the partition failed: ${text}`)
+}
+
 function faultOf({
   data,
   id,
@@ -212,7 +217,8 @@ class Adding {
       }
       if (missed.length === 0 || isMended) return done()
       mend(commands, layout.name, key, now => {
-        if (now === null) for (const { place } of missed) this.#added[place] = queueDeleted
+        if (!(now instanceof Layout))
+          for (const { place } of missed) this.#added[place] = now ? notMended(now) : queueDeleted
         // A job must not follow later ones of its order.
         if (now instanceof Layout && missed.length === jobs.length)
           this.#sendTo(index, jobs, done, true)

@@ -41,6 +41,8 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   readonly forwarder: Forwarder
   readonly layouts: Map<string, KnownLayout>
   readonly forwardedWaits: Set<object>
+  /** Reads in flight that search partitions for a job. */
+  readonly searching: { count: number }
   /** What this node's replica has, if it has one. It may lag. */
   localValue(key: string, database: Database): Value | null
   ownerOf(slot: Slot): ShardId

@@ -42,12 +42,17 @@ export function deleteQueue(commands: JobCommands, layout: Layout, done: Done<bo
       (key, end) => sweep(commands, key, end),
       onSuccess(done, () => drop('END', () => done(true))),
     )
+  // A shard that is down, or a missing right, should not leave half a queue. No job has an empty id.
+  const rehearse = (key: string, end: Done<unknown>): void =>
+    commands.persist(
+      ['XJOB', 'KEYS', key, String(Number.MAX_SAFE_INTEGER)],
+      onSuccess(end, () => commands.persist(['UNLINK', `${key}:id:`], end)),
+    )
   if (layout.partitions === 0) sweep(commands, name, done)
-  // A shard that is down, or a missing right, should not leave half a queue.
   else
-    inAll<unknown>(
+    inAll(
       layout,
-      (key, end) => commands.persist(['XJOB', 'KEYS', key, String(Number.MAX_SAFE_INTEGER)], end),
+      rehearse,
       onSuccess(done, () => drop('BEGIN', count => (count === 0 ? done(false) : sweepAll(count)))),
     )
 }

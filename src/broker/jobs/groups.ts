@@ -12,6 +12,9 @@ import { numberIn } from './replies.ts'
 import { isBusyGroup, manageStep } from './set-up.ts'
 
 const noQueue = fail('ERR no such key: the queue or one of its partitions does not exist')
+const stillStored = fail(
+  'OOM the group is deleted, but the stored settings still name it. Delete it again when there is room',
+)
 
 /** The count in `reply`. A missing group has nothing to count. */
 function countIn(reply: Reply): number | ErrorReply {
@@ -74,13 +77,19 @@ export function deleteGroup(
   const { settings } = layout
   const each = (key: string, end: Done<number>): void =>
     commands.persist(['XGROUP', 'DESTROY', key, group], reply => end(countIn(reply)))
-  const destroy = (): void =>
+  const destroy = (refusal: ErrorReply | null = null): void =>
     inAll(
       layout,
       each,
-      onSuccess(done, all => done(all.includes(1))),
+      onSuccess(done, all => done(refusal ?? all.includes(1))),
     )
   const groups = settings.groups?.filter(name => name !== group)
   if (groups?.length === settings.groups?.length) destroy()
-  else store(commands, layout, { ...settings, groups }, onSuccess(done, destroy))
+  else
+    store(commands, layout, { ...settings, groups }, stored => {
+      if (!isError(stored)) destroy()
+      // The jobs that the group keeps may be what has filled the node.
+      else if (stored.text.startsWith('OOM')) destroy(stillStored)
+      else done(stored)
+    })
 }

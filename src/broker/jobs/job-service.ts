@@ -49,8 +49,13 @@ export class JobService {
   readonly #workers = new Set<WorkSession>()
   readonly #backlogs = new Backlogs()
 
-  constructor(ports: Omit<JobPorts, 'forwardedWaits' | 'layouts'>) {
-    this.#ports = { ...ports, forwardedWaits: new Set(), layouts: new Map() }
+  constructor(ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching'>) {
+    this.#ports = {
+      ...ports,
+      forwardedWaits: new Set(),
+      layouts: new Map(),
+      searching: { count: 0 },
+    }
   }
 
   get #level(): number {

@@ -2,14 +2,15 @@
 
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
-import { type Done, type JobCommands, onSuccess, RETRY_MS } from './commands.ts'
+import { type Done, type JobCommands, onSuccess } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { itemsOf, type JobInfo, jobIn, numberIn, textIn } from './replies.ts'
+import { search } from './search.ts'
 
 /** A trim touches no record, so a wait looks again this often. */
 const RECHECK_MS: Ms = 3_000
@@ -123,25 +124,17 @@ export class Lookups {
     )
   }
 
-  /** A job with an `order` may be anywhere. The others are asked if its own partition lacks it or is slow. */
   #search(job: JobName, done: Done<Found | null>): void {
-    const { length } = this.#layout.keys
-    const home = this.#layout.indexOf(job.name)
-    let asked = 0
-    let left = length
-    let error: ErrorReply | null = null
-    const askUpTo = (count: number): void => {
-      for (; asked < count && left > 0; asked += 1) this.#ask((home + asked) % length, job, take)
-    }
-    const take: Done<Found | null> = outcome => {
-      if (left === 0) return
-      if (isError(outcome)) error = outcome
-      left = outcome === null || isError(outcome) ? left - 1 : 0
-      if (left === 0) done(outcome ?? error)
-      else askUpTo(length)
-    }
-    askUpTo(1)
-    if (length > 1) this.#commands.after(RETRY_MS, () => askUpTo(length))
+    const layout = this.#layout
+    if (layout.partitions <= 1) this.#ask(0, job, done)
+    else
+      search<Found>(
+        this.#commands,
+        layout,
+        layout.indexOf(job.name),
+        (index, end) => this.#ask(index, job, end),
+        done,
+      )
   }
 
   #waitIn(index: number, id: string, endsAt: Ms, done: Done<JobInfo | null>): void {

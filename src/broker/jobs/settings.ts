@@ -120,7 +120,11 @@ export function merged(stored: QueueSettings, change: QueueSettings): QueueSetti
 export function storedSettingsIn(text: string): QueueSettings {
   try {
     const settings: QueueSettings = JSON.parse(text || '{}')
-    return (settingsFault(settings) ?? partitionedFault(settings)) === null ? settings : {}
+    const { backoffMs = [0, 0], rate = [0, 0], groups = [] } = settings
+    const hasShape = backoffMs.length === 2 && rate.length === 2 && Array.isArray(groups)
+    return hasShape && (settingsFault(settings) ?? partitionedFault(settings)) === null
+      ? settings
+      : {}
   } catch {
     return {}
   }

@@ -75,8 +75,8 @@ export class Backlog {
   #peek(): void {
     const commands = this.#commands
     const wordsOf = (blocks: boolean): Word[] => {
-      // A wait that succeeds would not tell that the failure is over.
-      const block = blocks && !this.#isFailing ? ['BLOCK', '0'] : []
+      // An endless wait would not tell that a failure is over. Without BLOCK it would need a log entry.
+      const block = ['BLOCK', blocks && !this.#isFailing ? '0' : '1']
       return ['XREADGROUP', 'GROUP', this.#group, '', 'PEEK', ...block, 'STREAMS', this.#key, '>']
     }
     this.#isPeeking = true
