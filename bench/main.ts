@@ -53,7 +53,7 @@ const ENTRIES = 1_000_000
 const QUICK_ENTRIES = 200_000
 const HISTORY_GIB = 10
 const QUICK_HISTORY_GIB = 0.05
-const SCALE = { sizes: [3, 6, 12], warmUpSeconds: 3.5 }
+const SCALE = { sizes: [3, 6, 12], warmUpSeconds: 5 }
 const QUICK_SCALE = { sizes: [3, 6], warmUpSeconds: 0.5 }
 
 type Flags = {
@@ -170,7 +170,7 @@ function flagsOf(): Flags {
       `seconds for each node, before the quota (default: ${SCALE.warmUpSeconds})`,
       positive,
     )
-    .option('--scale-in-flight <n>', 'jobs or commands for each node', whole(1, 4096), 256)
+    .option('--scale-in-flight <n>', 'jobs or commands for each node', whole(1, 4096), 512)
     .option('--json', 'print JSON')
     .parse()
     .opts<Flags>()

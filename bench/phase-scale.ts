@@ -17,11 +17,13 @@ import { medianOf } from './statistics.ts'
 
 /** Four times the nodes must do three times the jobs. */
 const EFFICIENCY_MIN = 0.75
-const SETTLE_MS = 2_000
+const SETTLE_MS = 6_000
+/** A node's partitions are equally busy at each size. With more of them, a small cluster would look worse. */
+const PARTITIONS_PER_NODE = 16 / 3
 const REPLICAS = 3
 
 const TITLES: Readonly<Record<ScaleRow, string>> = {
-  partitioned: `jobs added and done, ${PARTITIONS_MAX} partitions`,
+  partitioned: 'jobs added and done, partitioned queue',
   plain: 'jobs added and done, plain queue',
   xadd: 'XADD over all shards',
   redis: 'the same on Redis Cluster, appendfsync always',
@@ -108,10 +110,11 @@ function run(
     const pids = cluster.nodes.map(({ pid }) => [pid])
     if (row === 'idle') return tell(await idle(context, pids.flat()))
     const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
+    const partitions = Math.min(PARTITIONS_MAX, Math.round(size * PARTITIONS_PER_NODE))
     const load =
       row === 'xadd'
         ? xaddLoad(cluster.respPort(1), size, scale.inFlight)
-        : await jobLoad(addresses, row === 'plain' ? 0 : PARTITIONS_MAX, scale.inFlight)
+        : await jobLoad(addresses, row === 'plain' ? 0 : partitions, scale.inFlight)
     const warmUpSeconds = scale.warmUpSeconds * size
     tell(
       await throttled(
