@@ -75,6 +75,10 @@ export class Blocking {
     return isPeekQueue(queue)
   }
 
+  asksHint(argv: Argv): boolean {
+    return argv.count > 0 && readerOf(argv)?.peeks === true
+  }
+
   hint(key: string, count: number): Reply {
     return peekHint(bareKey(key), count)
   }

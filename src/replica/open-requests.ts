@@ -72,6 +72,7 @@ export class OpenRequests<R> {
   readonly #linger: BatchLinger
   readonly #proposals = new Proposals<R>()
   readonly #waiters: Waiters<R>
+  readonly #hints: Hints<R> | null
   readonly #retries: Retries<R>
   readonly #reads: Reads<R>
   readonly #putBacks: PutBacks<R>
@@ -105,7 +106,9 @@ export class OpenRequests<R> {
       grants: () => machine.grants,
     })
     this.#waiters = new Waiters(clock, waiter => this.#serveDue(waiter))
-    this.#retries = this.#makeRetries()
+    this.#hints = blocking && new Hints({ host, blocking, queues: this.#waiters.queues, log: raft })
+    const isServed = (key: string): boolean => this.slots.servesKey(key)
+    this.#retries = new Retries(this.#waiters, blocking, this.#buffer, isServed, this.#hints)
     this.queries = new ReplicaQueries(host, options, { raft, machine }, this.#waiters, this.slots)
     this.#reads = this.queries.rounds
     this.#putBacks = new PutBacks(blocking)
@@ -131,28 +134,6 @@ export class OpenRequests<R> {
       this.#proposals,
       this.#reads,
       () => this.#waiters.leaderKnown(false),
-    )
-  }
-
-  #makeRetries(): Retries<R> {
-    const blocking = this.#machine.blocking ?? null
-    const hints =
-      blocking &&
-      new Hints({
-        clock: this.#host.clock,
-        blocking,
-        log: this.#raft,
-        recheck: queue => {
-          this.#waiters.queues.ready.add(queue)
-          this.#host.schedule()
-        },
-      })
-    return new Retries(
-      this.#waiters,
-      blocking,
-      this.#buffer,
-      key => this.slots.servesKey(key),
-      hints,
     )
   }
 
@@ -184,7 +165,7 @@ export class OpenRequests<R> {
     if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
-    if (producer === null && this.#isCaughtUp && this.#letWait(requester, tag, argv)) return null
+    if (producer === null && this.#letWait(requester, tag, argv)) return null
     try {
       this.#buffer.add(requester, tag, argv, producer)
       this.#retries.follow(argv)
@@ -213,16 +194,20 @@ export class OpenRequests<R> {
 
   /**
    * Lets a command wait at once, if running it now would only find that it has to. That saves a log entry. The push
-   * that serves it is one, and proves that this replica still leads. If its time is over before, the command runs then,
-   * unless it only asks for a hint.
+   * that serves it is one, and proves that this replica still leads. If its time is over before, the command runs then.
+   * One that asks for a hint always waits at once, and never runs.
    *
    * @returns false: it has to run
    */
   #letWait(requester: Requester<R>, tag: number, argv: Argv): boolean {
-    const wait = this.#machine.blocking?.waits(argv) ?? null
+    const { blocking } = this.#machine
+    const isHint = blocking?.asksHint(argv) === true
+    const wait = isHint || this.#isCaughtUp ? (blocking?.waits(argv) ?? null) : null
     if (wait === null) return false
     const waiter = this.#waiters.add(requester, tag, wait, { argv: argv.copy(), producer: null })
-    if (waiter !== null) waiter.isUntried = !this.#machine.blocking?.takesHints(wait.queue)
+    if (waiter === null) return true
+    if (isHint) this.#hints?.arrived(waiter)
+    else waiter.isUntried = true
     return true
   }
 

@@ -210,6 +210,32 @@ test('whoever makes a partition late leaves the settings of a worker alone', () 
   assert.partialDeepStrictEqual(site.call('describe').settings, settings)
 })
 
+test('a queue that was made again while its worker was busy gets the settings of that worker', () => {
+  const site = new Parted('again', 1)
+  const settings = { leaseMs: 20_000, maxDeliveries: 77 }
+  site.put(numbered(3))
+  const worker = site.worker({ settings })
+  const job = site.nth(worker, 1)
+  site.call('delete')
+  site.call('locate', { partitions: 1 })
+  site.put([{}])
+  worker.finish(job, done())
+  site.pass(200)
+  assert.partialDeepStrictEqual(site.call('describe').settings, settings)
+})
+
+test('idle workers wake at the end of a delay, a backoff and a pause', () => {
+  const site = new Parted('wake', 2, { backoffMs: [300, 300] })
+  const worker = site.worker()
+  site.put([{ delayMs: 300 }])
+  for (const i of [1, 2]) worker.finish(site.nth(worker, i), { kind: 'failed', reason: 'no' })
+  site.call('configure', { settings: { paused: true } })
+  site.pass(2_000)
+  assert.equal(worker.jobs.length, 2)
+  site.call('configure', { settings: { paused: false } })
+  site.until('the third attempt', () => worker.jobs.length === 3, 100)
+})
+
 test('a last attempt is alone in its worker', () => {
   const site = new Parted('alone', 4, { leaseMs: 400, maxDeliveries: 2, backoffMs: [0, 0] })
   const add = (i, data) => site.onKey(site.keys[i], `XADD KEY * data ${data}`)

@@ -14,8 +14,8 @@ const GROUP_SETTINGS = [
   ['backoffMs', 'BACKOFF', [1_000, 60_000]],
   ['rate', 'RATE', [0, 0]],
 ] as const
-/** Each run of a worker is a new consumer, so the group must forget old ones. */
-const FIXED_DEFAULTS = ['ORDERBY', JOB_FIELDS.order, 'CONSUMERTTL', '3600000']
+/** Each run of a worker is a new consumer, so the group must forget old ones. Only workers set it (work/feed.ts). */
+const CONSUMER_TTL = ['CONSUMERTTL', '3600000']
 
 type Key = string | Buffer
 
@@ -29,7 +29,7 @@ export type SetUp = {
 /** Options of XGROUP CFGSET: for the given settings, and the defaults of the others. */
 function groupWords(settings: QueueSettings): { given: string[]; defaults: string[] } {
   const given = settings.paused === undefined ? [] : ['PAUSE', settings.paused ? '-1' : '0']
-  const defaults = [...FIXED_DEFAULTS]
+  const defaults: string[] = ['ORDERBY', JOB_FIELDS.order]
   for (const [name, option, usual] of GROUP_SETTINGS) {
     const words = settings[name] === undefined ? defaults : given
     for (const word of [option, settings[name] ?? usual].flat()) words.push(String(word))
@@ -108,6 +108,7 @@ export function workerSetUp(
     ...given,
     ...(kind === 'old' ? [] : ['DEFAULTS']),
     ...defaults,
+    ...CONSUMER_TTL,
   ]
   const retention =
     kind === 'old'

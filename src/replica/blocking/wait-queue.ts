@@ -51,10 +51,6 @@ export class WaitQueue<W extends Queued> {
     return this.#inFlight
   }
 
-  get lastArrival(): number {
-    return this.#arrivals.at(-1) ?? 0
-  }
-
   /** The waiters in order of arrival. */
   all(): readonly W[] {
     return this.#places.filter(waiter => waiter !== null)
@@ -62,7 +58,7 @@ export class WaitQueue<W extends Queued> {
 
   /** Adds a waiter at the end. */
   add(waiter: W): void {
-    assert(waiter.arrival > this.lastArrival, 'waiters are queued in order of arrival')
+    assert(waiter.arrival > (this.#arrivals.at(-1) ?? 0), 'waiters are queued in order of arrival')
     this.#places.push(waiter)
     this.#arrivals.push(waiter.arrival)
     this.#count += 1

@@ -74,10 +74,12 @@ export class Backlog {
 
   #peek(): void {
     const commands = this.#commands
+    // By it the leader knows that this node's turn is over.
+    const name = `@n${commands.ports.self}`
     const wordsOf = (blocks: boolean): Word[] => {
       // An endless wait would not tell that a failure is over. Without BLOCK it would need a log entry.
       const block = ['BLOCK', blocks && !this.#isFailing ? '0' : '1']
-      return ['XREADGROUP', 'GROUP', this.#group, '', 'PEEK', ...block, 'STREAMS', this.#key, '>']
+      return ['XREADGROUP', 'GROUP', this.#group, name, 'PEEK', ...block, 'STREAMS', this.#key, '>']
     }
     this.#isPeeking = true
     if (!commands.isUpgraded) commands.after(POLL_MS, () => this.#found(1))

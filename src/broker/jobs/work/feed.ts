@@ -43,6 +43,8 @@ export type ReadEntry = {
   readonly runsAlone: boolean
   /** About how many jobs wait behind it, if the reply tells. */
   readonly left: number | undefined
+  /** No worker has given the group its settings. */
+  readonly isUnworked: boolean
 }
 
 /** The queue of a feed. */
@@ -72,6 +74,7 @@ export class Feed implements BacklogReader {
   #cancelWait: Cancel | null = null
   #replayedTo = '0'
   #emptyReads = 0
+  #wasUnworked = false
   #isDraining = false
 
   constructor(
@@ -124,6 +127,7 @@ export class Feed implements BacklogReader {
       this.#emptyReads = backlog !== null && entries.length === 0 ? this.#emptyReads + 1 : 0
       const excess = this.#emptyReads - EMPTY_READS_MAX
       if (excess > 0) this.#rest(Math.min(RETRY_MS, 2 ** excess))
+      this.#checkSetUp(entries.at(-1))
       this.#deliver(entries)
     })
     if (backlog === null)
@@ -132,6 +136,15 @@ export class Feed implements BacklogReader {
       this.#reserve(backlog, count)
       commands.run(this.#words(options, false), take)
     }
+  }
+
+  /** Another client may have deleted the stream and made it again between two reads. */
+  #checkSetUp(last: ReadEntry | undefined): void {
+    if (last === undefined) return
+    // A pinned setting can make it look so for good.
+    if (last.isUnworked && !this.#wasUnworked && this.#link.partition !== null)
+      this.phase = 'set-up'
+    this.#wasUnworked = last.isUnworked
   }
 
   #reserve(backlog: Backlog, count: number): void {
@@ -298,7 +311,7 @@ export class Feed implements BacklogReader {
     const link = this.#link
     const local = withLease ? null : link.localGroup()
     return itemsOf(itemsOf(reply)[1]).map(item => {
-      const [id, fields, third, fourth, timeout, left, alone] = itemsOf(item)
+      const [id, fields, third, fourth, timeout, left, alone, ttl] = itemsOf(item)
       const read = {
         entry: textIn(id),
         fields,
@@ -306,6 +319,7 @@ export class Feed implements BacklogReader {
         timeoutMs: numberIn(timeout),
         runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,
         left: left && numberIn(left),
+        isUnworked: ttl !== undefined && numberIn(ttl) === 0,
       }
       if (withLease && third?.kind === 'integer') {
         link.leaseMs = numberIn(fourth)

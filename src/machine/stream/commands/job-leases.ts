@@ -41,15 +41,9 @@ export function deliverableOf(
   return Math.min(allowanceOf(group, consumer, at.now), unreadCountOf(found) + ready)
 }
 
-/** Whether only a change, and not time, can give the group something to deliver. */
-export function isDry(found: FoundGroup): boolean {
-  const { releasedCount, management } = found.group
-  return unreadCountOf(found) + releasedCount + (management?.lanes?.readyCount ?? 0) === 0
-}
-
 /**
  * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the queue's time limit. The
- * last one also has what PEEK would count, and 1 if it must run alone.
+ * last one also has what PEEK would count, 1 if it must run alone, and the group's CONSUMERTTL.
  */
 export function withLeases(found: FoundGroup, entries: Reply, at: ApplyContext): Reply {
   if (entries.kind !== 'array') return entries
@@ -68,6 +62,7 @@ export function withLeases(found: FoundGroup, entries: Reply, at: ApplyContext):
         items.push(
           integer(deliverableOf(found, null, at)),
           integer(Number(runsAlone(group, id.id, at))),
+          integer(group.management?.settings.consumerTtl ?? 0),
         )
       return array(items)
     }),

@@ -36,7 +36,7 @@ import { equalIds, MAX_ID, type StreamId } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
-import { deliverableOf, isDry, withLeases } from './job-leases.ts'
+import { deliverableOf, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
@@ -237,13 +237,11 @@ function peekWait({ keys, timeout, group }: XreadgroupArgs): Wait | null {
   return timeout === null ? null : new Wait(keys.slice(), timeout, peekQueue(group))
 }
 
-/** PEEK makes no consumer, so it can begin to wait without a log entry. */
+/** PEEK makes no consumer, so it waits for its turn without a log entry. */
 function waits(state: Keyspace, args: XreadgroupArgs): Wait | null {
   if (!args.peeks || args.keys.length > 1 || args.after[0] !== 'new') return null
   const stream = state.inspect(args.keys[0] as string)
-  if (stream?.type !== 'stream') return null
-  const group = stream.groups.get(args.group)
-  return group !== undefined && isDry({ stream, group }) ? peekWait(args) : null
+  return stream?.type === 'stream' && stream.groups.has(args.group) ? peekWait(args) : null
 }
 
 /** The reply to a PEEK that has waited. @param count infinite if the group is gone, which the next read tells */
@@ -307,7 +305,7 @@ function bounded(args: XreadgroupArgs, argv: Argv, bytes: number): Argv | null {
 }
 
 /** Group and consumer, valid until the next command is parsed. @returns null: `argv` is no valid XREADGROUP */
-export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer'> | null {
+export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer' | 'peeks'> | null {
   const args = argv.is(0, 'XREADGROUP') ? parseRead(argv, FORM, readArgs) : null
   return isError(args) ? null : args
 }
