@@ -172,7 +172,7 @@ func TestStaleKeysHideNoJob(t *testing.T) {
 	other, _ := live(t, nil)
 	q, anew, ctx := NewQueue[int](c, name, nil), NewQueue(other, name, &QueueOptions[int]{Partitions: 3}), t.Context()
 	add(t, NewQueue(c, name, inTwo), 1, nil)
-	_, err := anew.Delete(ctx)
+	_, err := NewQueue[int](other, name, nil).Delete(ctx)
 	check(t, err)
 	for i, id := range []string{add(t, anew, 1, &AddOptions{Delay: time.Hour}), "later:1-0@3"} {
 		cancelled, err := q.Cancel(ctx, id)

@@ -68,7 +68,7 @@ func (q *Queue[T]) Seek(ctx context.Context, group string, since time.Time) erro
 // Delete deletes the queue with all its jobs. It returns false if there was none. Repeat it after an error.
 func (q *Queue[T]) Delete(ctx context.Context) (bool, error) {
 	var response pb.JobServiceDeleteResponse
-	err := q.ask(ctx, "Delete", &pb.JobServiceDeleteRequest{Queue: q.name}, &response)
+	err := q.ask(ctx, "Delete", &pb.JobServiceDeleteRequest{Queue: q.name, Partitions: ifSet(q.declared())}, &response)
 	if err == nil {
 		q.client.directory.forget(q.name)
 	}
@@ -81,7 +81,8 @@ func (q *Queue[T]) DeleteGroup(ctx context.Context, name string) (bool, error) {
 		return false, errNoGroup
 	}
 	var response pb.JobServiceDeleteResponse
-	err := q.call(ctx, "Delete", &pb.JobServiceDeleteRequest{Queue: q.name, Group: &name}, &response)
+	request := &pb.JobServiceDeleteRequest{Queue: q.name, Group: &name, Partitions: ifSet(q.declared())}
+	err := q.call(ctx, "Delete", request, &response)
 	return response.Deleted, err
 }
 

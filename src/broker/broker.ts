@@ -239,6 +239,8 @@ export class Broker {
       forwarder,
       managedGroup: this.managedGroup.bind(this),
       ownerOf: slot => this.#router.ownerOf(slot),
+      denial: ({ account, address }, words) =>
+        this.access.refusal(account, words, `addr=${address}`),
       localValue: (key, database) => this.#keyspaceOf(key, database)?.inspect(key) ?? null,
     })
   }

@@ -74,6 +74,9 @@ test('a wrong count, a taken name or a rate is refused, and changes nothing', ()
     const open = { queues: [queue], partitions: [partitions ?? 0], settings }
     if (partitions !== 0) assert.match(site.worker(open).endings[0], why)
   }
+  assert.match(site.call('delete', { partitions: 2 }).text, /has 4 partitions, not 2/)
+  assert.match(site.call('delete', { queue: 'plain', partitions: 2 }).text, /taken by a queue/)
+  assert.equal(site.call('delete', { queue: 'delayed', partitions: 2 }), false)
   assert.deepEqual([site.keyCount, site.call('describe')], before)
 })
 
@@ -368,7 +371,41 @@ test('a missing right is named, and leaves no queue half deleted', () => {
   site.redis('ACL SETUSER default -xgroup|create')
   site.pass(500)
   assert.match(site.call('locate', { queue: 'new', partitions: 2 }).text, /^NOPERM/)
-  assert.match(site.put([{}], { queue: 'new' })[0].text, /^ERR.*NOPERM.*xgroup\|create/)
+  assert.deepEqual(site.call('locate', { queue: 'new' }), [])
+  for (const key of site.keys) site.onKey(key, 'DEL KEY')
+  assert.match(site.put([{}])[0].text, /^ERR.*NOPERM.*xgroup\|create/)
+})
+
+test('a user without the keys creates nothing, and is not told what the node remembers', () => {
+  const site = new Parted('keys', 4, {}, { replicas: 1 })
+  site.at = site.followers('q')[0]
+  site.call('locate')
+  site.redis('ACL SETUSER default resetkeys ~new')
+  site.pass(500)
+  const before = site.keyCount
+  for (const call of ['locate', 'configure'])
+    assert.match(
+      site.call(call, { queue: 'new', partitions: 4, settings: {} }).text,
+      /^NOPERM.* ~new ~new:\*$/,
+    )
+  assert.equal(site.keyCount, before)
+  pause(site, site.leader('q'))
+  for (const _ of ['asked', 'trusted']) assert.match(site.call('locate').text, /^NOPERM/)
+})
+
+test('a busy worker gives its settings to a queue that was made again behind its back', () => {
+  const site = new Parted('unseen', 4)
+  site.put(numbered(20))
+  const worker = site.worker({ concurrency: 1, settings: { maxDeliveries: 77 } })
+  const first = site.nth(worker, 1)
+  site.call('delete')
+  site.call('locate', { partitions: 4 })
+  site.put(numbered(4))
+  worker.onJob = job => worker.finish(job, done())
+  worker.onJob(first)
+  site.nth(worker, 5)
+  for (const queue of site.keys)
+    assert.equal(site.call('describe', { queue }).settings.maxDeliveries, 77)
 })
 
 test('full nodes delete a group and a queue', () => {

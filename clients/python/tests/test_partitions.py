@@ -125,7 +125,7 @@ def test_stale_keys_hide_no_job(client: slotcast.Client, addresses: str, name: s
     old.add(1)
     with slotcast.connect(addresses) as other:
         new = other.queue(name, partitions=3)
-        assert new.delete()
+        assert other.queue(name).delete()
         later, dead = new.add(1, delay=3600, order="a"), new.add(2)
     assert later.endswith(f"@{zlib.crc32(b'a') % 3}")
     queue = client.queue(name)

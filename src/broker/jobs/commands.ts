@@ -45,6 +45,8 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   readonly searching: { count: number }
   /** What this node's replica has, if it has one. It may lag. */
   localValue(key: string, database: Database): Value | null
+  /** Why the caller may not run a command. It asks no shard. */
+  denial(caller: JobCaller, words: readonly Word[]): ErrorReply | null
   ownerOf(slot: Slot): ShardId
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
 }

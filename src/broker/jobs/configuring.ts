@@ -2,6 +2,7 @@
 
 import { isError } from '../../machine/command.ts'
 import { fail } from '../../machine/replies/reply.ts'
+import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import { beingDeleted } from '../../machine/stream/jobs/partition-list.ts'
 import { type Done, isWrongType, type JobCommands, onSuccess } from './commands.ts'
 import { inAll } from './fan-out.ts'
@@ -9,7 +10,13 @@ import { Layout } from './layout.ts'
 import { isDeleting, Locator } from './locator.ts'
 import { namedIn, numberIn } from './replies.ts'
 import { partitionSetUp, pinningSetUp, setUp } from './set-up.ts'
-import { merged, partitionedFault, type QueueSettings, settingsFault } from './settings.ts'
+import {
+  latin1Of,
+  merged,
+  partitionedFault,
+  type QueueSettings,
+  settingsFault,
+} from './settings.ts'
 
 export const queueDeleted = fail('ERR the partitioned queue was deleted')
 
@@ -54,7 +61,7 @@ function apply(
 /** Writes the list, unless it exists. @param settings null: the stored ones stay */
 export function store(
   commands: JobCommands,
-  { name, partitions }: Pick<Layout, 'name' | 'partitions'>,
+  { name, partitions }: Layout,
   settings: QueueSettings | null,
   done: Done<Layout>,
 ): void {
@@ -62,6 +69,24 @@ export function store(
   commands.persist(['XJOB', 'CREATE', name, String(partitions), text], reply =>
     done(new Locator(commands, name).take(reply) ?? queueDeleted),
   )
+}
+
+/** Like `store`, but writes nothing for a user who could not make the partitions. */
+function storeIfAllowed(
+  commands: JobCommands,
+  wanted: Layout,
+  settings: QueueSettings | null,
+  done: Done<Layout>,
+): void {
+  const { name, keys } = wanted
+  for (const words of keys.flatMap(key => partitionSetUp(key, {}).steps)) {
+    const denial = commands.ports.denial(commands.caller, words)
+    if (denial === null) continue
+    const hint = `: a partitioned queue needs ${shown(latin1Of(`~${name} ~${name}:*`))}`
+    done(denial.text.endsWith(' key') ? fail(denial.text + hint) : denial)
+    return
+  }
+  store(commands, wanted, settings, done)
 }
 
 export function configure(
@@ -74,13 +99,13 @@ export function configure(
     new Locator(commands, name).read(found => {
       const before = found instanceof Layout ? found : new Layout(name)
       const all = merged(before.settings, settings)
-      const wanted = { name, partitions: partitions ?? before.partitions }
+      const wanted = new Layout(name, partitions ?? before.partitions)
       const fault = partitionedFault(settings) ?? settingsFault(all)
       // XJOB CREATE tells better what has taken the name.
       if (isError(found) && !isWrongType(found)) done(found)
       else if (fault !== null || wanted.partitions === 0) done(fault ?? queueDeleted)
       else
-        store(
+        storeIfAllowed(
           commands,
           wanted,
           all,
@@ -141,7 +166,7 @@ export function declare(
     if (isError(found) && !isWrongType(found)) done(found)
     else if (found instanceof Layout && found.partitions === partitions)
       done(isDeleting(found) ? beingDeleted : found)
-    else store(commands, { name, partitions }, null, onSuccess(done, create))
+    else storeIfAllowed(commands, new Layout(name, partitions), null, onSuccess(done, create))
   }
   new Locator(commands, name).lookUp(take)
 }

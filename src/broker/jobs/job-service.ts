@@ -8,6 +8,7 @@ import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, wrongType } from '../../machine/replies/reply.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { otherCount } from '../../machine/stream/jobs/partition-list.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type AddedJob, type AddRequest, addJobs } from './adding.ts'
 import { type Done, type JobCaller, JobCommands, type JobPorts } from './commands.ts'
@@ -41,6 +42,7 @@ const keepsWorkers = fail(`ERR the group ${WORKERS} is deleted only with its que
 export type OfQueue = { readonly queue: string }
 export type OfJob = OfQueue & JobName
 type OfGroup = OfQueue & { readonly group?: string | undefined }
+type DeleteRequest = OfGroup & { readonly partitions?: number | undefined }
 export type WaitRequest = OfQueue & { readonly id: string; readonly timeoutMs?: Ms | undefined }
 export type ListRequest = OfQueue & PageRequest
 
@@ -184,19 +186,23 @@ export class JobService {
     )
   }
 
-  delete(caller: JobCaller, request: OfGroup, done: Done<boolean>): Cancel {
-    const { group } = request
-    if (group === undefined)
-      return this.#onLayout(
-        caller,
-        request,
-        levelFault(this.#level, PARTITIONS_LEVEL),
-        done,
-        deleteQueue,
-      )
-    const fault = group === WORKERS ? keepsWorkers : groupFault(group)
-    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
-      deleteGroup(commands, layout, group, end),
+  delete(caller: JobCaller, request: DeleteRequest, done: Done<boolean>): Cancel {
+    const { queue, group, partitions } = request
+    const fault =
+      countFault(queue, partitions, this.#level) ??
+      (group === WORKERS ? keepsWorkers : null) ??
+      (group === undefined ? levelFault(this.#level, PARTITIONS_LEVEL) : groupFault(group))
+    const attempt: typeof deleteQueue = (commands, layout, end) =>
+      group === undefined
+        ? deleteQueue(commands, layout, end)
+        : deleteGroup(commands, layout, group, end)
+    if (partitions === undefined) return this.#onLayout(caller, request, fault, done, attempt)
+    return this.#call(caller, request, fault, done, (commands, end) =>
+      new Locator(commands, queue).read(found => {
+        if (found === null || isError(found)) end(found ?? false)
+        else if (found.partitions === partitions) attempt(commands, found, end)
+        else end(otherCount(found.partitions, partitions))
+      }),
     )
   }
 

@@ -63,19 +63,22 @@ export class Locator {
 
   /** Like `read`, but with what is known if the leader is slow. @param assumed partitions, if the node knows none */
   lookUp(done: Done<Layout | null>, assumed = 0): void {
-    const { clock } = this.#commands.ports
+    const { ports, caller } = this.#commands
+    const { clock } = ports
+    const words = ['XJOB', 'PARTITIONS', this.#name]
     const layout = this.guess() ?? new Layout(this.#name, assumed)
     const known = this.#known.get(this.#id)
+    const standIn = (): void => done(ports.denial(caller, words) ?? layout)
     if (layout.partitions === 0) this.read(done)
-    else if (clock.monotonic() < (known?.trustedUntil ?? 0)) this.#commands.soon(() => done(layout))
+    else if (clock.monotonic() < (known?.trustedUntil ?? 0)) this.#commands.soon(standIn)
     else {
       const trust = (): void => {
         cancel()
         if (known !== undefined) known.trustedUntil = clock.monotonic() + UNCONFIRMED_MS
-        done(layout)
+        standIn()
       }
       const stop = this.#commands.after(CONFIRM_MS, trust)
-      const cancel = this.#commands.run(['XJOB', 'PARTITIONS', this.#name], reply => {
+      const cancel = this.#commands.run(words, reply => {
         if (isError(reply) && isFailover(reply)) return
         stop()
         done(this.take(reply))

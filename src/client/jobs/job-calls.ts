@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { clientErrorOf } from '../../base/errors.ts'
+import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import {
   AbortedError,
   ClosedError,
@@ -19,7 +20,7 @@ import { NodeSearch, NodeTurns } from './node-search.ts'
 const CHECK_MS = 50
 
 type OfQueue = { readonly queue: string }
-type Line = { readonly connection: Connection; calls: number }
+type Line = { readonly connection: Connection; calls: number; probe: { cancel(): void } | null }
 type Outcome<A> = { readonly answer: A } | { readonly error: Error; readonly wasSent: boolean }
 
 type Plan<Q, A> = {
@@ -30,6 +31,13 @@ type Plan<Q, A> = {
   readonly options: CallOptions & { readonly blocksMs?: number }
 }
 type Call<Q, A> = Plan<Q, A> & { readonly endsAt: number; lastError?: Error }
+
+/** A node that answers another call is only slow: it may be waiting for a shard. */
+function probe(line: Line): void {
+  line.probe ??= line.connection.ask(ClusterServiceService.getTopology, {}, () => {
+    line.probe = null
+  })
+}
 
 export class JobCalls {
   readonly #clusterMap: ClusterMap
@@ -122,10 +130,10 @@ export class JobCalls {
     const line = this.#lineTo(address)
     const { connection } = line
     const since = performance.now()
-    const isSilent = (): boolean => {
-      if (!connection.wasMade) return performance.now() - since > silenceMs
+    const silence = (): number => {
+      if (!connection.wasMade) return performance.now() - since
       const owedSince = Math.max(since + (call.options.blocksMs ?? 0), connection.heardAt)
-      return call.isRepeatable && performance.now() - owedSince > silenceMs
+      return call.isRepeatable ? performance.now() - owedSince : 0
     }
     let timer: NodeJS.Timeout | undefined
     line.calls += 1
@@ -135,7 +143,10 @@ export class JobCalls {
       const asked = connection.ask(call.method, call.request, end)
       let strikes = 0
       timer = setInterval(() => {
-        const error = this.#endOf(call) ?? (isSilent() ? new Error(`${address} is silent`) : null)
+        const silent = silence()
+        if (silent > silenceMs / 2) probe(line)
+        const error =
+          this.#endOf(call) ?? (silent > silenceMs ? new Error(`${address} is silent`) : null)
         strikes = error === null ? 0 : strikes + 1
         // The answer may have come while this process was busy: it is read first.
         if (strikes < 2) return
@@ -146,6 +157,7 @@ export class JobCalls {
     clearInterval(timer)
     line.calls -= 1
     if (line.calls > 0) return outcome
+    line.probe?.cancel()
     if (this.#lines.get(address) !== line) connection.close()
     else if (!connection.wasMade) this.#retire(address)
     return outcome
@@ -155,7 +167,11 @@ export class JobCalls {
     const known = this.#lines.get(address)
     if (known && !known.connection.isLeaving && !known.connection.isBroken) return known
     this.#retire(address)
-    const line = { connection: new Connection(address, this.#settings.credentials), calls: 0 }
+    const line = {
+      connection: new Connection(address, this.#settings.credentials),
+      calls: 0,
+      probe: null,
+    }
     this.#lines.set(address, line)
     return line
   }

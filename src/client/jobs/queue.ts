@@ -347,15 +347,16 @@ export class Queue<Data = unknown, Input = Data> {
     CALL_NAMES.check(options)
     checkText('group', group ?? '')
     await this.#declare(options)
-    const request = { queue: this.name, group }
+    const request = { queue: this.name, group, partitions: this.partitions }
     return (await this.#host.calls.once(service.delete, request, options)).deleted
   }
 
   /** Deletes the queue with all its jobs and ids. Repeat it after an error. @returns false: there was none */
   async delete(options: CallOptions = {}): Promise<boolean> {
     CALL_NAMES.check(options)
+    const request = { queue: this.name, partitions: this.partitions }
     // A repetition could delete a new queue of the same name.
-    const { deleted } = await this.#host.calls.once(service.delete, { queue: this.name }, options)
+    const { deleted } = await this.#host.calls.once(service.delete, request, options)
     this.#host.locator.forget(this.name)
     // A look at the deleted queue must not make it again.
     this.#isDeclared = true

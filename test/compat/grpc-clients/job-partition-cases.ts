@@ -207,6 +207,7 @@ export const PARTITION_CASES = {
     const key = partitionKeysOf(queue, 5)[crc32('ann') % 5]
     await admin.command('DEL', key)
     await program.ask('addMany', queue, { jobs: numbers(50).map(data => ({ data, order: 'ann' })) })
+    await assert.rejects(program.ask('delete', queue, { partitions: 2 }), /5 partitions, not 2/)
     const stored = (await admin.streams.range(key)).map(entry => Number(entry.get('data')))
     assert.deepEqual(stored, numbers(50))
     for (const isThere of [true, false])

@@ -30,9 +30,22 @@ test('a read leaves a node that hangs, and a removal is repeated only if it was 
       },
     )
     const queue = (await cluster.client({ silenceMs: 1_000 })).queue('q')
+    cluster.node(1).ignoresQuestions = true
     assert.equal(await queue.get('a'), undefined)
     await assert.rejects(queue.remove('a'), { code: 'INDOUBT' })
     assert.equal(await queue.remove('a'), true)
+  }))
+
+test('a slow call stays at a node that answers others', () =>
+  PlayedCluster.run(1, async cluster => {
+    const node = cluster.node(1)
+    const answers = []
+    node.serve({ get }, { get: (_, answer) => answers.push(answer) })
+    const read = (await cluster.client({ silenceMs: 1_000 })).queue('q').get('a')
+    const enough = node.questions + 3
+    await until(() => node.questions >= enough || answers.length > 1, 'three probes', 30_000)
+    for (const answer of answers) answer(null, {})
+    assert.deepEqual([await read, answers.length], [undefined, 1])
   }))
 
 test('a worker takes its unconfirmed jobs from a silent node to another, in bounded frames', () =>

@@ -42,6 +42,7 @@ export class PlayedNode {
   port = 0
   watches = 0
   questions = 0
+  ignoresQuestions = false
   /** Subscribe calls that are open. */
   readonly subscribers: SubscribeStream[] = []
   /** Names that were asked for, as `+channel news` or `-channel news`. */
@@ -79,6 +80,7 @@ export class PlayedNode {
     const cluster: ClusterServiceServer = {
       getTopology: (_call, callback) => {
         this.questions += 1
+        if (this.ignoresQuestions) return
         if (this.refusal === '') callback(null, { topology: map() })
         else callback(this.#refused())
       },

@@ -1403,7 +1403,9 @@ type JobServiceDeleteRequest struct {
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Deletes only this group, which cannot be `workers`.
-	Group         *string `protobuf:"bytes,2,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	Group *string `protobuf:"bytes,2,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	// Refuses to change a queue that has another number of partitions, or none.
+	Partitions    *uint32 `protobuf:"varint,3,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1450,6 +1452,13 @@ func (x *JobServiceDeleteRequest) GetGroup() string {
 		return *x.Group
 	}
 	return ""
+}
+
+func (x *JobServiceDeleteRequest) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
 }
 
 // Response message for JobService.Delete.
@@ -1586,11 +1595,15 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12.\n" +
 	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x18\n" +
-	"\x16JobServiceSeekResponse\"T\n" +
+	"\x16JobServiceSeekResponse\"\x88\x01\n" +
 	"\x17JobServiceDeleteRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x19\n" +
-	"\x05group\x18\x02 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
-	"\x06_group\"4\n" +
+	"\x05group\x18\x02 \x01(\tH\x00R\x05group\x88\x01\x01\x12#\n" +
+	"\n" +
+	"partitions\x18\x03 \x01(\rH\x01R\n" +
+	"partitions\x88\x01\x01B\b\n" +
+	"\x06_groupB\r\n" +
+	"\v_partitions\"4\n" +
 	"\x18JobServiceDeleteResponse\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\bR\adeleted2\xe0\b\n" +
 	"\n" +

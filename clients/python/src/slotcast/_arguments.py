@@ -64,8 +64,10 @@ def flag(value: bool, what: str) -> bool:
 def whole(number: int, what: str, least: int = 0, bits: int = 53) -> int:
     if isinstance(number, bool) or not isinstance(number, int):
         raise TypeError(f"{what} must be an int, not {type(number).__name__}")
-    if not least <= number < 2**bits:
-        raise ValueError(f"{what} must be at least {least} and below 2**{bits}, not {number}")
+    if number < least:
+        raise ValueError(f"{what} must be at least {least}, not {number}")
+    if number >= 2**bits:
+        raise ValueError(f"{what} is too large: {number} does not fit in {bits} bits")
     return number
 
 

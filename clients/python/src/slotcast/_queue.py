@@ -209,14 +209,15 @@ class Queue(Generic[Data]):
 
     async def delete(self) -> bool:
         """Deletes the queue with all its jobs. Returns whether there was one. Repeat it after an error."""
-        request = wire.JobServiceDeleteRequest(queue=self._text)
+        request = wire.JobServiceDeleteRequest(queue=self._text, partitions=self._locator.declared)
         response = await self._locator.ask("Delete", request, wire.JobServiceDeleteResponse)
         self._locator.forget()
         return response.deleted
 
     async def delete_group(self, name: str) -> bool:
         """Deletes a group other than `workers`. Returns whether there was one."""
-        request = wire.JobServiceDeleteRequest(queue=self._text, group=text_name(name, "the name of a group"))
+        group = text_name(name, "the name of a group")
+        request = wire.JobServiceDeleteRequest(queue=self._text, group=group, partitions=self._locator.declared)
         return (await self._ask("Delete", request, wire.JobServiceDeleteResponse)).deleted
 
     async def describe(self) -> QueueInfo:

@@ -251,7 +251,7 @@ async function contentsOf({ cluster, queue }: OnQueue): Promise<string> {
   const found = await call(cluster.address, service.describe, request, CALL_MS).catch(() => null)
   if (found?.counts === undefined) return 'all its jobs'
   const { delayed, waiting, running, dead } = found.counts
-  return `all its groups, ${counted(Number(delayed + waiting + running), 'unfinished job')} and ${counted(Number(dead), 'dead letter')}`
+  return `${counted(Number(delayed + waiting + running), 'unfinished job')} and ${counted(Number(dead), 'dead letter')} of the group workers, and all jobs of any other group`
 }
 
 async function deleteQueue(on: OnQueue): Promise<void> {

@@ -264,7 +264,11 @@ export interface JobServiceDeleteRequest {
   /** The queue's name. */
   queue: string;
   /** Deletes only this group, which cannot be `workers`. */
-  group?: string | undefined;
+  group?:
+    | string
+    | undefined;
+  /** Refuses to change a queue that has another number of partitions, or none. */
+  partitions?: number | undefined;
 }
 
 /** Response message for JobService.Delete. */
@@ -2378,7 +2382,7 @@ export const JobServiceSeekResponse: MessageFns<JobServiceSeekResponse> = {
 };
 
 function createBaseJobServiceDeleteRequest(): JobServiceDeleteRequest {
-  return { queue: "", group: undefined };
+  return { queue: "", group: undefined, partitions: undefined };
 }
 
 export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
@@ -2388,6 +2392,9 @@ export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
     }
     if (message.group !== undefined) {
       writer.uint32(18).string(message.group);
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(24).uint32(message.partitions);
     }
     return writer;
   },
@@ -2421,6 +2428,14 @@ export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
             message.group = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2437,6 +2452,7 @@ export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
     return {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       group: isSet(object.group) ? globalThis.String(object.group) : undefined,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
     };
   },
 
@@ -2448,6 +2464,9 @@ export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
     if (message.group !== undefined) {
       obj.group = message.group;
     }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
+    }
     return obj;
   },
 
@@ -2458,6 +2477,7 @@ export const JobServiceDeleteRequest: MessageFns<JobServiceDeleteRequest> = {
     const message = createBaseJobServiceDeleteRequest();
     message.queue = object.queue ?? "";
     message.group = object.group ?? undefined;
+    message.partitions = object.partitions ?? undefined;
     return message;
   },
 };
@@ -2532,8 +2552,8 @@ export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
 /**
  * Adds, runs and inspects jobs (docs/job-service.md).
  *
- * Any node serves any queue, so no call is redirected. All calls but Work need cluster version 11. Partitions and
- * Delete need version 12.
+ * Any node serves any queue, so no call is redirected. All calls but Work need cluster version 11. Partitions,
+ * further groups, Seek and Delete need version 12.
  */
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {

@@ -208,12 +208,14 @@ class JobServiceSeekResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class JobServiceDeleteRequest(_message.Message):
-    __slots__ = ("queue", "group")
+    __slots__ = ("queue", "group", "partitions")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     queue: str
     group: str
-    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
+    partitions: int
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., partitions: _Optional[int] = ...) -> None: ...
 
 class JobServiceDeleteResponse(_message.Message):
     __slots__ = ("deleted",)
