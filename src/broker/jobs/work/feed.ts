@@ -76,8 +76,6 @@ export class Feed implements BacklogReader {
   #emptyReads = 0
   #wasUnworked = false
   #isDraining = false
-  /** The next replay may create the consumer. */
-  #isJustSetUp = false
 
   constructor(
     link: QueueLink,
@@ -216,7 +214,6 @@ export class Feed implements BacklogReader {
     const plan = workerSetUp(key, open.group, open.settings, kind)
     const take = this.#begin<string>(warning => {
       if (warning !== '') link.warn(warning)
-      this.#isJustSetUp = true
       this.phase = 'replay'
     })
     setUp(commands, plan, outcome => {
@@ -239,7 +236,6 @@ export class Feed implements BacklogReader {
     const options = [...boundsOf(READ_JOBS_MAX), 'RESUME', ...(isUpgraded ? ['WITHLEASE'] : [])]
     const take = this.#begin(reply => {
       const entries = this.#entriesIn(reply, isUpgraded)
-      this.#isJustSetUp = false
       this.#replayedTo = entries.at(-1)?.entry ?? '0'
       if (entries.length === 0) this.#getReady()
       this.#deliver(entries.filter(isLost))
@@ -255,17 +251,14 @@ export class Feed implements BacklogReader {
   }
 
   #words(options: readonly string[], blocks: boolean, after = '>'): Word[] {
-    const { key, host, partition } = this.#link
-    const { group, worker, settings } = host.open
-    // A producer may have made the partition again between two reads, without the worker's settings or its consumer.
-    const checks = partition !== null && !this.#isJustSetUp && Object.values(settings).some(isGiven)
+    const { key, host } = this.#link
+    const { group, worker } = host.open
     return [
       'XREADGROUP',
       'GROUP',
       group,
       worker,
       ...options,
-      ...(checks ? ['XX'] : []),
       ...(blocks ? ['BLOCK', '0'] : []),
       'STREAMS',
       key,
@@ -336,10 +329,6 @@ export class Feed implements BacklogReader {
       return read
     })
   }
-}
-
-function isGiven(setting: unknown): boolean {
-  return Array.isArray(setting) ? setting.length > 0 : setting !== undefined
 }
 
 function boundsOf(count: number): string[] {

@@ -31,8 +31,6 @@ export class ReadArgs<A> {
   /** Tells which streams have something, and delivers nothing. */
   peeks = false
   withLease = false
-  /** Fails instead of creating the consumer. */
-  needsConsumer = false
   /** Ms since the last delivery of pending entries to claim; null: claims none. */
   minIdle: number | null = null
   readonly keys: string[] = []
@@ -49,7 +47,6 @@ export class ReadArgs<A> {
     this.resumes = false
     this.peeks = false
     this.withLease = false
-    this.needsConsumer = false
     this.minIdle = null
     this.keys.length = 0
     this.after.length = 0
@@ -85,7 +82,6 @@ const FLAGS = [
   ['RESUME', 'resumes'],
   ['PEEK', 'peeks'],
   ['WITHLEASE', 'withLease'],
-  ['XX', 'needsConsumer'],
 ] as const
 
 /** Options with a number. */

@@ -54,7 +54,6 @@ function meaningless(word: string): ErrorReply {
 /** A blocked read that got no memory tries again after this time. */
 const NEXT_GRANT_MS = 100
 
-const noConsumer = fail('NOGROUP The group does not have this consumer')
 const dollarMeaningless = meaningless('$')
 const plusMeaningless = meaningless('+')
 
@@ -99,7 +98,6 @@ function findSources(state: Keyspace, args: XreadgroupArgs): Source[] | ErrorRep
       return fail(
         `NOGROUP No such key '${shown(key)}' or consumer group '${shown(args.group)}' in XREADGROUP with GROUP option`,
       )
-    if (args.needsConsumer && group.consumer(args.consumer) === null) return noConsumer
     const after = args.after[i] as After | ErrorReply
     if (typeof after === 'object' && 'kind' in after) return after
     sources.push({ key, stream, group, after, isCut: false })
@@ -212,7 +210,6 @@ function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Sour
 function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
   if (args.resumes && !isUpgraded(at)) return syntaxError
   if ((args.peeks || args.withLease) && at.level < JOBS_LEVEL) return syntaxError
-  if (args.needsConsumer && at.level < PARTITIONS_LEVEL) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
   return args.peeks ? peek(state, sources, args, at) : readAll(state, sources, args, at)
@@ -242,8 +239,7 @@ function peekWait({ keys, timeout, group }: XreadgroupArgs): Wait | null {
 
 /** PEEK makes no consumer, so it waits for its turn without a log entry. */
 function waits(state: Keyspace, args: XreadgroupArgs): Wait | null {
-  if (!args.peeks || args.needsConsumer || args.keys.length > 1 || args.after[0] !== 'new')
-    return null
+  if (!args.peeks || args.keys.length > 1 || args.after[0] !== 'new') return null
   const stream = state.inspect(args.keys[0] as string)
   return stream?.type === 'stream' && stream.groups.has(args.group) ? peekWait(args) : null
 }
@@ -315,18 +311,13 @@ export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer' 
 }
 
 export const xreadgroup = command('xreadgroup', {
-  parse(argv) {
-    const args = parseRead(argv, FORM, readArgs)
-    // Replicas whose build has no XX must find the same error.
-    return readArgs.needsConsumer && isError(args) ? syntaxError : args
-  },
+  parse: argv => parseRead(argv, FORM, readArgs),
   parseBeforeJobs(argv) {
     const args = parseRead(argv, FORM, readArgs)
-    return readArgs.peeks || readArgs.withLease || readArgs.needsConsumer ? syntaxError : args
+    return readArgs.peeks || readArgs.withLease ? syntaxError : args
   },
   level(argv) {
     const streams = optionAt(argv, 'STREAMS', argv.count)
-    if (optionAt(argv, 'XX', streams) > 0) return PARTITIONS_LEVEL
     if (optionAt(argv, 'PEEK', streams) + optionAt(argv, 'WITHLEASE', streams) > 0)
       return JOBS_LEVEL
     return optionAt(argv, 'RESUME', streams) > 0 ? DELIVERY_LEVEL : FIRST_LEVEL
