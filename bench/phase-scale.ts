@@ -17,7 +17,6 @@ import { medianOf } from './statistics.ts'
 
 /** Four times the nodes must do three times the jobs. */
 const EFFICIENCY_MIN = 0.75
-const SETTLE_MS = 6_000
 /** A node's partitions are equally busy at each size. With more of them, a small cluster would look worse. */
 const PARTITIONS_PER_NODE = 16 / 3
 const REPLICAS = 3
@@ -185,7 +184,8 @@ async function measure(context: Context, nodes: Nodes, load: Load): Promise<Resu
   ]
   // Metrics take much of a small quota, so they are read outside the rounds.
   const countersBefore = await counters()
-  await pause(SETTLE_MS)
+  // The quota changes the sizes of batches, so that some code is compiled again.
+  await pause(4 * context.scale.warmUpSeconds * 1_000)
   const before = sample()
   const ours = await rates(context, load.count)
   const [ms = 0, count = 0, idleMs = 0, loadMs = 0, ...nodeMs] = minus(sample(), before)

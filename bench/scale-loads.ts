@@ -11,6 +11,7 @@ import { pause } from './processes.ts'
 const KEYS_PER_PLACE = 16
 const PIPES_PER_NODE = 4
 const STREAM_LENGTH = 1_000
+const RAMP_MS = 250
 const DRAIN_MS = 60_000
 
 export type Load = {
@@ -47,7 +48,11 @@ export async function jobLoad(
     if (!isStopped) add(number + places)
   }
   const workers = addresses.map(() => queue.work(handle, { concurrency: perNode }))
-  for (let number = 0; number < places; number += 1) add(number)
+  // All at once would starve many cold nodes on few cores.
+  for (let number = 0; number < places; number += 1) {
+    add(number)
+    if (number % 64 === 0) await pause(RAMP_MS)
+  }
   const drain = async (): Promise<void> => {
     isStopped = true
     const end = performance.now() + DRAIN_MS

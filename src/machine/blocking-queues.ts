@@ -13,6 +13,8 @@ const PEEK = 'peek '
 
 export const LIST_QUEUE = 'list'
 export const ZSET_QUEUE = 'zset'
+/** The consumer that PEEK names for the workers at the leader's own node. */
+export const LOCAL_PEEKER = '@leader'
 
 export function groupQueue(group: string): string {
   return GROUP + group

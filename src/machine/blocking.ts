@@ -12,6 +12,7 @@ import {
   isPeekQueue,
   isStreamQueue,
   LIST_QUEUE,
+  LOCAL_PEEKER,
   ZSET_QUEUE,
 } from './blocking-queues.ts'
 import { type CommandSpec, type Feed, isError } from './command.ts'
@@ -75,8 +76,10 @@ export class Blocking {
     return isPeekQueue(queue)
   }
 
-  asksHint(argv: Argv): boolean {
-    return argv.count > 0 && readerOf(argv)?.peeks === true
+  asksHint(argv: Argv): 'local' | 'remote' | null {
+    const reader = argv.count === 0 ? null : readerOf(argv)
+    if (!reader?.peeks) return null
+    return reader.consumer === LOCAL_PEEKER ? 'local' : 'remote'
   }
 
   hint(key: string, count: number): Reply {

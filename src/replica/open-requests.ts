@@ -201,12 +201,12 @@ export class OpenRequests<R> {
    */
   #letWait(requester: Requester<R>, tag: number, argv: Argv): boolean {
     const { blocking } = this.#machine
-    const isHint = blocking?.asksHint(argv) === true
-    const wait = isHint || this.#isCaughtUp ? (blocking?.waits(argv) ?? null) : null
+    const asker = blocking?.asksHint(argv) ?? null
+    const wait = asker !== null || this.#isCaughtUp ? (blocking?.waits(argv) ?? null) : null
     if (wait === null) return false
     const waiter = this.#waiters.add(requester, tag, wait, { argv: argv.copy(), producer: null })
     if (waiter === null) return true
-    if (isHint) this.#hints?.arrived(waiter)
+    if (asker !== null) this.#hints?.arrived(waiter, asker === 'local')
     else waiter.isUntried = true
     return true
   }

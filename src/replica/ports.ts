@@ -153,8 +153,8 @@ export interface BlockingCommands<R> {
   withholds(key: string, argv: Argv): boolean
   /** Whether commands of `queue` take nothing, so that a hint answers them (blocking/hints.ts). */
   takesHints(queue: string): boolean
-  /** Whether `argv` is such a command. It is asked of every write. */
-  asksHint(argv: Argv): boolean
+  /** Where the caller of such a command is; null: `argv` is none. It is asked of every write. */
+  asksHint(argv: Argv): 'local' | 'remote' | null
   /** The reply that `key` may have something for `count` commands. */
   hint(key: string, count: number): R
   /** Whether commands of `queue` are also answered when their key is gone. */

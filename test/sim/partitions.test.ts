@@ -136,7 +136,7 @@ test('a worker with concurrency 1 holds one job, and takes 64 partitions in turn
   assert.equal(new Set(worker.jobs.slice(1).map(partitionOf)).size, 64)
 })
 
-test('200 idle workers write nothing, and a job wakes one of their nodes', () => {
+test('200 idle workers write nothing, and a job wakes only the node that leads it', () => {
   const site = new Parted('idle', 16, {}, { nodes: 5 })
   const workers = numbered(200).map(
     (_, i) => new SimWorker(site.cluster, { queues: ['q'], worker: `w${i}` }, () => 1 + (i % 5)),
@@ -155,7 +155,10 @@ test('200 idle workers write nothing, and a job wakes one of their nodes', () =>
   }
   site.onKey(site.keys[3], 'XADD KEY * data 1')
   site.pass(200)
-  assert.equal(workers.flatMap(({ jobs }) => jobs).length, 1)
+  assert.deepEqual(
+    workers.flatMap(({ jobs }, i) => jobs.map(() => 1 + (i % 5))),
+    [site.leader(site.keys[3])],
+  )
   assert.deepEqual(sent, ['COUNT', 'PEEK'])
   assert.ok(site.entryCount <= before + 2)
 })

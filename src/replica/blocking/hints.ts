@@ -1,7 +1,8 @@
 // Answers waiters that take nothing and only ask when there may be something (XREADGROUP PEEK).
 //
 // A hint promises nothing, so it needs no log entry, and leaves as soon as the command that feeds it is proposed. Each
-// node may have such a waiter. They take turns, or all would race for the same few entries.
+// node may have such a waiter. They take turns, or all would race for the same few entries. That of the leader's
+// own node goes first, since its reads and acks need no forwarding.
 
 import type { Clock } from '../../base/clock.ts'
 import type { Index, Ms } from '../../base/types.ts'
@@ -29,6 +30,7 @@ export class Hints<R> {
   readonly #fed = new Map<WaitQueue<Waiter<R>>, number>()
   /** By `idOf`, since a queue ends with its last waiter. */
   readonly #headStarts = new Map<string, HeadStart>()
+  readonly #local = new WeakMap<WaitQueue<Waiter<R>>, Waiter<R>>()
 
   constructor(ports: HintPorts<R>) {
     this.#ports = ports
@@ -39,8 +41,10 @@ export class Hints<R> {
   }
 
   /** `waiter` has joined its queue without a look at the key. */
-  arrived({ queues, write }: Waiter<R>): void {
+  arrived(waiter: Waiter<R>, isLocal: boolean): void {
+    const { queues, write } = waiter
     for (const queue of queues) {
+      if (isLocal) this.#local.set(queue, waiter)
       const start = this.#headStarts.get(idOf(queue))
       if (start === undefined || write?.argv.buffer.equals(start.command)) this.#endHeadStart(queue)
     }
@@ -67,7 +71,8 @@ export class Hints<R> {
 
   #tell(queue: WaitQueue<Waiter<R>>, count: number): void {
     const { blocking, log } = this.#ports
-    const waiter = queue.firstIdle()
+    const local = this.#local.get(queue)
+    const waiter = local?.queues.includes(queue) ? local : queue.firstIdle()
     if (!waiter?.write) return
     const start = {
       command: waiter.write.argv.buffer,

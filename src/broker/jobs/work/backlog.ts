@@ -3,7 +3,9 @@
 // The workers of one user and group share it, and with it one PEEK. They read only while it promises something, so idle
 // ones send no commands.
 
+import { slotOf } from '../../../base/slot.ts'
 import type { Ms } from '../../../base/types.ts'
+import { LOCAL_PEEKER } from '../../../machine/blocking-queues.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import { JobCommands, RETRY_MS, type Word } from '../commands.ts'
 import { itemsOf, numberIn } from '../replies.ts'
@@ -74,8 +76,10 @@ export class Backlog {
 
   #peek(): void {
     const commands = this.#commands
-    // By it the leader knows that this node's turn is over.
-    const name = `@n${commands.ports.self}`
+    const { self, directory, ownerOf } = commands.ports
+    // By it the leader knows whose turn it is (replica/blocking/hints.ts).
+    const name =
+      directory.leaderOf(ownerOf(slotOf(this.#key))) === self ? LOCAL_PEEKER : `@n${self}`
     const wordsOf = (blocks: boolean): Word[] => {
       // An endless wait would not tell that a failure is over. Without BLOCK it would need a log entry.
       const block = ['BLOCK', blocks && !this.#isFailing ? '0' : '1']
