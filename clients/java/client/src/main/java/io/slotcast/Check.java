@@ -1,0 +1,21 @@
+// Checks of arguments.
+
+package io.slotcast;
+
+import java.time.Duration;
+
+final class Check {
+  private static final Duration LONGEST = Duration.ofDays(36_500);
+
+  private Check() {}
+
+  static void that(boolean holds, String otherwise) {
+    if (!holds) throw new IllegalArgumentException(otherwise);
+  }
+
+  static Duration positive(Duration value, String name) {
+    that(value.compareTo(Duration.ofMillis(1)) >= 0 && value.compareTo(LONGEST) <= 0,
+        name + " must be from 1 ms to 100 years, not " + value);
+    return value;
+  }
+}

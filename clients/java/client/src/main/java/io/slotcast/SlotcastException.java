@@ -1,0 +1,16 @@
+// The root of the client's errors.
+
+package io.slotcast;
+
+import org.jspecify.annotations.Nullable;
+
+/** An operation has failed. Wrong arguments cause an {@link IllegalArgumentException} instead. */
+public class SlotcastException extends RuntimeException {
+  public SlotcastException(String message) {
+    super(message);
+  }
+
+  public SlotcastException(String message, @Nullable Throwable cause) {
+    super(message, cause);
+  }
+}

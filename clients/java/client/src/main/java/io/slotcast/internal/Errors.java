@@ -1,0 +1,119 @@
+// Translates the failures of calls, and tells what they mean for another attempt.
+
+package io.slotcast.internal;
+
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.slotcast.ReplyException;
+import io.slotcast.SlotcastException;
+import io.slotcast.UnavailableException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.ReplyOuterClass;
+import slotcast.v1.ReplyOuterClass.Redirect;
+import slotcast.v1.TopologyOuterClass.SlotMoved;
+
+/** The kinds of failure. */
+public final class Errors {
+  private static final Metadata.Key<String> CODE = Metadata.Key.of("slotcast-code", Metadata.ASCII_STRING_MARSHALLER);
+
+  private Errors() {}
+
+  /** A node cannot be reached, or has ended a call. */
+  public static final class Link extends UnavailableException {
+    final boolean sent;
+
+    public Link(String address, String reason, boolean sent) {
+      super(address + ": " + reason, null);
+      this.sent = sent;
+    }
+  }
+
+  /** Another node leads the slot, and nothing was done. */
+  static final class Moved extends SlotcastException {
+    final SlotMoved moved;
+
+    Moved(Redirect redirect) {
+      super(redirect.getText());
+      moved = redirect.getMoved();
+    }
+  }
+
+  /** A node lacks the service. */
+  static final class OldNode extends SlotcastException {
+    OldNode(String address, @Nullable String service) {
+      super(address + " has no " + service + ": nodes must be upgraded before libraries");
+    }
+  }
+
+  /** The error of a future, or of a call on a {@link Node}. */
+  public static RuntimeException of(Throwable error) {
+    boolean wraps = error instanceof CompletionException || error instanceof ExecutionException
+        || error instanceof io.grpc.StatusRuntimeException || error instanceof io.grpc.StatusException;
+    if (wraps && error.getCause() != null) return of(error.getCause());
+    return error instanceof RuntimeException unchecked ? unchecked : new SlotcastException(error.toString(), error);
+  }
+
+  public static ReplyException of(ReplyOuterClass.Error error) {
+    long delay = error.hasRetryDelay() ? Math.max(1, millis(error.getRetryDelay())) : 0;
+    return new ReplyException(error.getText(), Duration.ofMillis(delay));
+  }
+
+  public static SlotcastException of(Redirect redirect) {
+    return new Moved(redirect);
+  }
+
+  public static long millis(com.google.protobuf.Duration duration) {
+    return duration.getSeconds() * 1000 + duration.getNanos() / 1_000_000;
+  }
+
+  /** The node's own error in a status, or null if it is one of gRPC. */
+  static @Nullable ReplyException reply(Status status, Metadata trailers, boolean unary) {
+    boolean passes = status.getCode() == Status.Code.UNAVAILABLE || status.getCode() == Status.Code.RESOURCE_EXHAUSTED;
+    var reply = new ReplyException(String.valueOf(status.getDescription()), Duration.ofMillis(passes ? 100 : 0));
+    if (refusesLogin(reply) || hasCode(reply, "NOPERM", "LOADING")) return reply;
+    // A stream that ends in this way may have done some of its requests.
+    if (passes && !unary) return null;
+    return trailers.containsKey(CODE) || status.getCode() == Status.Code.INVALID_ARGUMENT ? reply : null;
+  }
+
+  static String reason(Status status) {
+    Throwable root = status.getCause();
+    while (root != null && root.getCause() != null) root = root.getCause();
+    String text = Objects.requireNonNullElse(status.getDescription(), status.getCode().name()).split("\n", 2)[0];
+    if (root != null) text += ": " + Objects.requireNonNullElse(root.getMessage(), root.toString());
+    return text;
+  }
+
+  public static boolean hasCode(Throwable error, String... codes) {
+    return error instanceof ReplyException reply && List.of(codes).contains(reply.code());
+  }
+
+  static boolean refusesLogin(Throwable error) {
+    return hasCode(error, "NOAUTH", "WRONGPASS", "DENIED");
+  }
+
+  /** Whether a later attempt, or one at another node, may succeed. */
+  public static boolean passes(Throwable error) {
+    return error instanceof UnavailableException || error instanceof Moved
+        || error instanceof ReplyException reply && !reply.retryDelay().isZero()
+        || hasCode(error, "INDOUBT", "LOADING", "READONLY", "MASTERDOWN")
+            && !error.getMessage().contains("no longer remembered");
+  }
+
+  /** Whether the attempt may have written. */
+  public static boolean leavesDoubt(Throwable error) {
+    return error instanceof Link link && link.sent || hasCode(error, "INDOUBT")
+        || error instanceof ReplyException && error.getMessage().startsWith("ERR internal error");
+  }
+
+  /** Whether it is the result of the earlier attempts too. A user is refused before the shard looks for those. */
+  public static boolean isOutcome(Throwable error) {
+    return error instanceof ReplyException && !passes(error) && !refusesLogin(error) && !hasCode(error, "NOPERM")
+        && !leavesDoubt(error);
+  }
+}

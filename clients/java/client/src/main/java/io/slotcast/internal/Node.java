@@ -1,0 +1,181 @@
+// One connection. After a failure it is replaced, which also avoids gRPC's long waits between dials.
+
+package io.slotcast.internal;
+
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ChannelCredentials;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.Context;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.slotcast.ReplyException;
+import io.slotcast.SlotcastException;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.ClusterServiceGrpc;
+import slotcast.v1.ClusterServiceOuterClass.GetTopologyRequest;
+import slotcast.v1.ClusterServiceOuterClass.GetTopologyResponse;
+import slotcast.v1.TopologyOuterClass.Topology;
+
+/** A channel that logs in, and fails its calls if the node hangs. {@link Errors#of} reads their failures. */
+public final class Node extends Channel {
+  private static final int PROBE_SECONDS = 2;
+
+  private final Cluster cluster;
+  private final String address;
+  private final ManagedChannel channel;
+  private final Metadata headers;
+  private final AtomicInteger calls = new AtomicInteger();
+  private volatile boolean heard = true;
+  private volatile @Nullable String givenUp;
+  private int silentSeconds;
+
+  Node(Cluster cluster, String address, ChannelCredentials credentials, Metadata headers) {
+    this.cluster = cluster;
+    this.address = address;
+    this.headers = headers;
+    // Nodes limit their replies. A lower limit here would break a call each time that a large entry is delivered.
+    channel = Grpc.newChannelBuilder(address, credentials)
+        .maxInboundMessageSize(Integer.MAX_VALUE).disableRetry().disableServiceConfigLookUp().build();
+  }
+
+  public String address() {
+    return address;
+  }
+
+  @Override
+  public String authority() {
+    return channel.authority();
+  }
+
+  boolean isUsable() {
+    return !channel.isShutdown();
+  }
+
+  /** Fails all calls. */
+  public void giveUp(String reason) {
+    givenUp = reason;
+    channel.shutdownNow();
+  }
+
+  boolean isTerminated() {
+    return channel.isTerminated();
+  }
+
+  /**
+   * Runs every second. It asks the node instead of timing calls out, because a call is also silent while it blocks.
+   * It counts its own runs, so that a pause of this process is not held against the node.
+   */
+  void watch() {
+    silentSeconds = heard || calls.get() == 0 ? 0 : silentSeconds + 1;
+    heard = false;
+    if (silentSeconds == 1) topology().thenAccept(cluster.slots::learnMembers);
+    if (silentSeconds > PROBE_SECONDS) giveUp("the node does not answer");
+  }
+
+  CompletableFuture<Topology> topology() {
+    return unary(ClusterServiceGrpc.getGetTopologyMethod(), GetTopologyRequest.getDefaultInstance())
+        .thenApply(GetTopologyResponse::getTopology);
+  }
+
+  /** Makes one attempt. Cancelling the future cancels the call. */
+  public <Q, R> CompletableFuture<R> unary(MethodDescriptor<Q, R> method, Q request) {
+    var result = new CompletableFuture<R>();
+    ClientCall<Q, R> call = newCall(method, CallOptions.DEFAULT);
+    call.start(new ClientCall.Listener<>() {
+      @Override
+      public void onMessage(R response) {
+        result.complete(response);
+      }
+
+      @Override
+      public void onClose(Status status, Metadata trailers) {
+        if (!result.isDone()) result.completeExceptionally(failure(status));
+      }
+    }, new Metadata());
+    call.request(2);
+    call.sendMessage(request);
+    call.halfClose();
+    result.whenComplete((response, error) -> {
+      if (result.isCancelled()) call.cancel("cancelled", null);
+    });
+    return result;
+  }
+
+  /** Why a call has ended that was expected to go on. */
+  public RuntimeException failure(Status status) {
+    return status.isOk() ? new Errors.Link(address, "the node ended the call", true) : Errors.of(status.asException());
+  }
+
+  @Override
+  public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
+    var tracer = new Tracer();
+    // Calls are shared, so they must not end with a gRPC request that the calling thread happens to serve.
+    Context previous = Context.ROOT.attach();
+    try {
+      return new SimpleForwardingClientCall<>(channel.newCall(method, options.withStreamTracerFactory(tracer))) {
+        @Override
+        public void start(Listener<R> listener, Metadata metadata) {
+          metadata.merge(headers);
+          calls.incrementAndGet();
+          super.start(new SimpleForwardingClientCallListener<>(listener) {
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+              calls.decrementAndGet();
+              super.onClose(
+                  status.isOk() ? status : status.withCause(explain(method, status, trailers, tracer.sent)), trailers);
+            }
+          }, metadata);
+        }
+      };
+    } finally {
+      Context.ROOT.detach(previous);
+    }
+  }
+
+  private SlotcastException explain(MethodDescriptor<?, ?> method, Status status, Metadata trailers, boolean sent) {
+    ReplyException reply = Errors.reply(status, trailers, method.getType().clientSendsOneMessage());
+    if (reply != null) return reply;
+    if (status.getCode() == Status.Code.UNIMPLEMENTED) return new Errors.OldNode(address, method.getServiceName());
+    String reason = Objects.requireNonNullElse(givenUp, Errors.reason(status));
+    // A node that shuts down takes no new calls, but still answers those that it has.
+    if (!sent && status.getCode() != Status.Code.CANCELLED) channel.shutdown();
+    return new Errors.Link(address, cluster.unreached.explain(address, reason), sent);
+  }
+
+  /** Tells a call that has never begun from one that has broken, and notices each sign of life. */
+  private final class Tracer extends ClientStreamTracer.Factory {
+    volatile boolean sent;
+
+    @Override
+    public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata metadata) {
+      return new ClientStreamTracer() {
+        @Override
+        public void streamCreated(Attributes transport, Metadata sentHeaders) {
+          sent = true;
+          cluster.unreached.reached(address);
+        }
+
+        @Override
+        public void inboundWireSize(long bytes) {
+          heard = true;
+        }
+
+        @Override
+        public void inboundTrailers(Metadata trailers) {
+          heard = true;
+        }
+      };
+    }
+  }
+}
