@@ -9,8 +9,8 @@ import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.t
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { JOB_FIELDS } from '../../machine/stream/jobs/format.ts'
 import { Batch } from './batch.ts'
-import { type Done, isWrongType, type JobCommands, type Word } from './commands.ts'
-import { mend, queueDeleted } from './configuring.ts'
+import { type Done, isWrongType, type JobCommands, onSuccess, type Word } from './commands.ts'
+import { declare, mend, queueDeleted } from './configuring.ts'
 import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
@@ -44,6 +44,8 @@ export type AddRequest = {
   readonly jobs: readonly NewJob[]
   readonly rememberMs?: Ms | undefined
   readonly producer?: ProducerMark | undefined
+  readonly partitions?: number | undefined
+  readonly wasPartitioned?: boolean | undefined
 }
 
 export type AddedJob = { readonly entry: string; readonly duplicate: boolean } | ErrorReply
@@ -126,7 +128,7 @@ export function addJobs(
   request: AddRequest,
   done: (added: AddedJob[]) => void,
 ): ErrorReply | null {
-  const { queue, jobs, producer, rememberMs } = request
+  const { queue, jobs, producer, rememberMs, partitions, wasPartitioned } = request
   if (jobs.length > BATCH_JOBS_MAX) return tooLarge
   const fault =
     rangeFault('the time to remember in ms', rememberMs, 1) ??
@@ -150,8 +152,15 @@ export function addJobs(
     if (error !== null) for (const { place } of valid) added[place] = error
     done(added)
   }
-  // A shard remembers WRONGTYPE as the reply to a mark.
-  commands.soon(() => new Locator(commands, queue).using(attempt, finish, !!producer))
+  const take = onSuccess<Layout | null>(finish, layout =>
+    layout === null ? finish(queueDeleted) : attempt(layout, finish),
+  )
+  commands.soon(() => {
+    if (partitions !== undefined) declare(commands, queue, partitions, take)
+    else if (wasPartitioned) new Locator(commands, queue).lookUp(take)
+    // A shard remembers WRONGTYPE as the reply to a mark.
+    else new Locator(commands, queue).using(attempt, finish, !!producer)
+  })
   return null
 }
 

@@ -85,7 +85,8 @@ export class JobService {
   }
 
   add(caller: JobCaller, request: AddRequest, done: Done<AddedJob[]>): Cancel {
-    return this.#call(caller, request, null, done, (commands, end) => {
+    const badCount = countFault(request.queue, request.partitions, this.#level)
+    return this.#call(caller, request, badCount, done, (commands, end) => {
       const fault = addJobs(commands, request, end)
       if (fault !== null) commands.soon(() => end(fault))
     })
@@ -124,6 +125,12 @@ export class JobService {
   remove(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
     return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
       new Lookups(commands, layout).change('REMOVE', job, end),
+    )
+  }
+
+  cancel(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
+    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
+      new Lookups(commands, layout).cancel(job, end),
     )
   }
 

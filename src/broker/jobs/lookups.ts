@@ -4,6 +4,7 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
+import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, type JobCommands, onSuccess } from './commands.ts'
@@ -39,9 +40,21 @@ export class Lookups {
   }
 
   get(job: JobName, done: Done<JobInfo | null>): void {
-    const take = onSuccess<Found | null>(done, found => done(found?.job ?? null))
-    if (job.by === 'entry') this.#atEntry(job, done, (index, own) => this.#ask(index, own, take))
-    else this.#search(job, take)
+    this.#find(job, onSuccess(done, found => done(found?.job ?? null)))
+  }
+
+  /** Deletes a job that has not arrived, and leaves its `id` taken. */
+  cancel(job: JobName, done: Done<boolean>): void {
+    const take = onSuccess<Found | null>(done, found => {
+      const id = /^later:([^@]+)/.exec(found?.job.entry ?? '')?.[1]
+      if (found === null || id === undefined) done(false)
+      else
+        this.#commands.run(
+          ['XDEL', laterKeyOf(this.#layout.keys[found.index] as string) as string, id],
+          onSuccess(done, reply => done(numberIn(reply) === 1)),
+        )
+    })
+    this.#find(job, take)
   }
 
   /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
@@ -106,6 +119,11 @@ export class Lookups {
     }
     if (!pageToken) read(0, '0')
     else this.#atEntry({ by: 'entry', name: pageToken }, done, (i, { name }) => read(i, name))
+  }
+
+  #find(job: JobName, done: Done<Found | null>): void {
+    if (job.by === 'entry') this.#atEntry(job, done, (index, own) => this.#ask(index, own, done))
+    else this.#search(job, done)
   }
 
   #atEntry(job: JobName, fail: Done<never>, then: (index: number, own: JobName) => void): void {

@@ -267,7 +267,8 @@ export class Queue<Data = unknown, Input = Data> {
   async #remove(job: wire.JobSelector, options: CallOptions): Promise<boolean> {
     CALL_NAMES.check(options)
     await this.#declare(options)
-    return (await this.#host.calls.once(service.remove, { queue: this.name, job }, options)).removed
+    const request = { queue: this.name, job, beforeArrival: false }
+    return (await this.#host.calls.once(service.remove, request, options)).removed
   }
 
   /** Stores settings, which a worker then changes only by explicit options. Absent ones stay as they are. */

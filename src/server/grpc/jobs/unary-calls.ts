@@ -50,11 +50,13 @@ function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {
 }
 
 export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
+  const cancel = onJob<boolean>((caller, job, done) => jobs.cancel(caller, job, done))
+  const remove = onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done))
   return {
     add: unary(
       (caller, request: wire.JobServiceAddRequest, done: Done<AddedJob[]>) => {
         const producer = producerOf(request.producer) ?? undefined
-        const batch = { queue: request.queue, rememberMs: msOf(request.remember), producer }
+        const batch = { ...request, rememberMs: msOf(request.remember), producer }
         const given = request.jobs.slice(0, BATCH_JOBS_MAX + 1).map(newJobOf)
         return (
           (producer && producerFault(producer)) ?? jobs.add(caller, { ...batch, jobs: given }, done)
@@ -86,7 +88,8 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
       retried => ({ retried }),
     ),
     remove: unary(
-      onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done)),
+      (caller, request: wire.JobServiceRemoveRequest, done: Done<boolean>) =>
+        (request.beforeArrival ? cancel : remove)(caller, request, done),
       removed => ({ removed }),
     ),
     ...queueHandlers({ jobs }),

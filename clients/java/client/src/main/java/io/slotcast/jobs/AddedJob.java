@@ -1,0 +1,9 @@
+package io.slotcast.jobs;
+
+/**
+ * A job that the queue has.
+ *
+ * @param entryId as from {@link JobQueue#add}
+ * @param duplicate the queue remembers its id, and the entry is that of the first job
+ */
+public record AddedJob(String entryId, boolean duplicate) {}

@@ -1,0 +1,35 @@
+package io.slotcast.jobs;
+
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** One attempt of a job, as its handler gets it. */
+public interface Job<T> {
+  /** What was added. */
+  T data();
+
+  /** The id that it was added with, or else {@link #entryId}. */
+  String id();
+
+  /** The ID of its entry. In a partitioned queue it ends with {@code @} and the partition's number. */
+  String entryId();
+
+  /** The name of its queue. */
+  String queue();
+
+  /** Counts its attempts from 1. */
+  int delivery();
+
+  /** The other fields of its entry, such as {@code order} and a trace context. */
+  Map<String, String> fields();
+
+  /** Reports up to 1 KiB of JSON without blocking. The latest value is stored shortly, if the job has an id. */
+  void progress(@Nullable Object value);
+
+  /** Whether the handler should stop, because its outcome no longer counts. Its thread is then interrupted too. */
+  boolean isCancelled();
+
+  /** Why it is cancelled: {@code timeout}, {@code removed}, {@code lost} (its lease) or {@code shutdown}. */
+  Optional<String> cancellation();
+}

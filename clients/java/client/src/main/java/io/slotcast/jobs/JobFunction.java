@@ -1,0 +1,10 @@
+package io.slotcast.jobs;
+
+import org.jspecify.annotations.Nullable;
+
+/** A {@link JobHandler} with a result. */
+@FunctionalInterface
+public interface JobFunction<T> {
+  /** Returns the result, or a future of it. If JSON cannot hold it in 1 MiB, the job is done without it. */
+  @Nullable Object apply(Job<T> job) throws Exception;
+}

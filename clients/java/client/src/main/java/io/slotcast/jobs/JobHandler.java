@@ -1,0 +1,13 @@
+package io.slotcast.jobs;
+
+/** Does jobs that have no result. */
+@FunctionalInterface
+public interface JobHandler<T> {
+  /**
+   * Returning acknowledges the job. After an exception it runs again, and at last becomes a dead letter.
+   *
+   * @see RetryLaterException
+   * @see UnrecoverableException
+   */
+  void handle(Job<T> job) throws Exception;
+}

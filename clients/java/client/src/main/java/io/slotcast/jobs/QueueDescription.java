@@ -1,0 +1,48 @@
+package io.slotcast.jobs;
+
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass;
+import slotcast.v1.JobOuterClass.JobCounts;
+import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
+
+/**
+ * How a queue stands.
+ *
+ * @param counts all zero if it does not exist
+ * @param settings null until a worker or {@link JobQueue#configure} has set it up
+ * @param partitions by their numbers; empty for a plain queue
+ */
+public record QueueDescription(Counts counts, @Nullable Settings settings, List<Partition> partitions) {
+  /** The numbers of jobs by state. {@code done} includes those that are forgotten. */
+  public record Counts(long delayed, long waiting, long running, long done, long dead, long schedules) {}
+
+  /** The key of a partition's stream, and its share of the counts. */
+  public record Partition(String key, Counts counts) {}
+
+  /** As in {@link QueueSettings.Builder}. */
+  public record Settings(
+      Duration lease, long maxDeliveries, Duration backoffMin, Duration backoffMax, int rateCount, Duration ratePeriod,
+      long keepFinished, Duration timeout, boolean paused, Duration retention, List<String> groups) {}
+
+  static QueueDescription of(JobServiceDescribeResponse queue) {
+    return new QueueDescription(
+        countsOf(queue.getCounts()),
+        queue.hasSettings() ? settingsOf(queue.getSettings()) : null,
+        queue.getPartitionsList().stream().map(p -> new Partition(p.getKey(), countsOf(p.getCounts()))).toList());
+  }
+
+  private static Counts countsOf(JobCounts n) {
+    return new Counts(n.getDelayed(), n.getWaiting(), n.getRunning(), n.getDone(), n.getDead(), n.getSchedules());
+  }
+
+  private static Settings settingsOf(JobOuterClass.QueueSettings s) {
+    return new Settings(
+        Values.duration(s.getLease()), Integer.toUnsignedLong(s.getMaxDeliveries()),
+        Values.duration(s.getBackoff().getMin()), Values.duration(s.getBackoff().getMax()),
+        s.getRate().getCount(), Values.duration(s.getRate().getPeriod()),
+        s.getKeepFinished(), Values.duration(s.getTimeout()), s.getPaused(),
+        Values.duration(s.getRetention()), List.copyOf(s.getGroupsList()));
+  }
+}

@@ -1,0 +1,59 @@
+package io.slotcast.jobs;
+
+import com.google.protobuf.Timestamp;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/** Converts times and texts to and from messages. The broker checks their ranges. */
+final class Values {
+  private Values() {}
+
+  static com.google.protobuf.Duration wire(Duration time) {
+    return com.google.protobuf.Duration.newBuilder().setSeconds(time.getSeconds()).setNanos(time.getNano()).build();
+  }
+
+  static Timestamp wire(Instant time) {
+    return time.isBefore(Instant.EPOCH)
+        ? Timestamp.getDefaultInstance()
+        : Timestamp.newBuilder().setSeconds(time.getEpochSecond()).setNanos(time.getNano()).build();
+  }
+
+  static Duration duration(com.google.protobuf.Duration time) {
+    return Duration.ofSeconds(time.getSeconds(), time.getNanos());
+  }
+
+  static Optional<Instant> instant(Timestamp time) {
+    return Optional.of(Instant.ofEpochSecond(time.getSeconds(), time.getNanos())).filter(Instant.EPOCH::isBefore);
+  }
+
+  static Optional<String> text(String text) {
+    return text.isEmpty() ? Optional.empty() : Optional.of(text);
+  }
+
+  /** In a message, an empty name would count as none, and a lone surrogate would become a question mark. */
+  static String name(String what, String name) {
+    if (Objects.requireNonNull(name, what).isEmpty() || !StandardCharsets.UTF_8.newEncoder().canEncode(name)) {
+      throw new IllegalArgumentException(what + " is empty, or is not valid Unicode");
+    }
+    return name;
+  }
+
+  static int atLeast(int least, String what, int value) {
+    if (value < least) {
+      throw new IllegalArgumentException(what + " is " + value + ", and must be at least " + least);
+    }
+    return value;
+  }
+
+  /** The result can be added to {@link System#nanoTime}. */
+  static long nanos(String what, Duration time) {
+    if (time.isNegative()) {
+      throw new IllegalArgumentException(what + " is negative");
+    }
+    return Math.min(TimeUnit.NANOSECONDS.convert(time), Long.MAX_VALUE / 4);
+  }
+}

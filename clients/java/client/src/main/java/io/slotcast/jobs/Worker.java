@@ -1,0 +1,232 @@
+package io.slotcast.jobs;
+
+import com.google.protobuf.ByteString;
+import io.slotcast.SlotcastException;
+import io.slotcast.internal.Cluster;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import slotcast.v1.Work.JobOutcome;
+import slotcast.v1.Work.JobServiceWorkResponse;
+import slotcast.v1.Work.LeasedJob;
+import slotcast.v1.Work.WorkOpen;
+
+/**
+ * Runs a handler for each job, and outlasts failovers. It ends by itself only on a permanent error, such as a missing
+ * permission. Its own thread talks to the cluster, and keeps the JVM alive until the worker is closed.
+ */
+public final class Worker implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final ThreadLocal<Worker> HANDLING = new ThreadLocal<>();
+  private static final String PROCESS = hostName() + "-" + ProcessHandle.current().pid();
+  private static final long NEVER = Long.MAX_VALUE / 2;
+  /** Progress waits this long for a newer value, since each one that is sent is a write. */
+  private static final long PROGRESS_DELAY_MS = 50;
+  private static final long BUSY_EXECUTOR_MS = 100;
+  private static final long WARN_EVERY_MS = 60_000;
+  /** How long closing waits for a node if the worker holds no job. */
+  private static final long GOODBYE_MS = 2000;
+
+  private final Cluster cluster;
+  private final Map<String, Attempt.Task<?>> tasks;
+  private final CompletableFuture<Void> ready = new CompletableFuture<>();
+  private final CompletableFuture<Void> closed = new CompletableFuture<>();
+  private final CountDownLatch ended = new CountDownLatch(1);
+  /** Tasks for the worker's thread. The concurrency bounds them, and those that meet here share a frame. */
+  private final BlockingQueue<Runnable> inbox = new LinkedBlockingQueue<>();
+  private final Map<String, ByteString> progress = new ConcurrentHashMap<>();
+  private volatile boolean isClosing;
+  private volatile boolean hasStopped;
+
+  // These belong to the worker's thread.
+  private final HeldJobs held = new HeldJobs();
+  private final WorkCall call;
+  private long abandonAt = NEVER;
+  private long drainedAt = NEVER;
+  private long warnAt = Cluster.now();
+
+  Worker(Cluster cluster, WorkOpen.Builder open, Map<String, Attempt.Task<?>> tasks) {
+    this.cluster = cluster;
+    this.tasks = tasks;
+    open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8));
+    call = new WorkCall(cluster, open, held, this::post, this::take);
+  }
+
+  /** Completes once the queues have their settings. It fails if the worker ends before that. */
+  public CompletableFuture<Void> ready() {
+    return cluster.handOver(ready.copy());
+  }
+
+  /** Completes once the worker has ended. It fails if an error has ended it, which is also logged. */
+  public CompletableFuture<Void> closed() {
+    return closed.copy();
+  }
+
+  /** Begins to close, and returns {@link #closed}. */
+  public CompletableFuture<Void> closeAsync() {
+    isClosing = true;
+    post(() -> {});
+    return closed();
+  }
+
+  /**
+   * Takes no more jobs, and waits until the running ones are finished and acknowledged. If the cluster is down, the
+   * last acks are given up after the client's deadline. Called by one of its handlers, it does not wait.
+   */
+  @Override
+  public void close() {
+    closeAsync();
+    try {
+      if (HANDLING.get() != this && !closed.isDone()) ended.await();
+    } catch (InterruptedException interrupt) {
+      post(() -> abandonAt = Cluster.now());
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The jobs that still run after this time are cancelled, and go to another worker without counting a delivery. */
+  public void close(Duration timeout) {
+    long at = Cluster.now() + TimeUnit.NANOSECONDS.toMillis(Values.nanos("the timeout", timeout));
+    isClosing = true;
+    post(() -> abandonAt = Math.min(abandonAt, at));
+    close();
+  }
+
+  void start(Runnable onEnd) {
+    var thread = new Thread(() -> {
+      Throwable failure = null;
+      try {
+        loop();
+        if (held.size() > 0) LOG.warn("{} jobs of {} are unconfirmed, and may run again", held.size(), tasks.keySet());
+      } catch (Throwable error) {
+        failure = error;
+        LOG.error("A worker on {} has ended", tasks.keySet(), error);
+      } finally {
+        onEnd.run();
+        end(failure);
+      }
+    }, "slotcast-worker-" + String.join(",", tasks.keySet()));
+    thread.setDaemon(false);
+    thread.start();
+  }
+
+  private void loop() throws InterruptedException {
+    var due = new ArrayList<Runnable>();
+    long deadlineMs = Math.min(TimeUnit.MILLISECONDS.convert(cluster.deadline()), Integer.MAX_VALUE);
+    while (!isClosing || call.isOpen() || held.size() > 0) {
+      long now = Cluster.now();
+      if (now >= abandonAt) {
+        held.abandon("shutdown");
+        abandonAt = NEVER;
+      }
+      if (isClosing && held.isIdle()) drainedAt = Math.min(drainedAt, now);
+      long giveUpAt = drainedAt + (held.size() > 0 ? deadlineMs : GOODBYE_MS);
+      if (now >= giveUpAt) return;
+      call.advance(isClosing);
+      Runnable first = inbox.poll(Math.min(call.dueAt(), Math.min(abandonAt, giveUpAt)) - now, TimeUnit.MILLISECONDS);
+      if (first != null) first.run();
+      inbox.drainTo(due);
+      due.forEach(Runnable::run);
+      due.clear();
+    }
+  }
+
+  private void end(@Nullable Throwable failure) {
+    held.abandon("lost");
+    call.hangUp();
+    hasStopped = true;
+    post(() -> {});
+    ready.completeExceptionally(failure == null ? new SlotcastException("the worker was closed") : failure);
+    if (failure == null) closed.complete(null);
+    else closed.completeExceptionally(failure);
+    ended.countDown();
+  }
+
+  private void post(Runnable task) {
+    inbox.add(task);
+    if (!hasStopped) return;
+    // gRPC must still get to free its last call.
+    synchronized (inbox) {
+      for (Runnable left = inbox.poll(); left != null; left = inbox.poll()) left.run();
+    }
+  }
+
+  private void take(JobServiceWorkResponse frame) {
+    frame.getConfirmedList().forEach(held::confirm);
+    frame.getCancelledList().forEach(each -> held.cancel(each.getToken(), each.getReason()));
+    if (frame.getReady()) ready.complete(null);
+    for (LeasedJob job : frame.getJobsList()) {
+      var attempt = new Attempt<>(job, tasks.get(job.getQueue()), this::report);
+      held.begin(job.getToken(), attempt);
+      submit(attempt);
+    }
+  }
+
+  private void submit(Attempt<?> attempt) {
+    if (isClosing || attempt.isCancelled()) {
+      held.finish(attempt, attempt.released(Duration.ZERO));
+      return;
+    }
+    Thread own = Thread.currentThread();
+    try {
+      cluster.executor().execute(() -> {
+        // An executor that runs tasks in their caller would stop the renewal of leases.
+        if (Thread.currentThread() == own) cluster.spawn(() -> run(attempt));
+        else run(attempt);
+      });
+    } catch (RuntimeException | OutOfMemoryError refusal) {
+      cluster.after(BUSY_EXECUTOR_MS, () -> post(() -> held.finish(attempt, attempt.released(Duration.ZERO))));
+      if (Cluster.now() < warnAt) return;
+      warnAt = Cluster.now() + WARN_EVERY_MS;
+      LOG.warn("The executor refuses jobs of {}, so they go back: {}", attempt.queue(), refusal.toString());
+    }
+  }
+
+  private void run(Attempt<?> attempt) {
+    HANDLING.set(this);
+    try {
+      finish(attempt, isClosing ? attempt.released(Duration.ZERO) : attempt.run());
+    } catch (Throwable error) {
+      finish(attempt, attempt.failed(error.getClass().getName()));
+      LOG.error("The {} has failed outside its handler", attempt, error);
+    } finally {
+      HANDLING.set(null);
+    }
+  }
+
+  private void finish(Attempt<?> attempt, JobOutcome outcome) {
+    post(() -> {
+      takeProgress(outcome.getToken());
+      held.finish(attempt, outcome);
+    });
+  }
+
+  private void report(String token, ByteString value) {
+    if (progress.put(token, value) == null) cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(token)));
+  }
+
+  private void takeProgress(String token) {
+    ByteString value = progress.remove(token);
+    if (value != null) held.report(token, value);
+  }
+
+  private static String hostName() {
+    try {
+      return String.format("%.200s", InetAddress.getLocalHost().getHostName());
+    } catch (UnknownHostException unresolved) {
+      return "java";
+    }
+  }
+}
