@@ -36,9 +36,13 @@ type JobServiceAddRequest struct {
 	Remember *durationpb.Duration `protobuf:"bytes,3,opt,name=remember,proto3" json:"remember,omitempty"`
 	// Makes the same request safe to repeat. It uses a sequence for each job, from this one on. Without it, a job may
 	// get the error `INDOUBT`.
-	Producer      *Producer `protobuf:"bytes,4,opt,name=producer,proto3" json:"producer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Producer *Producer `protobuf:"bytes,4,opt,name=producer,proto3" json:"producer,omitempty"`
+	// As in Configure.
+	Partitions *uint32 `protobuf:"varint,5,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	// The queue has had partitions, as its entries tell. If it was deleted, the jobs fail and make no plain queue.
+	WasPartitioned bool `protobuf:"varint,6,opt,name=was_partitioned,json=wasPartitioned,proto3" json:"was_partitioned,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobServiceAddRequest) Reset() {
@@ -97,6 +101,20 @@ func (x *JobServiceAddRequest) GetProducer() *Producer {
 		return x.Producer
 	}
 	return nil
+}
+
+func (x *JobServiceAddRequest) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
+}
+
+func (x *JobServiceAddRequest) GetWasPartitioned() bool {
+	if x != nil {
+		return x.WasPartitioned
+	}
+	return false
 }
 
 // Response message for JobService.Add.
@@ -434,7 +452,7 @@ type JobServiceListRequest struct {
 	Which isJobServiceListRequest_Which `protobuf_oneof:"which"`
 	// At most 1,000; 100 if unset. A page also ends after about 1 MiB.
 	PageSize uint32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// From the page before.
+	// From the page before. For dead jobs it may also be the `entry` after which the page begins.
 	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -696,7 +714,9 @@ type JobServiceRemoveRequest struct {
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Required.
-	Job           *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Job *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	// Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL).
+	BeforeArrival bool `protobuf:"varint,3,opt,name=before_arrival,json=beforeArrival,proto3" json:"before_arrival,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -743,6 +763,13 @@ func (x *JobServiceRemoveRequest) GetJob() *JobSelector {
 		return x.Job
 	}
 	return nil
+}
+
+func (x *JobServiceRemoveRequest) GetBeforeArrival() bool {
+	if x != nil {
+		return x.BeforeArrival
+	}
+	return false
 }
 
 // Response message for JobService.Remove.
@@ -1511,12 +1538,17 @@ var File_slotcast_v1_job_service_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\xbf\x01\n" +
+	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\x9c\x02\n" +
 	"\x14JobServiceAddRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x13.slotcast.v1.NewJobR\x04jobs\x125\n" +
 	"\bremember\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\bremember\x121\n" +
-	"\bproducer\x18\x04 \x01(\v2\x15.slotcast.v1.ProducerR\bproducer\"B\n" +
+	"\bproducer\x18\x04 \x01(\v2\x15.slotcast.v1.ProducerR\bproducer\x12#\n" +
+	"\n" +
+	"partitions\x18\x05 \x01(\rH\x00R\n" +
+	"partitions\x88\x01\x01\x12'\n" +
+	"\x0fwas_partitioned\x18\x06 \x01(\bR\x0ewasPartitionedB\r\n" +
+	"\v_partitions\"B\n" +
 	"\x15JobServiceAddResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.slotcast.v1.AddedJobR\x04jobs\"h\n" +
 	"\bAddedJob\x12\x14\n" +
@@ -1549,10 +1581,11 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\"3\n" +
 	"\x17JobServiceRetryResponse\x12\x18\n" +
-	"\aretried\x18\x01 \x01(\bR\aretried\"[\n" +
+	"\aretried\x18\x01 \x01(\bR\aretried\"\x82\x01\n" +
 	"\x17JobServiceRemoveRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
-	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\"4\n" +
+	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12%\n" +
+	"\x0ebefore_arrival\x18\x03 \x01(\bR\rbeforeArrival\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x9e\x01\n" +
 	"\x1aJobServiceConfigureRequest\x12\x14\n" +
@@ -1737,6 +1770,7 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_producer_proto_init()
 	file_slotcast_v1_reply_proto_init()
 	file_slotcast_v1_work_proto_init()
+	file_slotcast_v1_job_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[7].OneofWrappers = []any{
 		(*JobServiceListRequest_State)(nil),
 		(*JobServiceListRequest_Schedules)(nil),

@@ -54,7 +54,15 @@ export interface JobServiceAddRequest {
    * Makes the same request safe to repeat. It uses a sequence for each job, from this one on. Without it, a job may
    * get the error `INDOUBT`.
    */
-  producer: Producer | undefined;
+  producer:
+    | Producer
+    | undefined;
+  /** As in Configure. */
+  partitions?:
+    | number
+    | undefined;
+  /** The queue has had partitions, as its entries tell. If it was deleted, the jobs fail and make no plain queue. */
+  wasPartitioned: boolean;
 }
 
 /** Response message for JobService.Add. */
@@ -118,7 +126,7 @@ export interface JobServiceListRequest {
     | undefined;
   /** At most 1,000; 100 if unset. A page also ends after about 1 MiB. */
   pageSize: number;
-  /** From the page before. */
+  /** From the page before. For dead jobs it may also be the `entry` after which the page begins. */
   pageToken: string;
 }
 
@@ -149,7 +157,11 @@ export interface JobServiceRemoveRequest {
   /** The queue's name. */
   queue: string;
   /** Required. */
-  job: JobSelector | undefined;
+  job:
+    | JobSelector
+    | undefined;
+  /** Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL). */
+  beforeArrival: boolean;
 }
 
 /** Response message for JobService.Remove. */
@@ -278,7 +290,14 @@ export interface JobServiceDeleteResponse {
 }
 
 function createBaseJobServiceAddRequest(): JobServiceAddRequest {
-  return { queue: "", jobs: [], remember: undefined, producer: undefined };
+  return {
+    queue: "",
+    jobs: [],
+    remember: undefined,
+    producer: undefined,
+    partitions: undefined,
+    wasPartitioned: false,
+  };
 }
 
 export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
@@ -294,6 +313,12 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
     }
     if (message.producer !== undefined) {
       Producer.encode(message.producer, writer.uint32(34).fork()).join();
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(40).uint32(message.partitions);
+    }
+    if (message.wasPartitioned !== false) {
+      writer.uint32(48).bool(message.wasPartitioned);
     }
     return writer;
   },
@@ -343,6 +368,22 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
             message.producer = Producer.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.wasPartitioned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -361,6 +402,12 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
       jobs: globalThis.Array.isArray(object?.jobs) ? object.jobs.map((e: any) => NewJob.fromJSON(e)) : [],
       remember: isSet(object.remember) ? Duration.fromJSON(object.remember) : undefined,
       producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
+      wasPartitioned: isSet(object.wasPartitioned)
+        ? globalThis.Boolean(object.wasPartitioned)
+        : isSet(object.was_partitioned)
+        ? globalThis.Boolean(object.was_partitioned)
+        : false,
     };
   },
 
@@ -378,6 +425,12 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
     if (message.producer !== undefined) {
       obj.producer = Producer.toJSON(message.producer);
     }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    if (message.wasPartitioned !== false) {
+      obj.wasPartitioned = message.wasPartitioned;
+    }
     return obj;
   },
 
@@ -394,6 +447,8 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
     message.producer = (object.producer !== undefined && object.producer !== null)
       ? Producer.fromPartial(object.producer)
       : undefined;
+    message.partitions = object.partitions ?? undefined;
+    message.wasPartitioned = object.wasPartitioned ?? false;
     return message;
   },
 };
@@ -1287,7 +1342,7 @@ export const JobServiceRetryResponse: MessageFns<JobServiceRetryResponse> = {
 };
 
 function createBaseJobServiceRemoveRequest(): JobServiceRemoveRequest {
-  return { queue: "", job: undefined };
+  return { queue: "", job: undefined, beforeArrival: false };
 }
 
 export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
@@ -1297,6 +1352,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     }
     if (message.job !== undefined) {
       JobSelector.encode(message.job, writer.uint32(18).fork()).join();
+    }
+    if (message.beforeArrival !== false) {
+      writer.uint32(24).bool(message.beforeArrival);
     }
     return writer;
   },
@@ -1330,6 +1388,14 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
             message.job = JobSelector.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.beforeArrival = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1346,6 +1412,11 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     return {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       job: isSet(object.job) ? JobSelector.fromJSON(object.job) : undefined,
+      beforeArrival: isSet(object.beforeArrival)
+        ? globalThis.Boolean(object.beforeArrival)
+        : isSet(object.before_arrival)
+        ? globalThis.Boolean(object.before_arrival)
+        : false,
     };
   },
 
@@ -1357,6 +1428,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     if (message.job !== undefined) {
       obj.job = JobSelector.toJSON(message.job);
     }
+    if (message.beforeArrival !== false) {
+      obj.beforeArrival = message.beforeArrival;
+    }
     return obj;
   },
 
@@ -1367,6 +1441,7 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     const message = createBaseJobServiceRemoveRequest();
     message.queue = object.queue ?? "";
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
+    message.beforeArrival = object.beforeArrival ?? false;
     return message;
   },
 };

@@ -12,16 +12,20 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceAddRequest(_message.Message):
-    __slots__ = ("queue", "jobs", "remember", "producer")
+    __slots__ = ("queue", "jobs", "remember", "producer", "partitions", "was_partitioned")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     REMEMBER_FIELD_NUMBER: _ClassVar[int]
     PRODUCER_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    WAS_PARTITIONED_FIELD_NUMBER: _ClassVar[int]
     queue: str
     jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
     remember: _duration_pb2.Duration
     producer: _producer_pb2.Producer
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ...) -> None: ...
+    partitions: int
+    was_partitioned: bool
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ..., partitions: _Optional[int] = ..., was_partitioned: bool = ...) -> None: ...
 
 class JobServiceAddResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -106,12 +110,14 @@ class JobServiceRetryResponse(_message.Message):
     def __init__(self, retried: bool = ...) -> None: ...
 
 class JobServiceRemoveRequest(_message.Message):
-    __slots__ = ("queue", "job")
+    __slots__ = ("queue", "job", "before_arrival")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
+    BEFORE_ARRIVAL_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+    before_arrival: bool
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ...) -> None: ...
 
 class JobServiceRemoveResponse(_message.Message):
     __slots__ = ("removed",)
