@@ -1,10 +1,10 @@
-// Writes the pages, and the client's table of commands, that are made from tables in src/. Run: npm run docs
+// Writes the pages, and the clients' tables of commands, that are made from tables in src/. Run: npm run docs
 // With --check it writes nothing and fails when a page on disk differs.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { openApi } from '../src/api/openapi.ts'
 import { configurationPage } from '../src/config/page.ts'
 import { cliPage } from './docs/cli-page.ts'
-import { clientCommands } from './docs/client-commands.ts'
+import { clientCommands, javaCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
 import { errorsPage } from './docs/errors-page.ts'
 
@@ -15,6 +15,7 @@ const pages = [
   ['docs/reference/errors.md', errorsPage],
   ['docs/reference/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
   ['src/client/command-table.ts', clientCommands],
+  ['clients/java/client/src/main/java/io/slotcast/internal/CommandTable.java', javaCommands],
 ]
 
 for (const [path, make] of pages) {

@@ -1,10 +1,13 @@
-// What the TypeScript client knows of commands, as source text: the file src/client/command-table.ts.
+// What the TypeScript and Java clients know of commands, as source text.
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
 import type { CommandInfo } from '../../src/machine/command.ts'
 import { COMMANDS } from '../../src/machine/commands/table.ts'
 
-const INTRODUCTION = `// Made from the tables of commands by \`npm run docs\`. Do not edit.
+type Row = { key: number | string; isCounted: boolean; reads: boolean; blocks: boolean }
+
+const HEADER = '// Made from the tables of commands by `npm run docs`. Do not edit.'
+const INTRODUCTION = `${HEADER}
 
 import type { CommandRow } from './command-row.ts'
 
@@ -16,27 +19,56 @@ export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, Co
 const HARMLESS = new Set(['loading', 'stale', 'fast', 'pubsub'])
 
 export function clientCommands(): string {
-  const rows = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandInfo) => {
-    const row = rowOf(facts)
-    return row === '' ? [] : [`  ['${facts.name.toUpperCase()}', { ${row} }],\n`]
+  const lines = rows().map(([name, { key, ...flags }]) => {
+    const parts = Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? [`${flag}: true`] : []))
+    if (key !== 1) parts.unshift(typeof key === 'string' ? `key: '${key}'` : `key: ${key}`)
+    return `  ['${name}', { ${parts.join(', ')} }],\n`
   })
-  return `${INTRODUCTION}${rows.sort().join('')}])\n`
+  return `${INTRODUCTION}${lines.sort().join('')}])\n`
 }
 
-function rowOf(facts: CommandInfo): string {
+export function javaCommands(): string {
+  const lines = rows().map(
+    ([name, { key, isCounted, reads, blocks }]) =>
+      `      case "${name}" -> new Row(${key}, ${isCounted}, ${reads}, ${blocks});\n`,
+  )
+  return `${HEADER}
+
+package io.slotcast.internal;
+
+final class CommandTable {
+  /** In place of a position: the keys follow this word, and the option BLOCK makes the command wait. */
+  static final int STREAMS = -1;
+
+  /** The key is the position of the first one, or 0. If they are counted, their number comes before it. */
+  record Row(int key, boolean counted, boolean reads, boolean blocks) {}
+
+  private CommandTable() {}
+
+  static Row row(String name) {
+    return switch (name) {
+${lines.sort().join('')}      default -> new Row(1, false, false, false);
+    };
+  }
+}
+`
+}
+
+function rows(): (readonly [string, Row])[] {
+  return [...COMMANDS, ...NODE_COMMANDS]
+    .map((facts: CommandInfo) => [facts.name.toUpperCase(), rowOf(facts)] as const)
+    .filter(([, { key, reads, blocks }]) => key !== 1 || reads || blocks)
+}
+
+function rowOf(facts: CommandInfo): Row {
   const forms = [...(facts.subcommands?.values() ?? [facts])]
   const keys = forms.flatMap(form => form.keys.slice(0, 1))[0]
-  const parts: string[] = []
-  if (keys === undefined) parts.push('key: 0')
-  else if ('keyword' in keys.begin) parts.push(`key: '${keys.begin.keyword}'`)
-  else if (typeof keys.find === 'string')
-    parts.push(`key: ${keys.begin.index + 1}, isCounted: true`)
-  else if (keys.begin.index !== 1) parts.push(`key: ${keys.begin.index}`)
-  if (forms.every(isRepeatable)) parts.push('reads: true')
-  const hasOption = keys !== undefined && 'keyword' in keys.begin
-  if (keys !== undefined && !hasOption && facts.flags.includes('blocking'))
-    parts.push('blocks: true')
-  return parts.join(', ')
+  const row = { key: 0, isCounted: false, reads: forms.every(isRepeatable), blocks: false }
+  if (keys === undefined) return row
+  if ('keyword' in keys.begin) return { ...row, key: keys.begin.keyword }
+  const isCounted = typeof keys.find === 'string'
+  const key = keys.begin.index + (isCounted ? 1 : 0)
+  return { ...row, key, isCounted, blocks: facts.flags.includes('blocking') }
 }
 
 function isRepeatable({ flags, keys }: CommandInfo): boolean {

@@ -27,8 +27,14 @@ before(async () => {
   const commit = 'git -c user.name=test -c user.email=test@example.com commit -qm all'
   await user.run(`git init -q && git add -A && ${commit}`, user.clone)
   // What a checkout that is in use has besides.
-  await user.run('mkdir data cluster/kubernetes/secrets examples/java/target', user.clone)
-  await user.run('touch data/x cluster/kubernetes/secrets/x examples/java/target/x', user.clone)
+  await user.run(
+    'mkdir data cluster/kubernetes/secrets examples/java/target clients/java/client/target',
+    user.clone,
+  )
+  await user.run(
+    'touch data/x cluster/kubernetes/secrets/x examples/java/target/x clients/java/client/target/x',
+    user.clone,
+  )
 })
 after(() => user.leave())
 

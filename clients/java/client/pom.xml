@@ -12,8 +12,8 @@
   <properties>
     <jackson.version>2.21.4</jackson.version>
     <grpc.version>1.83.1</grpc.version>
-    <!-- protoc and the library go together. -->
-    <protobuf.version>4.36.2</protobuf.version>
+    <!-- That of grpc-java. Its stubs also run on the newer library that an application may choose, but not vice versa. -->
+    <protobuf.version>3.25.9</protobuf.version>
   </properties>
 
   <dependencies>
@@ -32,11 +32,6 @@
       <groupId>io.grpc</groupId>
       <artifactId>grpc-stub</artifactId>
       <version>${grpc.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>com.google.protobuf</groupId>
-      <artifactId>protobuf-java</artifactId>
-      <version>${protobuf.version}</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

@@ -40,7 +40,10 @@ export class Lookups {
   }
 
   get(job: JobName, done: Done<JobInfo | null>): void {
-    this.#find(job, onSuccess(done, found => done(found?.job ?? null)))
+    this.#find(
+      job,
+      onSuccess(done, found => done(found?.job ?? null)),
+    )
   }
 
   /** Deletes a job that has not arrived, and leaves its `id` taken. */

@@ -24,6 +24,16 @@ test('all packages have the version of the program', () => {
     assert.equal(pattern.exec(read(path))?.[1], VERSION, path)
 })
 
+test('all poms build and use the Java libraries of this version', () => {
+  const poms = globSync('{clients,examples,test,bench}/**/pom.xml', { cwd: ROOT })
+  const own = /<groupId>io\.slotcast<\/groupId>\s*<artifactId>.*\s*<version>(\d.*)<\/version>/g
+  const found = [...poms, ...globSync('{docs,clients/java}/*.md', { cwd: ROOT })].flatMap(path =>
+    [...read(path).matchAll(own)].map(([, version]) => ({ path, version })),
+  )
+  assert.ok(found.length >= 3, 'the parent and its modules')
+  for (const { path, version } of found) assert.equal(version, VERSION, path)
+})
+
 test('the manual installs this version', () => {
   for (const path of globSync(['README.md', '{docs,examples}/*.md'], { cwd: ROOT }))
     for (const [, version] of read(path).matchAll(/slotcast-(?:client-)?([\d.]+)\.tgz/g))

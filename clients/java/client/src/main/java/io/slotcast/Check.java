@@ -3,6 +3,7 @@
 package io.slotcast;
 
 import java.time.Duration;
+import java.util.Objects;
 
 final class Check {
   private static final Duration LONGEST = Duration.ofDays(36_500);
@@ -11,6 +12,16 @@ final class Check {
 
   static void that(boolean holds, String otherwise) {
     if (!holds) throw new IllegalArgumentException(otherwise);
+  }
+
+  static String name(String value, String what) {
+    that(!Objects.requireNonNull(value, what).isEmpty(), what + " has an empty name");
+    return value;
+  }
+
+  static String position(String id) {
+    that(id.matches("\\$|\\d+(-\\d+)?"), "a position must be an ID, 0 or $, not " + id);
+    return id;
   }
 
   static Duration positive(Duration value, String name) {

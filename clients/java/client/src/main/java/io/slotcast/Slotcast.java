@@ -6,15 +6,24 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Command;
+import io.slotcast.internal.Commands;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.jobs.Jobs;
 import io.slotcast.jobs.QueueOptions;
 import java.lang.reflect.Type;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
+import slotcast.v1.ReplyOuterClass.Reply;
 
 /**
  * The connection to a cluster. It follows leaders and slots, and any number of threads may share it.
@@ -24,10 +33,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Slotcast implements AutoCloseable {
   private final Cluster cluster;
+  private final Commands commands;
   private final Jobs jobs;
+  private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
+  private boolean closing;
 
   private Slotcast(Cluster cluster, ObjectMapper mapper) {
     this.cluster = cluster;
+    commands = new Commands(cluster);
     jobs = new Jobs(cluster, mapper);
   }
 
@@ -67,6 +80,102 @@ public final class Slotcast implements AutoCloseable {
     return jobs;
   }
 
+  /**
+   * Runs a command at the leader of its key. Arguments are strings, byte arrays and numbers. Commands that change a
+   * connection, such as MULTI, are refused. One without a key, such as SCAN, goes to one node.
+   *
+   * @return null, a String, a Long, a List or a Map, with a {@link ReplyException} for an error within it
+   */
+  public @Nullable Object call(Object... arguments) {
+    return Replies.decode(Cluster.await(commands.run(Command.of(arguments))), false);
+  }
+
+  /** Is {@link #call}, with byte arrays in place of bulk strings, except for the keys of maps. */
+  public @Nullable Object callBinary(Object... arguments) {
+    return Replies.decode(Cluster.await(commands.run(Command.of(arguments))), true);
+  }
+
+  /** Commands that are under way together have no order. Cancelling the future ends a blocking command. */
+  public CompletableFuture<@Nullable Object> callAsync(Object... arguments) {
+    return cluster.handOver(commands.run(Command.of(arguments)), reply -> Replies.decode(reply, false));
+  }
+
+  /** Appends an entry exactly once, and returns its ID. Values are strings, byte arrays and numbers. */
+  public String append(String stream, Map<String, ?> fields) {
+    return Replies.text(Cluster.await(commands.run(xadd(stream, fields))));
+  }
+
+  /** Appends that are under way together may change places in a failover. */
+  public CompletableFuture<String> appendAsync(String stream, Map<String, ?> fields) {
+    return cluster.handOver(commands.run(xadd(stream, fields)), Replies::text);
+  }
+
+  private static Command xadd(String stream, Map<String, ?> fields) {
+    Check.that(!fields.isEmpty(), "an entry needs a field");
+    List<Object> arguments = new ArrayList<>(List.of("XADD", Check.name(stream, "the stream"), "*"));
+    fields.forEach((name, value) -> Collections.addAll(arguments, name, value));
+    return Command.of(arguments.toArray());
+  }
+
+  /** Up to {@code count} entries between two IDs, as in XRANGE: {@code -} and {@code +} are the ends of the stream. */
+  public List<Entry> range(String stream, String first, String last, int count) {
+    Check.that(count > 0, "the count must be positive");
+    return Entry.listOf(Cluster.await(commands.run(Command.of("XRANGE", stream, first, last, "COUNT", count))));
+  }
+
+  /**
+   * Reads a stream without a group: each entry once and in order, through failovers. An exception of the handler ends
+   * the subscription, so that no entry is skipped.
+   *
+   * @param after an ID, {@code 0} for all entries, or {@code $} for those that follow {@link Subscription#ready}
+   */
+  public Subscription tail(String stream, String after, Handler<Entry> handler) {
+    return start(new Tail(cluster, commands, Check.name(stream, "the stream"), Check.position(after), handler));
+  }
+
+  /**
+   * Reads a stream as a consumer of a group. An entry's lease is renewed until the handler returns, so the handler must
+   * settle the entry before that. If it throws, the entry is nacked.
+   */
+  public Subscription consume(ConsumeOptions options, Handler<Delivery> handler) {
+    return start(new GroupConsumer(cluster, commands, options, handler));
+  }
+
+  /** Sends a message to the subscribers on all nodes, at most once. It counts those on the node that it used. */
+  public long publish(String channel, Object payload) {
+    return Cluster.await(commands.run(Command.of("PUBLISH", channel, payload))).getInteger();
+  }
+
+  public CompletableFuture<Long> publishAsync(String channel, Object payload) {
+    return cluster.handOver(commands.run(Command.of("PUBLISH", channel, payload)), Reply::getInteger);
+  }
+
+  /** Sends a message to the subscribers of a sharded channel, at most once, and counts them. */
+  public long spublish(String channel, Object payload) {
+    return Cluster.await(commands.run(Command.of("SPUBLISH", channel, payload))).getInteger();
+  }
+
+  public CompletableFuture<Long> spublishAsync(String channel, Object payload) {
+    return cluster.handOver(commands.run(Command.of("SPUBLISH", channel, payload)), Reply::getInteger);
+  }
+
+  /**
+   * Handles one message at a time, and subscribes again after a failover. Messages in between are lost. Exceptions of
+   * the handler are logged.
+   */
+  public Subscription subscribe(SubscribeOptions options, Handler<Message> handler) {
+    return start(new Subscriber(cluster, options, handler));
+  }
+
+  private Subscription start(Subscription subscription) {
+    synchronized (subscriptions) {
+      if (closing) throw new ClosedException();
+      subscriptions.add(subscription);
+    }
+    subscription.start(() -> subscriptions.remove(subscription));
+    return subscription;
+  }
+
   /** Returns once a node has answered and accepted the login. */
   public void ping() {
     Cluster.await(cluster.ping());
@@ -87,8 +196,13 @@ public final class Slotcast implements AutoCloseable {
    */
   @Override
   public void close() {
+    synchronized (subscriptions) {
+      closing = true;
+    }
     try {
+      subscriptions.forEach(Subscription::stop);
       jobs.close();
+      subscriptions.forEach(Subscription::close);
     } finally {
       cluster.close();
     }
@@ -138,7 +252,7 @@ public final class Slotcast implements AutoCloseable {
       return this;
     }
 
-    /** How long an operation keeps trying: 10 seconds by default. The time that a command may block is added. */
+    /** How long an operation keeps trying: 10 seconds by default. That includes blocking commands. */
     public Builder deadline(Duration deadline) {
       this.deadline = Check.positive(deadline, "the deadline");
       return this;

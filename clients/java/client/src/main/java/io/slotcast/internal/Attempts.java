@@ -15,7 +15,8 @@ final class Attempts<T> {
   /** A shard may forget a producer after 10 minutes, and would then apply its write again. */
   private static final long DOUBT_MS_MAX = 9 * 60_000;
 
-  private final CompletableFuture<T> result = new CompletableFuture<>();
+  final CompletableFuture<T> result = new CompletableFuture<>();
+
   private final Cluster cluster;
   private final Route route;
   private final Safety safety;
@@ -25,14 +26,12 @@ final class Attempts<T> {
   private @Nullable Long doubtSince;
   private boolean ended;
 
-  Attempts(Cluster cluster, int slot, Safety safety, Function<Node, CompletableFuture<T>> attempt) {
+  /** The deadline runs from now, even if the start must wait. */
+  Attempts(Cluster cluster, int slot, Safety safety, Duration deadline, Function<Node, CompletableFuture<T>> attempt) {
     this.cluster = cluster;
     this.safety = safety;
     this.attempt = attempt;
     route = new Route(cluster, slot);
-  }
-
-  CompletableFuture<T> start(Duration deadline) {
     long ms = TimeUnit.MILLISECONDS.convert(deadline);
     Future<?> timer = cluster.after(ms, () -> giveUp(expired(ms)));
     cluster.operations.add(this);
@@ -42,6 +41,9 @@ final class Attempts<T> {
       CompletableFuture<T> left = end();
       if (left != null && !left.isDone()) left.cancel(false);
     });
+  }
+
+  CompletableFuture<T> start() {
     next();
     return result;
   }

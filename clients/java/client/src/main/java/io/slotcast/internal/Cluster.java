@@ -94,7 +94,7 @@ public final class Cluster {
   /** Makes attempts at the leader of a slot. Cancelling the future cancels that of the running attempt. */
   public <T> CompletableFuture<T> repeat(
       int slot, Safety safety, Duration limit, Function<Node, CompletableFuture<T>> attempt) {
-    return new Attempts<>(this, slot, safety, attempt).start(limit);
+    return new Attempts<>(this, slot, safety, limit, attempt).start();
   }
 
   public CompletableFuture<Void> ping() {
@@ -138,8 +138,13 @@ public final class Cluster {
 
   /** A future for the user, whose callbacks cannot hold up gRPC or the timers. */
   public <T> CompletableFuture<T> handOver(CompletableFuture<T> inner) {
-    var outer = new CompletableFuture<T>();
-    inner.whenCompleteAsync((value, error) -> {
+    return handOver(inner, value -> value);
+  }
+
+  public <T, R extends @Nullable Object> CompletableFuture<R> handOver(
+      CompletableFuture<T> inner, Function<T, R> convert) {
+    var outer = new CompletableFuture<R>();
+    inner.thenApply(convert).whenCompleteAsync((value, error) -> {
       if (error == null) outer.complete(value);
       else outer.completeExceptionally(Errors.of(error));
     }, this::spawn);

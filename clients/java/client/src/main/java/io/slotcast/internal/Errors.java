@@ -25,10 +25,12 @@ public final class Errors {
 
   /** A node cannot be reached, or has ended a call. */
   public static final class Link extends UnavailableException {
+    final String reason;
     final boolean sent;
 
     public Link(String address, String reason, boolean sent) {
       super(address + ": " + reason, null);
+      this.reason = reason;
       this.sent = sent;
     }
   }

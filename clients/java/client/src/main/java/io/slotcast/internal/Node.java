@@ -31,7 +31,8 @@ import slotcast.v1.TopologyOuterClass.Topology;
 public final class Node extends Channel {
   private static final int PROBE_SECONDS = 2;
 
-  private final Cluster cluster;
+  final Cluster cluster;
+
   private final String address;
   private final ManagedChannel channel;
   private final Metadata headers;
@@ -39,6 +40,7 @@ public final class Node extends Channel {
   private volatile boolean heard = true;
   private volatile @Nullable String givenUp;
   private int silentSeconds;
+  private @Nullable Session shared;
 
   Node(Cluster cluster, String address, ChannelCredentials credentials, Metadata headers) {
     this.cluster = cluster;
@@ -56,6 +58,11 @@ public final class Node extends Channel {
   @Override
   public String authority() {
     return channel.authority();
+  }
+
+  synchronized Session sharedSession() {
+    if (shared == null || shared.hasEnded()) shared = new Session(this);
+    return shared;
   }
 
   boolean isUsable() {

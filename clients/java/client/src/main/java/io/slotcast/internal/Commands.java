@@ -1,0 +1,53 @@
+// Runs commands through failovers, with marks that make writes exactly-once.
+
+package io.slotcast.internal;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import slotcast.v1.CommandServiceOuterClass.Call;
+import slotcast.v1.ReplyOuterClass.Reply;
+
+/** Keeps writes apart that would hold each other up. A write keeps its producer if its slot moves. */
+public final class Commands {
+  private static final int SPARES_MAX = 1024;
+  private static final Set<String> SMALL_REPLIES = Set.of("XADD", "XACK", "XNACK");
+
+  /** A shard without a leader must not stall the others, and large replies must not push small ones out of memory. */
+  private record Lane(int shard, boolean small) {}
+
+  private final Cluster cluster;
+  private final Map<Lane, Marks> lanes = new ConcurrentHashMap<>();
+  /** For blocking writes, which may stay unanswered for any time. */
+  private final Queue<Marks> spares = new LinkedBlockingQueue<>(SPARES_MAX);
+
+  public Commands(Cluster cluster) {
+    this.cluster = cluster;
+  }
+
+  public CompletableFuture<Reply> run(Command command) {
+    return run(command, cluster.deadline());
+  }
+
+  public CompletableFuture<Reply> run(Command command, Duration limit) {
+    Call.Builder call = Call.newBuilder().addAllArgv(command.argv());
+    var attempts = new Attempts<Reply>(cluster, command.slot(), command.safety(), limit,
+        node -> command.blocks() ? Session.runAlone(node, call) : node.sharedSession().run(call));
+    if (command.safety() != Safety.MARKED) return attempts.start();
+    var lane = new Lane(cluster.slots.shardOf(command.slot()), SMALL_REPLIES.contains(command.name()));
+    Marks marks = command.blocks()
+        ? Objects.requireNonNullElseGet(spares.poll(), Marks::new)
+        : lanes.computeIfAbsent(lane, key -> new Marks());
+    marks.admit(attempts.result, mark -> {
+      call.setProducer(mark);
+      attempts.start();
+    });
+    if (command.blocks()) attempts.result.whenComplete((reply, error) -> spares.offer(marks));
+    return attempts.result;
+  }
+}
