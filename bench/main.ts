@@ -27,6 +27,7 @@ import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
 import { historyPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
+import { javaPhase } from './phase-java.ts'
 import { jobsPhase, workerPhase } from './phase-jobs.ts'
 import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
@@ -94,6 +95,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   consume: consumePhase,
   jobs: jobsPhase,
   worker: workerPhase,
+  java: javaPhase,
   partitions: partitionsPhase,
   scale: scalePhase,
   bullmq: bullmqPhase,

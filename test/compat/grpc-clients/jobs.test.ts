@@ -1,4 +1,4 @@
-// What docs/jobs.md promises, proved of the clients in TypeScript, Python and Go. They are installed outside the
+// What docs/jobs.md promises, proved of the clients in TypeScript, Python, Go and Java. They are installed outside the
 // checkout, log in over TLS, and share one cluster. SLOTCAST_CONTRACT_ONLY names one language.
 
 import assert from 'node:assert/strict'
