@@ -63,7 +63,9 @@ async function weigh(context: Context, jvm: Jvm, count: number): Promise<void> {
   for (const kind of ['heap', 'threads'] as const) {
     const sizes = samples.map(sample => sample[kind])
     const [first, last] = [sizes.slice(0, 1), sizes.slice(-1)]
-    context.say(`${kind} after each fifth: ${sizes.map(size => Number(size.toFixed(1))).join(', ')}`)
+    context.say(
+      `${kind} after each fifth: ${sizes.map(size => Number(size.toFixed(1))).join(', ')}`,
+    )
     context.row(
       makeRow({
         phase: 'java',

@@ -1,3 +1,5 @@
+// The loads on the library for Java.
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.slotcast.Slotcast;
 import io.slotcast.jobs.JobQueue;

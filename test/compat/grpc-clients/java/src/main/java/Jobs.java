@@ -1,3 +1,5 @@
+// The program for the contract of jobs.
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.slotcast.Slotcast;

@@ -1,3 +1,5 @@
+// The program of java-queues.test.ts.
+
 import io.slotcast.Slotcast;
 import io.slotcast.jobs.AddManyException;
 import io.slotcast.jobs.AddOptions;

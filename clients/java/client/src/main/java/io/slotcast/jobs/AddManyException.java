@@ -1,3 +1,5 @@
+// The outcomes of jobs that were added in part.
+
 package io.slotcast.jobs;
 
 import io.slotcast.SlotcastException;

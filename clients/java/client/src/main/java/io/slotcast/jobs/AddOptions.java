@@ -1,3 +1,5 @@
+// How a job is added.
+
 package io.slotcast.jobs;
 
 import com.google.protobuf.ByteString;

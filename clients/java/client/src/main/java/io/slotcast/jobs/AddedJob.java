@@ -1,3 +1,5 @@
+// The outcome of an add.
+
 package io.slotcast.jobs;
 
 /**

@@ -1,3 +1,5 @@
+// Batching and backpressure of adds.
+
 package io.slotcast.jobs;
 
 import io.slotcast.ClosedException;

@@ -1,3 +1,5 @@
+// A job on the thread of its handler.
+
 package io.slotcast.jobs;
 
 import com.fasterxml.jackson.databind.JavaType;

@@ -1,3 +1,5 @@
+// Adds exactly once.
+
 package io.slotcast.jobs;
 
 import io.slotcast.InDoubtException;

@@ -1,3 +1,5 @@
+// Unreadable JSON.
+
 package io.slotcast.jobs;
 
 import io.slotcast.SlotcastException;

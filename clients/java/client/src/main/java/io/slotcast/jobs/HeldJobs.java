@@ -1,3 +1,5 @@
+// What outlasts the calls of a worker.
+
 package io.slotcast.jobs;
 
 import com.google.protobuf.ByteString;

@@ -1,3 +1,5 @@
+// What a handler gets.
+
 package io.slotcast.jobs;
 
 import java.util.Map;

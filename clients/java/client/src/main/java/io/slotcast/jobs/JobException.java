@@ -1,3 +1,5 @@
+// A wait without a result.
+
 package io.slotcast.jobs;
 
 import io.slotcast.SlotcastException;

@@ -1,3 +1,5 @@
+// A handler with a result.
+
 package io.slotcast.jobs;
 
 import org.jspecify.annotations.Nullable;

@@ -1,3 +1,5 @@
+// A handler without a result.
+
 package io.slotcast.jobs;
 
 /** Does jobs that have no result. */

@@ -1,3 +1,5 @@
+// The producer sessions of adds.
+
 package io.slotcast.jobs;
 
 import java.util.ArrayDeque;

@@ -1,3 +1,5 @@
+// The calls on one queue.
+
 package io.slotcast.jobs;
 
 import com.fasterxml.jackson.databind.JavaType;
@@ -36,6 +38,10 @@ import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
 
 /**
  * A queue whose jobs have data of type {@code T}, stored as JSON. Any number of threads may share it.
+ *
+ * <p>Data does not fit if it has another JSON type, a number out of range, a fraction for an integer, or null for a
+ * primitive. Only {@code long} and the big numbers may come as text. Unknown and missing properties are up to the
+ * client's mapper, so check required ones in the constructor.
  *
  * <p>In a failover, {@code retry}, {@code remove}, {@code cancel} and {@code redrive} may throw an
  * {@link io.slotcast.InDoubtException}. All other calls outlast it.

@@ -1,3 +1,5 @@
+// The states of a job, in the order of job.proto.
+
 package io.slotcast.jobs;
 
 /** Where a job stands. */

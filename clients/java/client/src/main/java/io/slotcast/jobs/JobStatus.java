@@ -1,3 +1,5 @@
+// A job that was looked up or listed.
+
 package io.slotcast.jobs;
 
 import com.fasterxml.jackson.databind.JavaType;

@@ -1,3 +1,5 @@
+// The entry to this package.
+
 package io.slotcast.jobs;
 
 import com.fasterxml.jackson.databind.ObjectMapper;

@@ -1,3 +1,5 @@
+// Data, progress and results as JSON.
+
 package io.slotcast.jobs;
 
 import com.fasterxml.jackson.core.JsonGenerator;
@@ -7,12 +9,19 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.util.JsonGeneratorDelegate;
 import com.fasterxml.jackson.core.util.JsonParserDelegate;
+import com.fasterxml.jackson.databind.BeanDescription;
+import com.fasterxml.jackson.databind.DeserializationConfig;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.cfg.CoercionAction;
 import com.fasterxml.jackson.databind.cfg.CoercionInputShape;
+import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
+import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.type.LogicalType;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
@@ -43,6 +52,13 @@ final class Json {
     for (var type : List.of(long.class, Long.class, BigInteger.class, BigDecimal.class, char.class, Character.class)) {
       mapper.coercionConfigFor(type).setCoercion(CoercionInputShape.String, CoercionAction.TryConvert);
     }
+    mapper.registerModule(new SimpleModule().setDeserializerModifier(new BeanDeserializerModifier() {
+      @Override
+      public JsonDeserializer<?> modifyDeserializer(
+          DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> own) {
+        return own.logicalType() == LogicalType.Float ? new FiniteValue(own) : own;
+      }
+    }));
   }
 
   private void refuse(LogicalType type, CoercionInputShape... shapes) {
@@ -154,6 +170,27 @@ final class Json {
       if (!Double.isFinite(value)) {
         throw JsonMappingException.from(this, value + " is not a finite number");
       }
+    }
+  }
+
+  /** Jackson would read such text as a number, whatever its settings. */
+  private static final class FiniteValue extends DelegatingDeserializer {
+    FiniteValue(JsonDeserializer<?> own) {
+      super(own);
+    }
+
+    @Override
+    protected JsonDeserializer<?> newDelegatingInstance(JsonDeserializer<?> own) {
+      return new FiniteValue(own);
+    }
+
+    @Override
+    public Object deserialize(JsonParser parser, DeserializationContext context) throws IOException {
+      Object value = super.deserialize(parser, context);
+      if ((value instanceof Double || value instanceof Float) && !Double.isFinite(((Number) value).doubleValue())) {
+        throw JsonMappingException.from(parser, value + " is not a finite number");
+      }
+      return value;
     }
   }
 

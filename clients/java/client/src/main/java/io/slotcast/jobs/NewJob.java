@@ -1,3 +1,5 @@
+// A job to add.
+
 package io.slotcast.jobs;
 
 /** One job of {@link JobQueue#addMany}. */

@@ -1,3 +1,5 @@
+// Counts and settings.
+
 package io.slotcast.jobs;
 
 import java.time.Duration;

@@ -1,3 +1,5 @@
+// How a queue is opened.
+
 package io.slotcast.jobs;
 
 import java.time.Duration;

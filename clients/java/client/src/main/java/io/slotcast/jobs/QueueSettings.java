@@ -1,3 +1,5 @@
+// A change of settings.
+
 package io.slotcast.jobs;
 
 import java.time.Duration;

@@ -1,3 +1,5 @@
+// Postpones a job.
+
 package io.slotcast.jobs;
 
 import java.time.Duration;

@@ -1,3 +1,5 @@
+// The queues that are known to have partitions.
+
 package io.slotcast.jobs;
 
 import io.slotcast.internal.Slots;

@@ -1,3 +1,5 @@
+// The common part of two builders.
+
 package io.slotcast.jobs;
 
 import java.time.Duration;

@@ -1,3 +1,5 @@
+// Rejects a job.
+
 package io.slotcast.jobs;
 
 /** A handler throws this to make its job a dead letter at once. */

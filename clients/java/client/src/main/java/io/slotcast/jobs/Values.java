@@ -1,3 +1,5 @@
+// Arguments as fields of messages.
+
 package io.slotcast.jobs;
 
 import com.google.protobuf.Timestamp;

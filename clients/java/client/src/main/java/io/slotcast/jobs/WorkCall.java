@@ -1,3 +1,5 @@
+// The connection of a worker.
+
 package io.slotcast.jobs;
 
 import io.grpc.CallOptions;

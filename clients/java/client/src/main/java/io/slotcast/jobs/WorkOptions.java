@@ -1,3 +1,5 @@
+// How a worker runs.
+
 package io.slotcast.jobs;
 
 import java.util.Objects;

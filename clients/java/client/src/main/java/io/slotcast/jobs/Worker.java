@@ -1,3 +1,5 @@
+// A worker from its start to its end.
+
 package io.slotcast.jobs;
 
 import com.google.protobuf.ByteString;
@@ -113,6 +115,8 @@ public final class Worker implements AutoCloseable {
       } catch (Throwable error) {
         failure = error;
         LOG.error("A worker on {} has ended", tasks.keySet(), error);
+        // A program without a logger would end without a word.
+        if (!LOG.isErrorEnabled()) error.printStackTrace();
       } finally {
         onEnd.run();
         end(failure);
