@@ -30,7 +30,11 @@ test('all poms build and use the Java libraries of this version', () => {
   const found = [...poms, ...globSync('{docs,clients/java}/*.md', { cwd: ROOT })].flatMap(path =>
     [...read(path).matchAll(own)].map(([, version]) => ({ path, version })),
   )
-  assert.ok(found.length >= 3, 'the parent and its modules')
+  for (const pom of poms.filter(path => path.startsWith('clients')))
+    assert.ok(
+      found.some(({ path }) => path === pom),
+      pom,
+    )
   for (const { path, version } of found) assert.equal(version, VERSION, path)
 })
 

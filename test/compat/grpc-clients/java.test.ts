@@ -1,0 +1,61 @@
+// The client in Java where the contracts do not lead it. The cases are methods of Checks.java.
+
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { test } from 'node:test'
+import { LocalCluster } from '../../chaos/cluster.ts'
+import { Connection } from '../../chaos/connection.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import { until } from '../../support/until.ts'
+import { java, javaCommand } from './languages/java.ts'
+
+const RUN_MS_MAX = 120_000
+const CASES: Readonly<Record<string, string>> = {
+  connecting: 'connects by a URL with TLS and a login, or says why not',
+  commands: 'runs commands, and refuses wrong arguments',
+  closing: 'ends what waits when it is closed',
+  channels: 'listens to channels, patterns and sharded channels',
+  failingHandlers: 'skips no entry whose handler throws',
+  plainGroups: 'creates a plain group, and claims idle entries',
+  leases: 'notices lost leases, and finishes or passes on entries at a shutdown',
+}
+const CERTIFICATES = await makeCertificates()
+
+test('the client in Java', { skip: java.missing() }, async t => {
+  const [file = '', ...args] = javaCommand('Checks')
+  await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
+    await cluster.awaitHome()
+    const seed = await cluster.leaderOf('log')
+    args.push(cluster.grpcAddress(seed), `127.0.0.1:${cluster.respPort(seed)}`, CERTIFICATES.ca)
+    const child = spawn(file, args, { timeout: RUN_MS_MAX })
+    t.after(() => child.kill())
+    const exit = once(child, 'exit')
+    let log = ''
+    child.stderr.on('data', text => {
+      log += text
+    })
+    child.stdin.on('error', () => {})
+    const answers = createInterface(child.stdout)[Symbol.asyncIterator]()
+    const check = async (method: string): Promise<void> => {
+      child.stdin.write(`${method}\n`)
+      assert.equal((await answers.next()).value ?? `it has ended: ${log}`, 'ok')
+    }
+    const killAmidAppends = async (): Promise<void> => {
+      const connection = await Connection.open(cluster.respPort(seed))
+      const length = async () => Number(await connection.ask(['XLEN', 'log'], RUN_MS_MAX))
+      // A redirect is no number, and ends the wait too.
+      await until(async () => !((await length()) < 500), 'appends', RUN_MS_MAX, 1)
+      connection.close()
+      await cluster.node(seed).kill()
+    }
+
+    for (const [method, name] of Object.entries(CASES)) await t.test(name, () => check(method))
+    await t.test('appends and reads each entry once while its only seed stays down', async () => {
+      await Promise.all([check('failover'), killAmidAppends()])
+    })
+    child.stdin.end()
+    assert.deepEqual(await exit, [0, null], 'a closed client lets the JVM end')
+  })
+})
