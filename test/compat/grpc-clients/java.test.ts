@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
@@ -25,6 +27,9 @@ const CERTIFICATES = await makeCertificates()
 
 test('the client in Java', { skip: java.missing() }, async t => {
   const [file = '', ...args] = javaCommand('Checks')
+  const hosts = join(CERTIFICATES.ca, '../hosts')
+  writeFileSync(hosts, '127.0.0.1 localhost my_node\n')
+  args.unshift(`-Djdk.net.hosts.file=${hosts}`)
   await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
     await cluster.awaitHome()
     const seed = await cluster.leaderOf('log')

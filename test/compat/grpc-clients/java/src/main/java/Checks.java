@@ -60,6 +60,9 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
     fails(ReplyException.class, "WRONGPASS", () -> Slotcast.builder(address).login("ann", "wrong").connect());
     fails(UnavailableException.class, "certification path", () -> Slotcast.connect("slotcasts://" + address));
     fails(UnavailableException.class, "gRPC port", () -> Slotcast.connect(respAddress));
+    Slotcast.connect(address.replace("127.0.0.1", "my_node")).close();
+    fails(UnavailableException.class, "unknown host", () -> Slotcast.connect(address.replace("127.0.0.1", "absent")));
+    fails(IllegalArgumentException.class, "PEM", () -> Tls.trusting(authority.resolveSibling("hosts")));
     Map.of("redis://a", "no Redis client", "a:70000", "address 1", "a,", "address 2", "slotcast://a:%z@b", "%25")
         .forEach((bad, why) -> fails(IllegalArgumentException.class, why, () -> Slotcast.builder(bad)));
   }

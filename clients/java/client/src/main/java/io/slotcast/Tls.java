@@ -3,6 +3,8 @@
 package io.slotcast;
 
 import io.grpc.ChannelCredentials;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannelRegistry.ProviderNotFoundException;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,6 +18,12 @@ public final class Tls {
 
   private Tls(TlsChannelCredentials.Builder builder) {
     credentials = builder.build();
+    try {
+      // It parses the files, and does not connect.
+      Grpc.newChannelBuilder("localhost", credentials);
+    } catch (ProviderNotFoundException error) {
+      throw new IllegalArgumentException("TLS needs certificates and an unencrypted PKCS #8 key as PEM", error);
+    }
   }
 
   /** Trusts the authorities of the JVM. */

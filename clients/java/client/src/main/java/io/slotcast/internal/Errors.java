@@ -7,6 +7,7 @@ import io.grpc.Status;
 import io.slotcast.ReplyException;
 import io.slotcast.SlotcastException;
 import io.slotcast.UnavailableException;
+import java.nio.channels.UnresolvedAddressException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -86,6 +87,7 @@ public final class Errors {
   static String reason(Status status) {
     Throwable root = status.getCause();
     while (root != null && root.getCause() != null) root = root.getCause();
+    if (root instanceof UnresolvedAddressException) return "unknown host";
     String text = Objects.requireNonNullElse(status.getDescription(), status.getCode().name()).split("\n", 2)[0];
     if (root != null) text += ": " + Objects.requireNonNullElse(root.getMessage(), root.toString());
     return text;

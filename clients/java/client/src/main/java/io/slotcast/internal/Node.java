@@ -47,8 +47,8 @@ public final class Node extends Channel {
     this.address = address;
     this.headers = headers;
     // Nodes limit their replies. A lower limit here would break a call each time that a large entry is delivered.
-    channel = Grpc.newChannelBuilder(address, credentials)
-        .maxInboundMessageSize(Integer.MAX_VALUE).disableRetry().disableServiceConfigLookUp().build();
+    channel = Grpc.newChannelBuilder(Resolver.target(address), credentials)
+        .maxInboundMessageSize(Integer.MAX_VALUE).disableRetry().build();
   }
 
   public String address() {
