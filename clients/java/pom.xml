@@ -9,6 +9,7 @@
 
   <modules>
     <module>client</module>
+    <module>spring-boot-starter</module>
   </modules>
 
   <properties>

@@ -1,0 +1,65 @@
+// The properties slotcast.*.
+
+package io.slotcast.spring;
+
+import java.io.File;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.Assert;
+
+/**
+ * An unknown property fails the start, so that a typo cannot turn TLS off.
+ *
+ * @param address gRPC addresses, or a slotcast:// URL.
+ * @param user The user to log in as.
+ * @param password The user's password.
+ * @param deadline How long an operation keeps trying.
+ * @param shutdownTimeout How long a shutdown waits for running jobs, before it hands them to other workers.
+ * @param autoStartup Whether the workers start with the application.
+ */
+@ConfigurationProperties(prefix = "slotcast", ignoreUnknownFields = false)
+public record SlotcastProperties(
+    @DefaultValue("127.0.0.1:7101") List<String> address,
+    @Nullable String user,
+    @Nullable String password,
+    @Nullable TlsProperties tls,
+    @DefaultValue("10s") Duration deadline,
+    @DefaultValue("25s") Duration shutdownTimeout,
+    @DefaultValue("true") boolean autoStartup) {
+
+  public SlotcastProperties {
+    Assert.isTrue(user == null || password != null, "slotcast.user needs slotcast.password");
+    Assert.isTrue(!shutdownTimeout.isNegative(), "slotcast.shutdown-timeout must not be negative");
+  }
+
+  /** Without the password, which the address may hold too. */
+  @Override
+  public String toString() {
+    return "SlotcastProperties";
+  }
+
+  /**
+   * Setting any of these turns TLS on.
+   *
+   * @param enabled Whether these settings apply. Alone, it trusts the authorities of the JVM.
+   * @param ca A PEM file with the authorities to trust.
+   * @param certificate A PEM file with the client's certificate.
+   * @param key A PEM file with the client's key.
+   * @param bundle The name of an SSL bundle, instead of the files.
+   */
+  public record TlsProperties(
+      @DefaultValue("true") boolean enabled,
+      @Nullable File ca,
+      @Nullable File certificate,
+      @Nullable File key,
+      @Nullable String bundle) {
+
+    public TlsProperties {
+      boolean hasFiles = ca != null || certificate != null || key != null;
+      Assert.isTrue(bundle == null || !hasFiles, "slotcast.tls takes either a bundle or files");
+    }
+  }
+}

@@ -1,0 +1,126 @@
+// Finds the @SlotcastWorker methods, and starts and stops their workers with the application.
+
+package io.slotcast.spring;
+
+import io.slotcast.Slotcast;
+import io.slotcast.jobs.Worker;
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.SpringProxy;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
+import org.springframework.aop.scope.ScopedProxyUtils;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+
+final class Workers implements SmartInitializingSingleton, SmartLifecycle {
+  private static final Logger LOG = LoggerFactory.getLogger(Workers.class);
+  private static final MethodIntrospector.MetadataLookup<SlotcastWorker> ANNOTATION =
+      method -> AnnotatedElementUtils.findMergedAnnotation(method, SlotcastWorker.class);
+
+  private final ConfigurableApplicationContext context;
+  private final Slotcast client;
+  private final SlotcastProperties properties;
+  private final List<WorkerMethod> methods = new ArrayList<>();
+  private final Map<WorkerMethod, Worker> running = new ConcurrentHashMap<>();
+
+  Workers(ConfigurableApplicationContext context, Slotcast client, SlotcastProperties properties) {
+    this.context = context;
+    this.client = client;
+    this.properties = properties;
+  }
+
+  /** Goes by the types of beans, so that it finds lazy ones too. */
+  @Override
+  public void afterSingletonsInstantiated() {
+    for (String name : context.getBeanNamesForType(Object.class)) {
+      Class<?> type = AutoProxyUtils.determineTargetClass(context.getBeanFactory(), name);
+      if (type == null || ScopedProxyUtils.isScopedTarget(name)) {
+        continue;
+      }
+      if (SpringProxy.class.isAssignableFrom(type)) {
+        type = AopProxyUtils.ultimateTargetClass(context.getBean(name));
+      }
+      annotatedIn(type).forEach((method, annotation) ->
+          methods.add(new WorkerMethod(context.getBean(name), method, annotation, context.getEnvironment())));
+    }
+  }
+
+  private static Map<Method, SlotcastWorker> annotatedIn(Class<?> type) {
+    try {
+      return MethodIntrospector.selectMethods(type, ANNOTATION);
+    } catch (IllegalStateException | LinkageError error) {
+      // The beans of libraries may name classes of optional dependencies.
+      LOG.debug("Cannot read the methods of {}", type, error);
+      return Map.of();
+    }
+  }
+
+  @Override
+  public boolean isAutoStartup() {
+    return properties.autoStartup();
+  }
+
+  @Override
+  public void start() {
+    try {
+      methods.forEach(method -> running.put(method, method.start(client)));
+      running.forEach(this::awaitReady);
+    } catch (RuntimeException error) {
+      stop();
+      throw error;
+    }
+  }
+
+  /** Only a permanent error fails the start. A worker whose shard is down keeps trying. */
+  private void awaitReady(WorkerMethod method, Worker worker) {
+    try {
+      worker.ready().copy().completeOnTimeout(null, properties.deadline().toMillis(), TimeUnit.MILLISECONDS).join();
+    } catch (CompletionException error) {
+      throw method.cannotStart(error.getCause());
+    }
+  }
+
+  /** Blocks, so that no bean is destroyed under a running job, whatever Spring's own timeout is. */
+  @Override
+  public void stop() {
+    Duration timeout = properties.shutdownTimeout();
+    // All at once, so that they share the timeout.
+    Executor threads = task -> new Thread(task, "slotcast-shutdown").start();
+    running.values().stream()
+        .map(worker -> CompletableFuture.runAsync(() -> worker.close(timeout), threads))
+        .toList()
+        .forEach(CompletableFuture::join);
+    running.clear();
+  }
+
+  @Override
+  public boolean isRunning() {
+    return !running.isEmpty();
+  }
+
+  /** Throws if a worker has ended with an error, or the cluster does not answer. */
+  void checkHealth() {
+    running.forEach((method, worker) -> {
+      try {
+        worker.closed().getNow(null);
+      } catch (CompletionException error) {
+        throw new IllegalStateException(method + " has ended: " + error.getCause().getMessage(), error.getCause());
+      }
+    });
+    client.ping();
+  }
+}
