@@ -47,8 +47,7 @@ final class WorkerMethod {
     try {
       Class<?> target = AopProxyUtils.ultimateTargetClass(bean);
       checkSignature(target);
-      // Through the proxy, so that @Transactional and other advice apply.
-      invocable = AopUtils.selectInvocableMethod(declared, bean.getClass());
+      invocable = methodOfProxy(target);
       ReflectionUtils.makeAccessible(invocable);
       TypeFactory types = TypeFactory.defaultInstance();
       JavaType owner = types.constructType(target).findSuperType(declared.getDeclaringClass());
@@ -89,6 +88,19 @@ final class WorkerMethod {
 
   private boolean isVoid() {
     return declared.getReturnType() == void.class;
+  }
+
+  /** Calls go through the bean's proxy, so that @Transactional and other advice apply. */
+  private Method methodOfProxy(Class<?> target) {
+    if (AopUtils.isJdkDynamicProxy(bean)) {
+      // Spring's own search misses the methods of generic interfaces.
+      for (Class<?> type : bean.getClass().getInterfaces()) {
+        for (Method method : type.getMethods()) {
+          if (AopUtils.getMostSpecificMethod(method, target).equals(declared)) return method;
+        }
+      }
+    }
+    return AopUtils.selectInvocableMethod(declared, bean.getClass());
   }
 
   private void checkSignature(Class<?> target) {
