@@ -67,6 +67,7 @@ const SUITES = {
   frameworks: {
     files: [
       'test/compat/frameworks/frameworks.test.ts',
+      'test/compat/frameworks/spring-failover.test.ts',
       'test/compat/frameworks/campaign/verdict.test.ts',
     ],
     minutes: 60,

@@ -10,6 +10,7 @@ import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { until } from '../../support/until.ts'
 import { buildGo } from './languages/go.ts'
+import { javaCommand } from './languages/java.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 import { installTypescript } from './languages/typescript.ts'
 import { chosenLanguages } from './languages.ts'
@@ -23,19 +24,19 @@ const RUNNERS = {
   typescript: { extension: 'mjs', commandOf: path => [process.execPath, path] },
   python: { extension: 'py', commandOf: path => [CLIENT_PYTHON, path] },
   go: { extension: 'go', commandOf: path => [buildGo(path)] },
+  // A JVM reports SIGTERM in its status, even after its shutdown hooks.
+  java: { extension: 'java', commandOf: javaCommand, status: 143 },
 }
 
 test('the programs of the page work together', { timeout: 600_000 }, async t => {
-  const names = chosenLanguages(t)
-    .map(({ name }) => name)
-    .filter(name => name in RUNNERS)
+  const names = chosenLanguages(t).map(({ name }) => name)
   if (names.includes('python')) python.build()
   await using cluster = await startCluster({ nodes: 1 })
   const scratch = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))
   t.after(() => rmSync(scratch, { recursive: true }))
   const programOf = (language, role) => {
     const { extension, commandOf } = RUNNERS[language]
-    const [, text, name] = FILES.find(file => file[2] === `${role}.${extension}`)
+    const [, text, name] = FILES.find(file => file[2].toLowerCase() === `${role}.${extension}`)
     const path = join(language === 'typescript' ? installTypescript() : scratch, name)
     writeFileSync(path, text.replace('127.0.0.1:7101', cluster.seeds[0]))
     return { command: commandOf(path), mail: /\w+@example\.com/.exec(text)?.[0] }
@@ -55,7 +56,7 @@ test('the programs of the page work together', { timeout: 600_000 }, async t => 
     const hasAll = () => producers.every(({ mail }) => output.includes(mail))
     await until(hasAll, `${name} sends every mail`, 30_000)
     worker.kill('SIGTERM')
-    assert.deepEqual(await once(worker, 'close'), [0, null], output)
+    assert.deepEqual(await once(worker, 'close'), [RUNNERS[name].status ?? 0, null], output)
     assert.equal(await client.streams.length('mail'), 0)
   }
 })

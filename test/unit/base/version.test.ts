@@ -40,7 +40,9 @@ test('all poms build and use the Java libraries of this version', () => {
 
 test('the manual installs this version', () => {
   for (const path of globSync(['README.md', '{docs,examples}/*.md'], { cwd: ROOT }))
-    for (const [, version] of read(path).matchAll(/slotcast-(?:client-)?([\d.]+)\.tgz/g))
+    for (const [, version] of read(path).matchAll(
+      /slotcast-(?:client-|[a-z-]+:)?(\d[\d.]+)(?:\.tgz|`)/g,
+    ))
       assert.equal(version, VERSION, path)
 })
 
