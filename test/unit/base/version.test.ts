@@ -41,7 +41,7 @@ test('all poms build and use the Java libraries of this version', () => {
 test('the manual installs this version', () => {
   for (const path of globSync(['README.md', '{docs,examples}/*.md'], { cwd: ROOT }))
     for (const [, version] of read(path).matchAll(
-      /slotcast-(?:client-|[a-z-]+:)?(\d[\d.]+)(?:\.tgz|`)/g,
+      /slotcast-(?:client[-:]|spring-boot-starter:)?(\d[\d.]+)(?:\.tgz|`)/g,
     ))
       assert.equal(version, VERSION, path)
 })
