@@ -46,6 +46,7 @@ public final class QueueChecks {
       exactData(client);
       orderOfFutures(client);
       failedBatch(client);
+      underQuota(client, args[0]);
       cancelling(client);
       endsOfWorkers(client);
     }
@@ -134,6 +135,20 @@ public final class QueueChecks {
       same(false, error.added().containsKey(1999));
       queue.delete();
     }
+  }
+
+  /** A node refuses some jobs of a batch, and takes later ones. */
+  private static void underQuota(Slotcast admin, String address) {
+    admin.call("ACL", "SETUSER", "slow", "on", ">pw", "+cluster|shards", "+xadd", "~java-quota");
+    admin.call("ACL", "QUOTA", "slow", "commands", "100");
+    var numbers = IntStream.range(0, 250).boxed().toList();
+    try (var client = Slotcast.builder(address).login("slow", "pw").deadline(WAIT).connect()) {
+      client.queue("java-quota", Integer.class).addMany(
+          numbers.stream().map(n -> new NewJob<>(n, AddOptions.builder().order("k" + n % 150).build())).toList());
+    }
+    var stored = admin.queue("java-quota", Integer.class).list(JobState.WAITING).map(job -> job.data().get()).toList();
+    same(numbers, stored.stream().sorted().toList());
+    same(true, numbers.stream().allMatch(n -> stored.indexOf(n - 150) < stored.indexOf(n)));
   }
 
   private static void cancelling(Slotcast client) {

@@ -45,7 +45,7 @@ public final class WorkOptions {
       return this;
     }
 
-    /** How many jobs the worker takes and runs at a time, each as a task of the client's executor. Default: 1. */
+    /** How many jobs the worker takes and runs at a time, on the client's executor. Default: 1. */
     public Builder concurrency(int count) {
       open.setConcurrency(Values.atLeast(1, "the concurrency", count));
       return this;

@@ -9,11 +9,14 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -36,6 +39,8 @@ public final class Worker implements AutoCloseable {
   private static final long NEVER = Long.MAX_VALUE / 2;
   /** Progress waits this long for a newer value, since each one that is sent is a write. */
   private static final long PROGRESS_DELAY_MS = 50;
+  private static final long ONE_THREAD_MS = 1;
+  private static final long LINGER_MS = 2;
   private static final long BUSY_EXECUTOR_MS = 100;
   private static final long WARN_EVERY_MS = 60_000;
   /** How long closing waits for a node if the worker holds no job. */
@@ -54,6 +59,7 @@ public final class Worker implements AutoCloseable {
 
   // These belong to the worker's thread.
   private final HeldJobs held = new HeldJobs();
+  private final List<Attempt<?>> arrived = new ArrayList<>();
   private final WorkCall call;
   private long abandonAt = NEVER;
   private long drainedAt = NEVER;
@@ -127,7 +133,6 @@ public final class Worker implements AutoCloseable {
   }
 
   private void loop() throws InterruptedException {
-    var due = new ArrayList<Runnable>();
     long deadlineMs = Math.min(TimeUnit.MILLISECONDS.convert(cluster.deadline()), Integer.MAX_VALUE);
     while (!isClosing || call.isOpen() || held.size() > 0) {
       long now = Cluster.now();
@@ -141,10 +146,16 @@ public final class Worker implements AutoCloseable {
       call.advance(isClosing);
       Runnable first = inbox.poll(Math.min(call.dueAt(), Math.min(abandonAt, giveUpAt)) - now, TimeUnit.MILLISECONDS);
       if (first != null) first.run();
-      inbox.drainTo(due);
-      due.forEach(Runnable::run);
-      due.clear();
+      runInbox();
+      while (!arrived.isEmpty()) {
+        dispatch();
+        runInbox();
+      }
     }
+  }
+
+  private void runInbox() {
+    for (int count = inbox.size(); count > 0; count--) inbox.remove().run();
   }
 
   private void end(@Nullable Throwable failure) {
@@ -174,27 +185,51 @@ public final class Worker implements AutoCloseable {
     for (LeasedJob job : frame.getJobsList()) {
       var attempt = new Attempt<>(job, tasks.get(job.getQueue()), this::report);
       held.begin(job.getToken(), attempt);
-      submit(attempt);
+      if (isClosing) held.finish(attempt, attempt.released(Duration.ZERO));
+      else arrived.add(attempt);
     }
   }
 
-  private void submit(Attempt<?> attempt) {
-    if (isClosing || attempt.isCancelled()) {
-      held.finish(attempt, attempt.released(Duration.ZERO));
-      return;
-    }
+  /**
+   * Waking a thread costs more than a short job, so one thread begins, and each job that is left after a moment gets
+   * its own. They then have another moment to end together, since each frame of outcomes costs a node two writes.
+   */
+  private void dispatch() throws InterruptedException {
+    Queue<Attempt<?>> unbegun = new ConcurrentLinkedQueue<>(arrived);
+    var left = new CountDownLatch(arrived.size());
+    boolean isAlone = arrived.size() == 1;
+    arrived.clear();
+    Runnable runner = () -> {
+      for (var attempt = unbegun.poll(); attempt != null; attempt = unbegun.poll()) {
+        // The job before may have left an interrupt.
+        Thread.interrupted();
+        run(attempt);
+        left.countDown();
+      }
+    };
+    submit(runner, unbegun);
+    if (isAlone || left.await(ONE_THREAD_MS, TimeUnit.MILLISECONDS)) return;
+    for (int count = unbegun.size(); count > 0 && !unbegun.isEmpty(); count--) submit(runner, unbegun);
+    left.await(LINGER_MS, TimeUnit.MILLISECONDS);
+  }
+
+  private void submit(Runnable runner, Queue<Attempt<?>> unbegun) {
     Thread own = Thread.currentThread();
     try {
       cluster.executor().execute(() -> {
         // An executor that runs tasks in their caller would stop the renewal of leases.
-        if (Thread.currentThread() == own) cluster.spawn(() -> run(attempt));
-        else run(attempt);
+        if (Thread.currentThread() == own) cluster.spawn(runner);
+        else runner.run();
       });
     } catch (RuntimeException | OutOfMemoryError refusal) {
-      cluster.after(BUSY_EXECUTOR_MS, () -> post(() -> held.finish(attempt, attempt.released(Duration.ZERO))));
+      // Until then, a task that was accepted may still get to the job.
+      cluster.after(BUSY_EXECUTOR_MS, () -> {
+        Attempt<?> attempt = unbegun.poll();
+        if (attempt != null) finish(attempt, attempt.released(Duration.ZERO));
+      });
       if (Cluster.now() < warnAt) return;
       warnAt = Cluster.now() + WARN_EVERY_MS;
-      LOG.warn("The executor refuses jobs of {}, so they go back: {}", attempt.queue(), refusal.toString());
+      LOG.warn("The executor refuses jobs of {}, so they go back: {}", tasks.keySet(), refusal.toString());
     }
   }
 
