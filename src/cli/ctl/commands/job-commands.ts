@@ -128,7 +128,13 @@ async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise
   const job = NewJob.create({ data: Buffer.from(json), id: parseText(id ?? ''), order, keepResult })
   if (delay !== undefined) job.when = { $case: 'delay', value: parseDuration('--delay', delay) }
   if (timeLimit !== undefined) job.timeout = parseDuration('--time-limit', timeLimit)
-  const request = { queue, jobs: [job], remember: undefined, producer: nextMark() }
+  const request = {
+    queue,
+    jobs: [job],
+    remember: undefined,
+    producer: nextMark(),
+    wasPartitioned: false,
+  }
   const { entry, duplicate, error } = (await cluster.request(service.add, request)).jobs[0] ?? {}
   if (error !== undefined) refuse(safeText(error.text.replace(/^ERR /, '')))
   show(flags, { entry, duplicate }, () =>
@@ -157,13 +163,9 @@ async function waitForJob(on: OnQueue, name: string): Promise<void> {
 }
 
 /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
-function changeOnce<R>(
-  on: OnQueue,
-  method: Method<JobServiceGetRequest, R>,
-  name: string,
-): Promise<R> {
+function changeOnce<Q, R>(on: OnQueue, method: Method<Q, R>, request: Q): Promise<R> {
   const { address } = on.cluster
-  return call(address, method, named(on, name), CALL_MS).catch(error => {
+  return call(address, method, request, CALL_MS).catch(error => {
     const failure = asOperational(address, error)
     if (isTransient(error)) refuse(`${failure.message}. Look at the job before you try again`)
     throw failure
@@ -171,14 +173,14 @@ function changeOnce<R>(
 }
 
 async function retryJob(on: OnQueue, name: string): Promise<void> {
-  const outcome = await changeOnce(on, service.retry, name)
+  const outcome = await changeOnce(on, service.retry, named(on, name))
   if (!outcome.retried)
     refuse(`no dead or delayed job has the ${on.flags.by ?? 'id'} ${shownName(name)}`)
   show(on.flags, outcome, () => 'The job is waiting for a worker.')
 }
 
 async function removeJob(on: OnQueue, name: string): Promise<void> {
-  const outcome = await changeOnce(on, service.remove, name)
+  const outcome = await changeOnce(on, service.remove, { ...named(on, name), beforeArrival: false })
   if (!outcome.removed) refuseUnknown(on, name)
   show(on.flags, outcome, () => 'Removed.')
 }
