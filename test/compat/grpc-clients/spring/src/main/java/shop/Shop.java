@@ -17,11 +17,13 @@ import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.DependsOn;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.stereotype.Component;
 
 @SpringBootApplication
 @EnableCaching
+@DependsOn("slotcast") // So it is destroyed before the client, which would wait for the jobs too.
 public class Shop {
   public record Item(int price) {}
 
