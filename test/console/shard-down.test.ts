@@ -6,9 +6,10 @@ import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
 import { run, SLOTCAST } from '../integration/ctl-process.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { cells, figure, launch, needsChromium, section, settles, visit } from './browser.ts'
 
-const skip = needsChromium.skip || (!process.env['SLOTCAST_TEST_FULL'] && 'only in the full run')
+const skip = needsChromium.skip || ONLY_FULL
 
 test('the counts of a queue are marked as partial', { skip }, () =>
   LocalCluster.run({ settings: { replicas_per_shard: 1 } }, async cluster => {

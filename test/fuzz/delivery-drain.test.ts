@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { compareIds } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
 import { deliveredOf, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'
 import { Leader } from '../support/delivery/leader.ts'
@@ -35,6 +36,13 @@ function drain(leader: Leader, group: string): void {
   }
 }
 
+/** A group that is past the last ID would never get the next entries, and so could not drain them. */
+function rewindGroups(leader: Leader): void {
+  const { groups, lastId } = leader.machine.keyspace.inspect('s')
+  for (const [name, group] of [...groups])
+    if (compareIds(group.lastId, lastId) > 0) leader.run(`XGROUP SETID s ${name} $`)
+}
+
 function check(random: Prng, said: string[]): void {
   const leader = new Leader()
   leader.now = 1000
@@ -47,6 +55,7 @@ function check(random: Prng, said: string[]): void {
     const words = filled(leader.machine, random.pick(COMMANDS), leader.now)
     said.push(`${leader.now} ${words.join(' ').slice(0, 120)}`)
     leader.apply([wire(words)])
+    if (words[0] === 'xsetid') rewindGroups(leader)
     if (random.chance(0.3)) leader.passUntil(leader.now + random.below(8))
   }
   leader.passUntil(leader.now + WAIT_MS)
@@ -80,4 +89,17 @@ test(`a group can be drained after any commands, ${SLOTCAST_DRAINS} times`, () =
       throw new Error(`run ${run}:\n${said.join('\n')}`, { cause })
     }
   }
+})
+
+test('a work queue keeps an entry that XSETID has put behind its group, until the group reads it', () => {
+  const leader = new Leader()
+  leader.run('XGROUP CREATE s g 9-0 MKSTREAM')
+  leader.run('XCFGSET s MAXLEN 0 ACKED')
+  leader.run('XSETID s 1-0')
+  leader.run('XADD s 2-0 f v')
+  drain(leader, 'g')
+  assert.equal(Number(leader.run('XLEN s')), 1)
+  leader.run('XGROUP SETID s g 0')
+  drain(leader, 'g')
+  assert.equal(Number(leader.run('XLEN s')), 0)
 })
