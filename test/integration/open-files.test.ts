@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { get } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -46,8 +47,13 @@ test('more connections than files may be open end no node, and nobody is deaf fo
     number,
     number,
   ]
-  const isReady = async (): Promise<boolean> =>
-    (await fetch(`http://127.0.0.1:${http}/readyz`).catch(() => null))?.status === 200
+  // On a new connection, since the crowd may be about to replace an idle one.
+  const isReady = (): Promise<boolean> =>
+    new Promise(resolve =>
+      get(`http://127.0.0.1:${http}/readyz`, { agent: false }, response =>
+        resolve(response.resume().statusCode === 200),
+      ).on('error', () => resolve(false)),
+    )
   try {
     await eventually(isReady)
     const crowds: Socket[] = []
