@@ -29,6 +29,18 @@ class QuietDisk extends NodeDisk {
   override noteBirthLater(_path: string, _rest: string, done: () => void): void {
     setImmediate(done)
   }
+
+  /** Or the spare segment could still be filled after its storage is closed. */
+  override open(path, mode) {
+    const file = super.open(path, mode)
+    if (!path.endsWith('.wal.tmp')) return file
+    file.writeDurably = (parts, position, done) => {
+      file.write(Buffer.concat(parts), position)
+      setImmediate(done, null)
+    }
+    file.writeLater = (bytes, position, done) => file.writeDurably([bytes], position, done)
+    return file
+  }
 }
 
 export function openStorage(directory: string, nodeId: number): Storage {
