@@ -49,7 +49,12 @@ export class SmallDisk {
   /** Takes space until `left` bytes are free. */
   fill(left: number): void {
     rmSync(this.#ballast, { force: true })
-    writeFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
+    try {
+      writeFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
+    } catch (error) {
+      // The node has taken some of the space meanwhile, so none is left either way.
+      if (left > 0 || (error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+    }
   }
 
   /** Keeps `left` bytes free whatever the node does, until the result is disposed of. */
