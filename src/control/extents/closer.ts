@@ -7,11 +7,11 @@ import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
+import { hasDelayed } from '../../machine/stream/delivery/closable.ts'
 import { closeCommand, rewriteCommand, settledRun } from '../../machine/stream/extents/closing.ts'
 import { SHORT_PARTS } from '../../machine/stream/extents/resident.ts'
 import type { StoredRun } from '../../machine/stream/extents/stored-run.ts'
 import type { Runs } from '../../machine/stream/runs.ts'
-import type { Stream } from '../../machine/stream/stream.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { requesterOf } from '../moves/step-proposer.ts'
 import { Bursts } from './bursts.ts'
@@ -154,11 +154,6 @@ export class Closer {
     const { requests } = this.#shard.replica
     if (requests.propose(requester, 0, command, null, false) === null) this.#open += 1
   }
-}
-
-/** They leave in the order of their times, so they would be read from all over the disk. */
-function hasDelayed({ delivery }: Stream): boolean {
-  return delivery?.ends.first()?.kind === 'arrives'
 }
 
 function* longStreamsOf(databases: readonly Keyspace[]): Generator<Found> {
