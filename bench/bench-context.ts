@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { Cluster, type Leader } from './cluster.ts'
 import type { Contender, Driven, Plan } from './contender.ts'
+import type { FlowsPlan } from './flows/plan.ts'
 import type { HistoryPlan } from './history-plan.ts'
 import { ask, redisBenchmark, xadd } from './redis.ts'
 import type { Row } from './report.ts'
@@ -16,6 +17,7 @@ export type Context = {
   readonly plan: Plan
   /** Entries of the stream whose memory, snapshot and restart are measured. */
   readonly entries: number
+  readonly flows: FlowsPlan
   readonly history: HistoryPlan
   readonly scale: ScalePlan
   /** Only to see that it runs. */
@@ -84,10 +86,11 @@ export function redisDrive(
   command: readonly string[],
   clients: number,
   pipeline: number,
+  numbers?: number,
 ): (seconds: number, port: number) => Promise<Driven> {
   let speed = 0
   return async (seconds, port) => {
-    const load = { port, command, clients, pipeline }
+    const load = { port, command, clients, pipeline, numbers }
     if (speed === 0) speed = (await redisBenchmark({ ...load, count: COUNT_FIRST })).perSecond
     const count = Math.max(COUNT_FIRST, Math.round(speed * seconds))
     const result = await redisBenchmark({ ...load, count })

@@ -100,15 +100,16 @@ export class Cluster {
 
   /** A series of each node's own metrics, n1 first; asking resets the loop's delay. */
   async metric(series: string): Promise<number[]> {
-    const read = async (node: number): Promise<number> => {
+    const found = (await this.metricLines()).map(lines =>
+      lines.find(line => line.startsWith(series)),
+    )
+    return found.map(line => Number(line?.split(' ').at(-1) ?? Number.NaN))
+  }
+
+  metricLines(): Promise<string[][]> {
+    const read = async (node: number): Promise<string[]> => {
       const response = await fetch(`http://127.0.0.1:${this.portBase + 300 + node}/metrics`)
-      const lines = (await response.text()).split('\n')
-      return Number(
-        lines
-          .find(line => line.startsWith(series))
-          ?.split(' ')
-          .at(-1) ?? Number.NaN,
-      )
+      return (await response.text()).split('\n')
     }
     return Promise.all(Array.from({ length: NODES }, (_, i) => read(i + 1)))
   }

@@ -14,6 +14,7 @@ import { NatsCluster, NatsConnection, natsPublish, natsRequest, STREAM, SUBJECT 
 import { pause } from './processes.ts'
 
 const CONSUMER = 'replay'
+export const NEXT_MESSAGES = `$JS.API.CONSUMER.MSG.NEXT.${STREAM}.${CONSUMER}`
 const INBOX = '_INBOX.history'
 /** So long that nothing is delivered twice. */
 const ACK_WAIT_NS = 3_600e9
@@ -113,9 +114,8 @@ function fill(port: number, length: number, valueBytes: number): Promise<void> {
 }
 
 function consume(port: number, length: number, valueBytes: number): Promise<void> {
-  const next = `$JS.API.CONSUMER.MSG.NEXT.${STREAM}.${CONSUMER}`
   const ask = (batch: number): Buffer =>
-    natsPublish(next, INBOX, Buffer.from(JSON.stringify({ batch })))
+    natsPublish(NEXT_MESSAGES, INBOX, Buffer.from(JSON.stringify({ batch })))
   let last = 0
   return pump(port, length, batchOf(valueBytes), ask, (_, line) => {
     // The subject for the acknowledgement ends in: stream sequence, consumer sequence, time, pending.
@@ -127,7 +127,7 @@ function consume(port: number, length: number, valueBytes: number): Promise<void
 }
 
 /** @returns the port of its leader, which sends the messages from its own copy of the stream */
-async function makeConsumer(nats: NatsCluster, valueBytes: number): Promise<number> {
+export async function makeConsumer(nats: NatsCluster, valueBytes: number): Promise<number> {
   const port = nats.port(nats.leader)
   const config = {
     durable_name: CONSUMER,

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
 import { PERCENT_MIN } from './cpu-quota.ts'
+import { FLOW_PEERS, FLOWS } from './flows/plan.ts'
 import { HISTORY_PARTS } from './history-plan.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
@@ -21,6 +22,7 @@ import { duePhase } from './phase-due.ts'
 import { durablePhase } from './phase-durable.ts'
 import { elasticPhase } from './phase-elastic.ts'
 import { floorPhase } from './phase-floor.ts'
+import { flowsPhase } from './phase-flows.ts'
 import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
@@ -52,6 +54,9 @@ const PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 6 }
 const QUICK = { rounds: 2, seconds: 1, warmUpSeconds: 3 }
 const ENTRIES = 1_000_000
 const QUICK_ENTRIES = 200_000
+/** At a low rate it takes long until the code is compiled. */
+const FLOWS_WARM_UP_SECONDS = 40
+const FLOW_NAMES = Object.keys(FLOWS)
 const HISTORY_GIB = 10
 const QUICK_HISTORY_GIB = 0.05
 const SCALE = { sizes: [3, 6, 12], warmUpSeconds: 5 }
@@ -63,6 +68,11 @@ type Flags = {
   quick?: boolean
   dir: string
   rounds?: number
+  flows: readonly string[]
+  flowsWithout: readonly string[]
+  flowsBaseline?: string
+  flowsSeconds?: number
+  flowsWarmUp?: number
   historyGib?: number
   historyValueBytes: number
   historyWithout: readonly string[]
@@ -76,6 +86,7 @@ type Flags = {
 
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   durable: durablePhase,
+  flows: flowsPhase,
   floor: floorPhase,
   cold: coldPhase,
   redis: redisPhase,
@@ -144,6 +155,15 @@ function flagsOf(): Flags {
     .option('--quick', 'few and short rounds: to see that it runs')
     .option('--rounds <n>', 'rounds of each measurement', Number)
     .option('--dir <dir>', 'on the filesystem to be measured', tmpdir())
+    .option('--flows <list>', `of ${FLOW_NAMES.join(', ')}`, namesOf(FLOW_NAMES), [])
+    .option('--flows-without <list>', `of ${FLOW_PEERS.join(', ')}`, namesOf(FLOW_PEERS), [])
+    .option('--flows-baseline <file>', 'bin/start.mjs of another checkout, as a further peer')
+    .option('--flows-seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
+    .option(
+      '--flows-warm-up <n>',
+      `seconds for each flow (default: ${FLOWS_WARM_UP_SECONDS})`,
+      positive,
+    )
     .option(
       '--history-gib <n>',
       `values in the stream of history (default: ${HISTORY_GIB})`,
@@ -178,6 +198,17 @@ function flagsOf(): Flags {
     .opts<Flags>()
 }
 
+function flowsPlanOf(flags: Flags): Context['flows'] {
+  const plan = flags.quick === true ? QUICK : { ...PLAN, warmUpSeconds: FLOWS_WARM_UP_SECONDS }
+  return {
+    names: flags.flows.length === 0 ? FLOW_NAMES : flags.flows,
+    peers: FLOW_PEERS.filter(peer => !flags.flowsWithout.includes(peer)),
+    baseline: flags.flowsBaseline ?? null,
+    seconds: flags.flowsSeconds ?? plan.seconds,
+    warmUpSeconds: flags.flowsWarmUp ?? plan.warmUpSeconds,
+  }
+}
+
 async function main(): Promise<void> {
   const flags = flagsOf()
   const wanted = new Set(flags.only.length === 0 ? NAMES : flags.only)
@@ -188,6 +219,7 @@ async function main(): Promise<void> {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
     plan: { ...plan, rounds: flags.rounds ?? plan.rounds },
     entries: flags.quick === true ? QUICK_ENTRIES : ENTRIES,
+    flows: flowsPlanOf(flags),
     history: {
       gib: flags.historyGib ?? (flags.quick === true ? QUICK_HISTORY_GIB : HISTORY_GIB),
       valueBytes: flags.historyValueBytes,

@@ -130,6 +130,9 @@ export async function natsRequest<T>(
   return await connection.request<T>(subject, text, REQUEST_MS).finally(() => connection.close())
 }
 
+export const natsGreeting = (inbox: string): string =>
+  `CONNECT {"verbose":false,"pedantic":false}\r\nSUB ${inbox} 1\r\n`
+
 export function natsPublish(subject: string, reply: string, payload: Buffer): Buffer {
   return Buffer.concat([
     Buffer.from(`PUB ${subject} ${reply} ${payload.length}\r\n`),
@@ -151,7 +154,7 @@ export class NatsConnection {
     this.#socket = connect({ port, host: '127.0.0.1', noDelay: true })
     this.#socket.on('error', error => this.failed(error))
     this.#socket.on('data', bytes => this.#parse(bytes as Buffer))
-    this.#socket.write(`CONNECT {"verbose":false,"pedantic":false}\r\nSUB ${inbox} 1\r\n`)
+    this.#socket.write(natsGreeting(inbox))
   }
 
   write(bytes: Buffer): void {

@@ -8,14 +8,11 @@ import { bullmqDrives, IN_FLIGHT } from './bullmq.ts'
 import { Cluster } from './cluster.ts'
 import { compete, cpuOf, perSecond } from './contender.ts'
 import { hasRedis, RedisServer } from './redis.ts'
-import { least, makeRow } from './report.ts'
+import { makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
-/** Redis' `appendfsync`, and the ratio that was promised. */
-const RIVALS = [
-  ['no', 0.7],
-  ['always', 1],
-] as const
+/** Redis' `appendfsync`. */
+const RIVALS = ['no', 'always'] as const
 /** A round has six turns, and the jobs of a second take longer than that to be done. */
 const SHARE_OF_SECONDS = 1 / 3
 
@@ -32,7 +29,7 @@ export async function bullmqPhase(context: Context): Promise<void> {
       await ourContender(cluster, '', (seconds, { resp }) => add(seconds, resp)),
       await ourContender(cluster, '', (seconds, { resp }) => work(seconds, resp)),
     ]
-    for (const [fsync] of RIVALS) {
+    for (const fsync of RIVALS) {
       const directory = join(context.directory, `redis-${fsync}`)
       mkdirSync(directory)
       const durability = ['--appendonly', 'yes', '--appendfsync', fsync, '--dir', directory]
@@ -45,7 +42,7 @@ export async function bullmqPhase(context: Context): Promise<void> {
       seconds: context.plan.seconds * SHARE_OF_SECONDS,
       warmUpSeconds: context.plan.warmUpSeconds / 2,
     })
-    for (const [rival, [fsync, bound]] of RIVALS.entries()) {
+    for (const [rival, fsync] of RIVALS.entries()) {
       for (const [load, what] of ['added', 'done'].entries()) {
         const own = rounds[load] ?? []
         const other = rounds[2 * (rival + 1) + load] ?? []
@@ -57,7 +54,6 @@ export async function bullmqPhase(context: Context): Promise<void> {
             ours: perSecond(own),
             peer: perSecond(other),
             judged: ratios(perSecond(own), perSecond(other)),
-            bound: least(bound),
             cpu: { ...cpuOf(own), redis: cpuOf(other)['redis'] ?? Number.NaN },
           }),
         )

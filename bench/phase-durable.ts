@@ -15,13 +15,14 @@ import type { Drive } from './beside-redis.ts'
 import type { Cluster } from './cluster.ts'
 import { type Contender, compete, cpuOf, perSecond } from './contender.ts'
 import { command, Pipe } from './pipe.ts'
-import { ask, hasRedis, RedisServer, xadd } from './redis.ts'
+import { ask, hasRedis, RANDOM, RedisServer, xadd } from './redis.ts'
 import { least, makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const KEY = 'bench-durable'
 const VALUE = 'x'.repeat(VALUE_BYTES)
 const XADD = xadd(KEY, VALUE_BYTES)
+const STREAMS = 50_000
 const REPLICAS = 2
 const SYNC_SECONDS = 30
 
@@ -70,14 +71,26 @@ export async function durablePhase(context: Context): Promise<void> {
         ours: pipelines(clients, pipeline, []),
         theirs: pipelines(clients, pipeline, [command('WAITAOF', 1, 1, 0)]),
       })
+  // Last, because its streams stay.
+  races.push({
+    what: `XADD 50 x 16, over ${STREAMS.toLocaleString('en')} streams`,
+    ours: manyStreams(KEY, 50, 16),
+    theirs: manyStreams(KEY, 50, 16),
+    bound: 1,
+  })
   for (const each of races) await race(context, cluster, servers, each)
   await Promise.all([cluster, ...servers].map(each => each.stop()))
 }
 
-/** The primary is the first. */
-type Servers = readonly [RedisServer, ...RedisServer[]]
+/** XADD to one of many streams in the slot of `key`. They grow from round to round. */
+export function manyStreams(key: string, clients: number, pipeline: number): Drive {
+  return redisDrive(xadd(`{${key}}${RANDOM}`, VALUE_BYTES), clients, pipeline, STREAMS)
+}
 
-async function startDurableRedis(directory: string): Promise<Servers> {
+/** The primary is the first. */
+export type DurableRedis = readonly [RedisServer, ...RedisServer[]]
+
+export async function startDurableRedis(directory: string): Promise<DurableRedis> {
   const start = (...more: string[]): Promise<RedisServer> =>
     RedisServer.start([
       ...['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'],
@@ -94,7 +107,7 @@ async function startDurableRedis(directory: string): Promise<Servers> {
 async function race(
   context: Context,
   cluster: Cluster,
-  servers: Servers,
+  servers: DurableRedis,
   { what, ours, theirs, bound }: Race,
 ): Promise<void> {
   context.say(what)
@@ -117,7 +130,7 @@ async function race(
   )
 }
 
-function durableContender(servers: Servers, drive: Drive): Contender {
+function durableContender(servers: DurableRedis, drive: Drive): Contender {
   const [{ port }] = servers
   const signal = (name: NodeJS.Signals) => (): void => {
     for (const { pid } of servers) process.kill(pid, name)

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { freePort } from '../test/support/ports.ts'
 import { isInstalled, run, Service } from './processes.ts'
 
-/** redis-benchmark replaces this word with one of RANDOM_NUMBERS numbers. */
+/** redis-benchmark replaces this word with a random number. */
 export const RANDOM = '__rand_int__'
 const RANDOM_NUMBERS = 1_000_000
 
@@ -57,6 +57,8 @@ export type RedisLoad = {
   readonly clients: number
   readonly pipeline: number
   readonly count: number
+  /** How many different numbers replace RANDOM. */
+  readonly numbers?: number | undefined
 }
 
 /** XADD of one field, as all benchmarks write entries. */
@@ -69,9 +71,9 @@ export const xadd = (key: string, valueBytes: number): string[] => [
 export async function redisBenchmark(
   load: RedisLoad,
 ): Promise<{ perSecond: number; p50Ms: number }> {
-  const { port, command, clients, pipeline, count } = load
+  const { port, command, clients, pipeline, count, numbers = RANDOM_NUMBERS } = load
   const flags = ['-h', '127.0.0.1', '-p', port, '-c', clients, '-P', pipeline, '-n', count, '--csv']
-  if (command.some(word => word.includes(RANDOM))) flags.push('-r', RANDOM_NUMBERS)
+  if (command.some(word => word.includes(RANDOM))) flags.push('-r', numbers)
   const out = await run('redis-benchmark', [...flags.map(String), ...command])
   const lines = out.trim().split('\n')
   const cells = (lines.at(-1) ?? '').split('","').map(cell => cell.replaceAll('"', ''))

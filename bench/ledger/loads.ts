@@ -5,8 +5,12 @@ import { redisDrive, VALUE_BYTES } from '../bench-context.ts'
 import { bullmqDrives } from '../bullmq.ts'
 import { type Cluster, type Leader, NODES } from '../cluster.ts'
 import type { Driven } from '../contender.ts'
+import { FLOWS, type Flow } from '../flows/plan.ts'
+import { runFlow } from '../flows/round.ts'
+import { ourSystem } from '../flows/systems.ts'
 import { OUR_LOAD, ourLoad } from '../phase-brokers.ts'
 import { backlogDrive } from '../phase-consume.ts'
+import { manyStreams } from '../phase-durable.ts'
 import { Listener, publishDrive } from '../phase-pubsub.ts'
 import { redisBenchmark, xadd } from '../redis.ts'
 
@@ -29,6 +33,12 @@ const COMMANDS: Readonly<Record<string, { args: string[]; fill?: string[] }>> = 
 }
 
 export function driveOf(what: string, cluster: Cluster, clients: number, pipeline: number): Drive {
+  const flow = FLOWS[what]
+  if (flow !== undefined) return deliveries(cluster, flow)
+  if (what === 'streams') {
+    const drive = manyStreams(KEY, clients, pipeline)
+    return (seconds, { resp }) => drive(seconds, resp)
+  }
   if (what === 'bullmq') return jobs
   if (what === 'consume' || what === 'group') return backlogDrive(what)
   if (what === 'publish') return publishing(cluster, clients, pipeline)
@@ -39,13 +49,22 @@ function commands(what: string, clients: number, pipeline: number): Drive {
   const { args, fill } = COMMANDS[what] ?? {}
   if (args === undefined)
     throw new Error(
-      `one of ${Object.keys(COMMANDS).join(', ')}, session, consume, group, publish, bullmq`,
+      `one of ${Object.keys({ ...COMMANDS, ...FLOWS }).join(', ')}, streams, session, consume, group, publish, bullmq`,
     )
   const drive = redisDrive(args, clients, pipeline)
   return async (seconds, { resp: port }) => {
     if (fill !== undefined)
       await redisBenchmark({ port, command: fill, clients: 1, pipeline: 100, count: FILL_COUNT })
     return drive(seconds, port)
+  }
+}
+
+/** A command is a delivery. The time to connect the consumers counts too, so rounds should be long. */
+function deliveries(cluster: Cluster, flow: Flow): Drive {
+  const { connect, cpuMs } = ourSystem(cluster)
+  return async seconds => {
+    const { latenciesMs } = await runFlow({ connect, cpuMs }, flow, seconds)
+    return { commands: latenciesMs.length, seconds }
   }
 }
 
