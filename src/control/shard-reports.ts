@@ -121,6 +121,13 @@ export class ShardReports implements Reports {
     return this.#freeDiskBytes.get(peer) === 0
   }
 
+  /** The part of its `maxmemory` that `peer` uses. 0: not known, because it has even less room on its disk. */
+  usedShareOf(peer: NodeId): number {
+    const free = this.#freeBytes.get(peer) ?? 0
+    const limit = this.statusOf(peer)?.memoryBytesMax ?? 0
+    return limit > 0 && free < (this.#freeDiskBytes.get(peer) ?? 0) ? 1 - free / limit : 0
+  }
+
   status(): NodeStatus | undefined {
     const { self, ownStatus, map } = this.#ports
     const status = ownStatus()

@@ -17,7 +17,7 @@ import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
 import { NodeExtents } from '../control/extents/node-extents.ts'
-import type { ExtentPorts } from '../control/extents/ports.ts'
+import type { ExtentPorts, MemoryUse } from '../control/extents/ports.ts'
 import { Health } from '../control/health.ts'
 import { Balancer } from '../control/leadership/balancer.ts'
 import { Handover } from '../control/leadership/handover.ts'
@@ -426,7 +426,7 @@ export class Node {
       map: () => this.map(),
       isUp: peer => turn.isUp(peer),
       conditionOf: peer => this.#conditions.of(peer),
-      memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
+      memoryOf: node => this.#memoryOf(node, settings),
       isMemoryFull: shard => this.#memory.isFull(shard),
       isDiskFull: (peer, shard) => this.#members.disks.holdsUp(peer, shard),
       send: (peer, message) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, extents: [message] }),
@@ -435,6 +435,19 @@ export class Node {
       schedule: () => turn.schedule(),
     }
     return new NodeExtents(ports, this.#config.cluster.storage)
+  }
+
+  #memoryOf(node: NodeId, { memoryBytesMax }: RuntimeSettings): MemoryUse {
+    const memory = this.#memory
+    if (node === this.facts.id)
+      return { bytesMax: memoryBytesMax, usedShare: memory.usedShare, isFull: memory.isFull(null) }
+    const { reports } = this.#members
+    return {
+      // Below cluster version 10 peers do not tell their limit.
+      bytesMax: reports.statusOf(node)?.memoryBytesMax ?? memoryBytesMax,
+      usedShare: reports.usedShareOf(node),
+      isFull: memory.isPeerFull(node),
+    }
   }
 
   #makeHealth(slowApplies: SlowApplyLogger): Health {

@@ -16,7 +16,7 @@ import type { Node } from '../../src/node/node.ts'
 import type { NodePorts } from '../../src/node/ports.ts'
 import type { MetaCommand, MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { SlotMap } from '../../src/topology/slot-map.ts'
-import { idleProcess } from '../support/idle-process.ts'
+import { processWith } from './fake-memory.ts'
 import { strictFaults } from '../support/strict-faults.ts'
 import { type Build, PRESENT } from './build.ts'
 import type { World } from './client.ts'
@@ -394,7 +394,7 @@ export class Cluster implements World {
         record: other => (other === pid ? `process ${pid}` : null),
         lock: () => ({ failure: null, release: () => undefined }),
       },
-      process: idleProcess,
+      process: processWith(this.knobs.memories?.[machine.id - 1], () => machine.node),
       faults: strictFaults,
       exit: (code, reason) => {
         throw new Exit(code, reason)

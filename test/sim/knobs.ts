@@ -4,6 +4,7 @@
 // fault is on or off with a rate of its own, so that each run is narrow and the
 // runs together are wide. Tiny limits reach in seconds what defaults reach in days.
 
+import type { MemoryKnobs } from './fake-memory.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import type { ActorKnobs } from './actor.ts'
 import type { LinkKnobs } from './links.ts'
@@ -118,6 +119,8 @@ export type Knobs = {
   readonly sicknesses?: readonly Sickness[]
   /** Absent: all nodes are alike. */
   readonly nodeSettings?: readonly NodeSettings[]
+  /** Of n1, n2 and so on. Absent: no limit. */
+  readonly memories?: readonly (MemoryKnobs | undefined)[]
   /** `cluster.limits.script_memory_bytes_max`. Absent: its default. */
   readonly scriptMemoryBytes?: number
   /** Null: nobody asks for changes of the cluster. */

@@ -75,7 +75,7 @@ export function configOf(
         sessionOutputBytesMax: 1 << 24,
         unreadBytesMax: 0,
         receivedBytesMax: 0,
-        memoryBytesMax: 0,
+        memoryBytesMax: knobs.memories?.[id - 1]?.bytesMax ?? 0,
         // Endless scripts end soon.
         scriptWorkMax: knobs.workloads.has('long-scripts') ? 40 : 4,
         scriptMemoryBytesMax: knobs.scriptMemoryBytes ?? null,

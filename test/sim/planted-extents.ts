@@ -2,6 +2,7 @@
 
 import type { Planted } from './planted-bug.ts'
 
+const CLOSER = 'src/control/extents/closer.ts'
 const KEEPER = 'src/control/extents/replica-extents.ts'
 const EXTENTS = 'src/machine/stream/extents'
 const CRASHES = 'test/sim/extents-crashes.test.ts'
@@ -29,16 +30,15 @@ export const extentBugs: readonly Planted[] = [
     from: 'return refusals ?? NONE',
     to: 'return NONE',
   }),
-  bug(
-    'target-closes-hidden-keys',
-    'the target of a move closes blocks of keys that arrive',
-    TRANSFERS,
-    {
-      file: 'src/control/extents/closer.ts',
-      from: 'slots.serves(slotOfKey(key))',
-      to: 'slots.servesKey(key)',
-    },
-  ),
+  {
+    name: 'target-closes-hidden-keys',
+    what: 'the target of a move closes blocks of keys that arrive',
+    edits: [
+      { file: CLOSER, from: 'serves(slotOfKey(found.key))', to: 'servesKey(found.key)' },
+      { file: CLOSER, from: 'keyspace.states.hides(record.slot)', to: 'false' },
+    ],
+    caughtBy: { tests: TRANSFERS },
+  },
   bug(
     'snapshot-before-its-extents',
     'a snapshot is committed before its extents are durable',

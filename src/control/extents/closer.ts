@@ -8,10 +8,18 @@ import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
 import { hasDelayed } from '../../machine/stream/delivery/closable.ts'
-import { closeCommand, rewriteCommand, settledRun } from '../../machine/stream/extents/closing.ts'
-import { SHORT_PARTS } from '../../machine/stream/extents/resident.ts'
+import {
+  closableBytes,
+  closeCommand,
+  rewriteCommand,
+  settledRun,
+} from '../../machine/stream/extents/closing.ts'
+import type { ExtentTable } from '../../machine/stream/extents/extent-table.ts'
+import { leastTailBytes, SMALL_PARTS } from '../../machine/stream/extents/resident.ts'
 import type { StoredRun } from '../../machine/stream/extents/stored-run.ts'
+import { classOf } from '../../machine/stream/extents/tail-sizes.ts'
 import type { Runs } from '../../machine/stream/runs.ts'
+import { Stream } from '../../machine/stream/stream.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { requesterOf } from '../moves/step-proposer.ts'
 import { Bursts } from './bursts.ts'
@@ -20,61 +28,110 @@ import type { ExtentPorts } from './ports.ts'
 const ID_BYTES = 8
 /** Full extents that the commands in flight may make. Each takes every replica a few milliseconds. */
 const ROUND_EXTENTS_MAX = 2
-/** Streams and extents that one look visits. */
+/** However small they are, so many files count as a full extent. */
+export const FILES_PER_EXTENT = 32
+/** Streams that one look visits. So many extents count as one. */
 const LOOKS_MAX = 1_000
-const LOOK_MS: Ms = 10
-/** The pause between two passes over all long streams. */
+const EXTENTS_PER_LOOK = 16
+/** Streams that one survey measures. */
+const MEASURES_MAX = 8_192
+/** The pause between two passes over the extents of the streams that have changed. */
 const PASS_MS: Ms = 500
 /** An extent is rewritten when less than this part of its entries is left, and none has gone for a while. */
 const SPARSE_SHARE = 1 / 4
 const SPARSE_REST_MS: Ms = 2_000
 
 type Found = { readonly keyspace: Keyspace; readonly key: string }
+type Closing = (id: string, bytes: number) => Argv
+
+/** What the memory of the shard's nodes asks for (memory-pressure.ts). */
+type Demand = {
+  /** Of the largest tails. */
+  bytes: number
+  isShort: boolean
+  /** No more small files may be made. */
+  lacksFiles: boolean
+}
 
 export class Closer {
+  demand: Demand = { bytes: 0, isShort: false, lacksFiles: false }
   readonly #ports: ExtentPorts
   readonly #shard: MovingShard
   readonly #extentBytes: number
+  readonly #leastBytes: number
+  readonly #onRoundEnd: () => void
   readonly #bursts = new Bursts()
   /** Commands without an answer. */
   #open = 0
   /** What this round may still do. */
   #budget = { bytes: 0, looks: 0 }
   /** Monotonic. */
-  #lookAt: Ms = 0
   #passAt: Ms = 0
   #pass: Iterator<Found> | null = null
+  /** The slots that were visible at the last survey. */
+  #visible: unknown = null
   /** Since when sparse extents have had their number of entries. */
   readonly #rests = new WeakMap<StoredRun, { readonly length: number; readonly since: Ms }>()
 
-  constructor(ports: ExtentPorts, shard: MovingShard, extentBytes: number) {
+  constructor(ports: ExtentPorts, shard: MovingShard, extentBytes: number, onRoundEnd: () => void) {
     this.#ports = ports
     this.#shard = shard
     this.#extentBytes = extentBytes
+    this.#leastBytes = leastTailBytes(extentBytes)
+    this.#onRoundEnd = onRoundEnd
   }
 
-  isDue(now: Ms): boolean {
-    return this.#open === 0 && now >= this.#lookAt
+  get isLeader(): boolean {
+    return this.#shard.replica.isLeader
   }
 
-  /** Proposes the next round. */
-  look(now: Ms): void {
+  get table(): ExtentTable {
+    return this.#shard.machine.extents
+  }
+
+  /** Measures the streams that have changed, also on a follower. @returns whether a look may find work */
+  survey(): boolean {
     const { databases, load } = this.#shard.machine
-    this.#lookAt = now + LOOK_MS
+    const visible = databases[0]?.states.visible
+    let left = MEASURES_MAX
+    for (const keyspace of databases) {
+      const { all, changed, tails, unchecked } = keyspace.table.longStreams
+      if (visible !== this.#visible) for (const key of all) changed.add(key)
+      for (const key of changed) {
+        if (left === 0) break
+        left -= 1
+        changed.delete(key)
+        const runs = closableAt({ keyspace, key })?.runs
+        tails.set(key, runs === undefined ? 0 : closableBytes(runs, this.#leastBytes))
+        if (runs !== undefined && runs.size > 1) unchecked.add(key)
+      }
+    }
+    this.#visible = visible
+    if (!this.isLeader) this.#pass = null
+    return left < MEASURES_MAX || this.#pass !== null || load.state.open !== null
+  }
+
+  /** The bytes of the tails that may be closed, by the class of their size. */
+  bytesByClass(): Map<number, number> {
+    const least = this.demand.lacksFiles ? classOf(this.#extentBytes / SMALL_PARTS) : 0
+    const sums = new Map<number, number>()
+    for (const { table } of this.#shard.machine.databases)
+      for (const [number, { bytes }] of table.longStreams.tails.classes)
+        if (number >= least) sums.set(number, bytes + (sums.get(number) ?? 0))
+    return sums
+  }
+
+  /** Proposes the next round, unless one is under way. */
+  look(now: Ms): void {
+    if (this.#open > 0) return
+    const { load } = this.#shard.machine
     this.#budget = { bytes: this.#extentBytes * ROUND_EXTENTS_MAX, looks: LOOKS_MAX }
     const arriving = load.state.open?.runs ?? null
     if (arriving !== null)
-      this.#close(arriving, (id, number) =>
+      this.#closeFull(arriving, (id, number) =>
         loadCommand({ kind: 'close', load: load.state.id, number, pieces: [Buffer.from(id)] }),
       )
-    for (const keyspace of databases) {
-      const { grown } = keyspace.table.longStreams
-      for (const key of grown) {
-        if (this.#isSpent) break
-        grown.delete(key)
-        this.#visit({ keyspace, key }, null)
-      }
-    }
+    for (const found of this.#largest()) this.#closeTail(found, now)
     this.#goOnWithPass(now)
   }
 
@@ -82,64 +139,92 @@ export class Closer {
     return this.#budget.bytes <= 0 || this.#budget.looks <= 0
   }
 
-  get #isShort(): boolean {
-    const { memory, isMemoryFull } = this.#ports
-    return memory().usedShare > 1 / 2 || isMemoryFull(this.#shard.replica.shard)
+  /** With enough memory a stream keeps one to two extents' worth, for readers that are a little behind. */
+  get #keptBytes(): number {
+    return this.demand.isShort ? 0 : this.#extentBytes
   }
 
-  /** The pass finds what no write shows: sparse extents, and streams that fit until memory became short. */
+  /** The streams with a full extent to spare, and as many of the next largest as memory asks for. */
+  *#largest(): Generator<Found> {
+    const full = classOf(this.#keptBytes + this.#extentBytes)
+    for (const number of [...this.bytesByClass().keys()].sort((a, b) => b - a))
+      for (const keyspace of this.#shard.machine.databases)
+        for (const key of keyspace.table.longStreams.tails.classes.get(number)?.keys ?? []) {
+          if (this.#isSpent || (number < full && this.demand.bytes <= 0)) return
+          yield { keyspace, key }
+        }
+  }
+
+  #visit(found: Found): Stream | null {
+    this.#budget.looks -= 1
+    return this.#shard.replica.requests.slots.serves(slotOfKey(found.key))
+      ? closableAt(found)
+      : null
+  }
+
+  #closeTail(found: Found, now: Ms): void {
+    const stream = this.#visit(found)
+    if (stream === null) return
+    const { memoryOf, self } = this.#ports
+    const isDue = this.demand.bytes > 0
+    const isRoomy = !isDue && !this.demand.isShort
+    if (isRoomy && this.#bursts.spares(stream, now, memoryOf(self).bytesMax)) return
+    if (this.#closeFull(stream.runs, closing(found)) || !isDue) return
+    const bytes = Math.min(closableBytes(stream.runs, this.#leastBytes), this.#extentBytes)
+    if (bytes > 0) this.#close(closing(found), bytes)
+  }
+
+  /** @returns whether there is anything to close without need */
+  #closeFull(runs: Runs, commandOf: Closing): boolean {
+    const full = this.#extentBytes
+    const inTail = Math.max(0, Math.floor((runs.tail.sealedBytes - this.#keptBytes) / full))
+    const count = inTail + Number(settledRun(runs, full) >= 0)
+    for (let left = count; left > 0 && this.#budget.bytes > 0; left -= 1)
+      this.#close(commandOf, full)
+    return count > 0
+  }
+
+  #close(commandOf: Closing, bytes: number): void {
+    this.#propose(commandOf(Buffer.from(this.#ports.random.bytes(ID_BYTES)).toString('hex'), bytes))
+    this.#budget.bytes -= Math.max(bytes, this.#extentBytes / FILES_PER_EXTENT)
+    this.demand.bytes -= bytes
+  }
+
   #goOnWithPass(now: Ms): void {
-    if (now >= this.#passAt) this.#pass ??= longStreamsOf(this.#shard.machine.databases)
+    if (now >= this.#passAt) this.#pass ??= uncheckedOf(this.#shard.machine.databases)
     while (this.#pass !== null && !this.#isSpent) {
       const next = this.#pass.next()
-      if (next.done !== true) this.#visit(next.value, now)
-      else {
+      if (next.done === true) {
         this.#pass = null
         this.#passAt = now + PASS_MS
-      }
+      } else if (this.#check(next.value, now))
+        next.value.keyspace.table.longStreams.unchecked.delete(next.value.key)
     }
   }
 
-  /** @param now null: its extents are not looked at */
-  #visit({ keyspace, key }: Found, now: Ms | null): void {
-    const stream = keyspace.inspect(key)
-    this.#budget.looks -= 1
-    if (stream?.type !== 'stream' || hasDelayed(stream)) return
-    // The hidden keys of a move must stay as their source has them.
-    if (!this.#shard.replica.requests.slots.serves(slotOfKey(key))) return
-    const inDatabase = (argv: Argv): Argv => Object.assign(argv, { database: keyspace.number })
-    const { clock, memory } = this.#ports
-    if (!this.#isShort && this.#bursts.spares(stream, clock.monotonic(), memory().bytesMax)) return
-    this.#close(stream.runs, (id, bytes) => inDatabase(closeCommand(key, id, bytes)))
-    if (now === null) return
-    this.#budget.looks -= stream.runs.size / SHORT_PARTS
-    for (const run of stream.runs.stored()) {
-      if (!this.#isSparse(run, now)) continue
-      if (this.#budget.bytes > 0) this.#propose(inDatabase(rewriteCommand(key, run.extent.name)))
-      else this.#lookAt = 0
-      this.#budget.bytes -= run.bytes + this.#extentBytes / SHORT_PARTS
+  /** Rewrites sparse extents, and closes what that has left. @returns whether nothing is to do until it changes */
+  #check(found: Found, now: Ms): boolean {
+    const runs = this.#visit(found)?.runs
+    if (runs === undefined) return closableAt(found) === null
+    const small = this.#extentBytes / SMALL_PARTS
+    let isDone = settledRun(runs, this.#extentBytes) < 0
+    if (!isDone) this.#close(closing(found), this.#extentBytes)
+    this.#budget.looks -= runs.size / EXTENTS_PER_LOOK
+    for (const run of runs.stored()) {
+      if (run.length >= run.extent.entries * SPARSE_SHARE) continue
+      // Each of many slow queues has one, and their rests would fill the memory.
+      if (run === runs.at(0) && run.extent.size < small) continue
+      isDone = false
+      if (!this.#hasRested(run, now) || this.#budget.bytes <= 0) continue
+      this.#propose(inDatabase(found, rewriteCommand(found.key, run.extent.name)))
+      this.#budget.bytes -= run.bytes + small
     }
+    return isDone
   }
 
-  /** With enough memory a stream keeps one to two extents' worth, for readers that are a little behind. */
-  #close(runs: Runs, commandOf: (id: string, bytes: number) => Argv): void {
-    const full = this.#extentBytes
-    if (runs.bytes - runs.storedBytes < full / SHORT_PARTS && runs.size === 1) return
-    const { random } = this.#ports
-    const isShort = this.#isShort
-    const small = Math.ceil(Math.min(Math.max(runs.bytes, full) / SHORT_PARTS, full))
-    const bytes = isShort ? small : full
-    const inTail = Math.floor(runs.tail.sealedBytes / bytes) - Number(!isShort)
-    const count = Math.max(0, inTail) + Number(settledRun(runs, bytes) >= 0)
-    for (let left = count; left > 0 && this.#budget.bytes > 0; left -= 1) {
-      this.#propose(commandOf(Buffer.from(random.bytes(ID_BYTES)).toString('hex'), bytes))
-      this.#budget.bytes -= bytes
-    }
-  }
-
-  #isSparse(run: StoredRun, now: Ms): boolean {
+  #hasRested(run: StoredRun, now: Ms): boolean {
     const { length, extent } = run
-    if (length >= extent.entries * SPARSE_SHARE || extent.flaws !== null) return false
+    if (extent.flaws !== null) return false
     const rest = this.#rests.get(run)
     if (rest?.length === length) return now - rest.since >= SPARSE_REST_MS
     this.#rests.set(run, { length, since: now })
@@ -149,14 +234,30 @@ export class Closer {
   #propose(command: Argv): void {
     const requester = requesterOf(isApplied => {
       this.#open -= 1
-      if (isApplied) this.#lookAt = 0
+      if (isApplied && this.#open === 0) this.#onRoundEnd()
     })
     const { requests } = this.#shard.replica
     if (requests.propose(requester, 0, command, null, false) === null) this.#open += 1
   }
 }
 
-function* longStreamsOf(databases: readonly Keyspace[]): Generator<Found> {
+function closableAt({ keyspace, key }: Found): Stream | null {
+  const record = keyspace.recordOf(key)
+  // The hidden keys of a move must stay as their source has them.
+  if (record === null || keyspace.states.hides(record.slot)) return null
+  const { value } = record
+  return value instanceof Stream && !hasDelayed(value) ? value : null
+}
+
+function inDatabase({ keyspace }: Found, argv: Argv): Argv {
+  return Object.assign(argv, { database: keyspace.number })
+}
+
+function closing(found: Found): Closing {
+  return (id, bytes) => inDatabase(found, closeCommand(found.key, id, bytes))
+}
+
+function* uncheckedOf(databases: readonly Keyspace[]): Generator<Found> {
   for (const keyspace of databases)
-    for (const key of keyspace.table.longStreams.all) yield { keyspace, key }
+    for (const key of [...keyspace.table.longStreams.unchecked]) yield { keyspace, key }
 }

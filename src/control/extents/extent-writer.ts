@@ -34,6 +34,10 @@ export class ExtentWriter {
     this.#seconds = ports.metrics.histogram('extent_write_seconds', 'Time to write one extent.')
   }
 
+  get count(): number {
+    return this.#waiting.size
+  }
+
   has(extent: Extent): boolean {
     return this.#waiting.has(extent)
   }

@@ -10,7 +10,8 @@ import { ExtentCache } from '../../machine/stream/extents/extent-cache.ts'
 import type { PeerChannel } from '../../replica/loop/channels.ts'
 import { READS_MAX } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
-import { Closer } from './closer.ts'
+import { FILES_PER_EXTENT } from './closer.ts'
+import { Closers } from './closers.ts'
 import { ExtentRepairs } from './extent-repairs.ts'
 import { ExtentWriter } from './extent-writer.ts'
 import { decodeMessage, type ExtentMessage, encodeMessage, PART_BYTES } from './message.ts'
@@ -42,7 +43,6 @@ const DROPPED_EXTENTS_MIN = 4
 type Hosted = {
   readonly extents: ReplicaExtents
   readonly shard: MovingShard
-  readonly closer: Closer
   /** As of the last review. */
   reviewed: { readonly applied: number; readonly named: readonly Extent[]; readonly bytes: number }
 }
@@ -50,6 +50,7 @@ type Hosted = {
 export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   readonly cache: ExtentCache
   readonly writer: ExtentWriter
+  readonly closers: Closers
   readonly repairs: ExtentRepairs
   /** How long entries have waited for extents, in all. */
   stalledMs: Ms = 0
@@ -82,6 +83,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
       onWanted: () => this.#load(),
     })
     this.writer = new ExtentWriter(ports)
+    this.closers = new Closers(ports, options.extentBytes, shard => this.#mayClose(shard))
     this.repairs = new ExtentRepairs(ports, () => !this.#hasUnwritten(UNWRITTEN_TO_CLOSE))
     const counters = {
       received: metrics.counter('snapshot_extents_received_total', 'Extents copied for snapshots.'),
@@ -115,9 +117,9 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
 
   hosted(shard: MovingShard): void {
     const extents = this.#byTable.get(shard.machine.extents) as ReplicaExtents
-    const closer = new Closer(this.#ports, shard, this.#options.extentBytes)
+    this.closers.add(shard)
     const reviewed = { applied: -1, named: [], bytes: 0 }
-    this.#hosted.set(extents.shard, { extents, shard, closer, reviewed })
+    this.#hosted.set(extents.shard, { extents, shard, reviewed })
     this.#reviewAt = 0
     extents.start()
   }
@@ -125,6 +127,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   dropped({ machine, replica }: MovingShard): void {
     this.#byTable.get(machine.extents)?.stop()
     this.#byTable.delete(machine.extents)
+    this.closers.remove(replica.shard)
     this.#hosted.delete(replica.shard)
   }
 
@@ -198,15 +201,14 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     const now = this.#ports.clock.monotonic()
     let isStalled = false
     let count = 0
-    for (const { extents, shard, closer } of this.#hosted.values()) {
+    for (const { extents, shard } of this.#hosted.values()) {
       extents.reconcile()
-      if (shard.replica.isLeader && closer.isDue(now) && this.#mayClose(extents.shard))
-        closer.look(now)
       count += extents.table.known.size
       isStalled ||= shard.machine.isStalled
     }
     this.stalledMs += now - (this.#stalledAt ?? now)
     this.#stalledAt = isStalled ? now : null
+    this.closers.reconcile(now)
     this.repairs.reconcile()
     this.#scrubber.reconcile(now, count)
     if (now >= this.#reviewAt) this.#review(now)
@@ -289,7 +291,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   }
 
   #hasUnwritten(extents: number): boolean {
-    return this.writer.bytes >= extents * this.#fullBytes
+    const { bytes, count } = this.writer
+    return bytes >= extents * this.#fullBytes || count >= extents * FILES_PER_EXTENT
   }
 
   #hasFullVoter(shard: ShardId): boolean {
@@ -303,14 +306,14 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
 
   #mayClose(shard: ShardId): boolean {
     const { map, storage } = this.#ports
-    if (this.#options.extentBytes === 0 || map().level < EXTENTS_LEVEL) return false
+    if (map().level < EXTENTS_LEVEL) return false
     return !storage.full && !this.#hasUnwritten(UNWRITTEN_TO_CLOSE) && !this.#hasFullVoter(shard)
   }
 
   /** Sizes the cache, and has a snapshot taken where its sweep frees much, or the disk is nearly full. */
   #review(now: Ms): void {
-    const { memory, storage, wantSnapshot } = this.#ports
-    const { bytesMax, usedShare } = memory()
+    const { memoryOf, self, storage, wantSnapshot } = this.#ports
+    const { bytesMax, usedShare } = memoryOf(self)
     const share = Math.max(CACHE_BYTES_MIN, bytesMax * CACHE_SHARE)
     const usual = bytesMax === 0 ? CACHE_BYTES_MAX : Math.min(share, CACHE_BYTES_MAX)
     const wanted = this.#options.extentCacheBytes || usual

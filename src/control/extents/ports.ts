@@ -20,6 +20,13 @@ export type ExtentOptions = {
   readonly spanBytes?: number | undefined
 }
 
+/** A node's `maxmemory`, where 0 is no limit or an unknown one, and the part of it that is used. */
+export type MemoryUse = {
+  readonly bytesMax: number
+  readonly usedShare: number
+  readonly isFull: boolean
+}
+
 export type ExtentPorts = {
   readonly clock: Clock
   readonly random: Random
@@ -30,8 +37,8 @@ export type ExtentPorts = {
   readonly map: () => SlotMap
   readonly isUp: (peer: NodeId) => boolean
   readonly conditionOf: (peer: NodeId) => Condition
-  /** `maxmemory`, where 0 is no limit, and the part of it that is used. */
-  readonly memory: () => { readonly bytesMax: number; readonly usedShare: number }
+  /** Of this node, or as a peer has last announced. */
+  readonly memoryOf: (node: NodeId) => MemoryUse
   /** Whether a node that holds `shard` has no memory left. */
   readonly isMemoryFull: (shard: ShardId) => boolean
   readonly isDiskFull: (peer: NodeId, shard: ShardId) => boolean

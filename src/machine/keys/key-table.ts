@@ -39,6 +39,7 @@ export class KeyTable {
   beforeChange(record: KeyRecord): void {
     this.guards.beforeChange(record)
     this.savepoint?.beforeChange(record)
+    if (record.value instanceof Stream) this.longStreams.touch(record.key)
   }
 
   remove(record: KeyRecord): void {

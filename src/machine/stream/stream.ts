@@ -53,6 +53,8 @@ export const BLOCK_BYTES_MAX = 16 * 1024
  */
 const SLAB_BYTES = 512 * 1024
 export const SLAB_BLOCKS_MIN = 512
+/** So do streams with extents that keep less than this in memory. */
+const SLAB_TAIL_BYTES_MIN = 4 * SLAB_BYTES
 const CAPACITY_MIN = 128
 /** A full block keeps its buffer if at most 1 / UNUSED_SHARE of it is unused. */
 const UNUSED_SHARE = 32
@@ -214,10 +216,25 @@ export class Stream implements Value {
     return block
   }
 
+  get #usesSlabs(): boolean {
+    const { blockCount, storedBytes, tail } = this.runs
+    if (blockCount < SLAB_BLOCKS_MIN) return false
+    return storedBytes === 0 || tail.sealedBytes >= SLAB_TAIL_BYTES_MIN
+  }
+
+  /** Lets go of the buffers of blocks that have moved into an extent. */
+  releaseClosed(): void {
+    this.#cursor.close()
+    if (this.#usesSlabs) return
+    const { tail } = this.runs
+    for (let i = tail.head; i < tail.end; i += 1)
+      if (tail.at(i).bytes.buffer.byteLength === SLAB_BYTES) tail.set(i, compacted(tail.at(i)))
+  }
+
   /** Ends the last block. @returns at least `capacity` bytes for the next one */
   #seal(block: Block, capacity: number): Buffer {
     const { bytes, end } = block
-    const isLong = this.blockCount >= SLAB_BLOCKS_MIN
+    const isLong = this.#usesSlabs
     if (isLong && bytes.length - end >= capacity) {
       // It may become the last block again, and must not grow into the next one then.
       block.bytes = bytes.subarray(0, end)

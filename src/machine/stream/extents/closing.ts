@@ -41,6 +41,15 @@ export function settledRun(runs: Runs, bytes: number): number {
   return -1
 }
 
+/** The most bytes that one run could move into extents; 0: fewer than `least`. */
+export function closableBytes(runs: Runs, least: number): number {
+  let most = runs.tail.sealedBytes
+  if (runs.bytes - runs.storedBytes - runs.tail.bytes >= Math.max(least, most))
+    for (let r = 0; r < runs.size - 1; r += 1)
+      if (runs.at(r) instanceof Blocks) most = Math.max(most, runs.at(r).bytes)
+  return most < least ? 0 : most
+}
+
 /** What `slotcast.close` does. */
 export function closeExtent(runs: Runs, table: ExtentTable, id: string, bytes: number): void {
   const settled = settledRun(runs, bytes)
@@ -58,6 +67,7 @@ function rearrange(state: Keyspace, argv: Argv, change: (stream: Stream) => void
   state.shared.savepoint?.release()
   state.table.beforeChange(record)
   change(stream)
+  stream.releaseClosed()
   state.table.longStreams.note(key, stream)
   return OK
 }

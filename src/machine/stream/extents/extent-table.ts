@@ -12,6 +12,7 @@ import { Extent, type ExtentFacts, type ExtentOwner, type IdRange, nameOf } from
 import { ExtentCache, FILE, type Piece } from './extent-cache.ts'
 import { type ExtentIndex, INDEX } from './extent-file.ts'
 import { Fetch } from './fetch.ts'
+import { SMALL_FILE_BYTES } from './resident.ts'
 
 /** The files of one replica. */
 export interface ExtentFiles {
@@ -63,6 +64,8 @@ export class ExtentTable implements ExtentOwner {
   cache = new ExtentCache({ capacity: () => 0 })
   /** All that the state names or has named since the last sweep, and those of snapshots that arrive. */
   readonly known = new Map<string, Extent>()
+  /** How many of them are small. */
+  smallCount = 0
   /** Rises with each extent that the state gets. */
   serial = 0
   /** An entry is being applied, so a read that fails must not become a reply. */
@@ -93,6 +96,7 @@ export class ExtentTable implements ExtentOwner {
   /** The one object for an extent that a state gets. @param image its file, unless that is here already */
   adopt(facts: ExtentFacts, image: Buffer | null = null): Extent {
     const extent = this.known.get(nameOf(facts)) ?? new Extent(this, facts)
+    if (extent.serial === 0 && extent.size < SMALL_FILE_BYTES) this.smallCount += 1
     this.known.set(extent.name, extent)
     this.serial += 1
     extent.serial = this.serial
@@ -104,7 +108,7 @@ export class ExtentTable implements ExtentOwner {
 
   /** Its file was removed. */
   forget(extent: Extent): void {
-    this.known.delete(extent.name)
+    if (this.known.delete(extent.name) && extent.size < SMALL_FILE_BYTES) this.smallCount -= 1
     this.noteSound(extent)
   }
 
