@@ -196,6 +196,8 @@ export type BrokerPorts = {
   memoryRefusal?(shard: ShardId | null): ErrorReply
   /** See `Intake`. Absent: memory is not checked for long commands. */
   readonly expectMemory?: (bytes: number) => boolean
+  /** How fast commands may add data to `shard`. Absent, or Infinity: at any rate. */
+  readonly writeBytesPerMs?: (shard: ShardId) => number
   readonly process: ProcessPort
   readonly users: UserStore
   /** Absent: no library can be loaded. */

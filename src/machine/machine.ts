@@ -48,7 +48,7 @@ import type { Calendar } from './stream/delivery/recurrence.ts'
 import type { Extent } from './stream/extents/extent.ts'
 import { type ExtentTable, Unreadable } from './stream/extents/extent-table.ts'
 import { Fetch } from './stream/extents/fetch.ts'
-import { extentsOf } from './stream/extents/named.ts'
+import { extentSetOf, extentsOf } from './stream/extents/named.ts'
 import { WriteScreen } from './stream/extents/write-screen.ts'
 
 const SWEEP = moveCommand({ kind: 'sweep' })
@@ -221,10 +221,15 @@ export class Machine implements MachineEnv, AlarmEnv {
     return extentsOf(this.#ownership, this.load.state)
   }
 
+  /** The same without their order, which takes most of the time. */
+  namedExtentSet(): ReadonlySet<Extent> {
+    return extentSetOf(this.#ownership, this.load.state)
+  }
+
   /** Those of them that are not whole here. */
   damagedExtents(): readonly Extent[] {
     const { damaged } = this.extents
-    return damaged.size === 0 ? [] : this.namedExtents().filter(each => damaged.has(each))
+    return damaged.size === 0 ? [] : [...this.namedExtentSet()].filter(each => damaged.has(each))
   }
 
   /** Those of them with entries that are damaged on all replicas. */

@@ -560,6 +560,7 @@ export class Node {
       memoryFull: shard => this.#memory.isFull(shard),
       memoryRefusal: shard => this.#smallNodes.refusal(shard),
       expectMemory: bytes => this.#memory.expect(bytes),
+      writeBytesPerMs: shard => this.extents.closers.bytesPerMs(shard),
       process,
       sha256,
       lua: luaPort,

@@ -38,6 +38,10 @@ export class OverlayDisk implements Disk {
     return 0
   }
 
+  sizeOf(path: string): number {
+    return this.#files.has(path) ? this.open(path, 'read').size() : this.#below.sizeOf(path)
+  }
+
   readFile(path: string): Buffer | null {
     const file = this.#files.get(path)
     return file === undefined ? this.#below.readFile(path) : (file?.read(0, file.size()) ?? null)
@@ -76,6 +80,10 @@ export class OverlayDisk implements Disk {
 
   syncDirectoryLater(_path: string, done: DiskDone): void {
     setImmediate(done, null)
+  }
+
+  freeFiles(): number {
+    return Infinity
   }
 
   freeBytes(): number {

@@ -21,6 +21,10 @@ export function fittingSegmentBytes(usualBytes: number, freeBytes: number): numb
 export class DiskSpace {
   /** Bytes that are reserved beyond the fixed reserve, for the snapshots without which the log cannot be freed. */
   snapshotReserve: () => number = () => 0
+  /** Inodes that must stay free. */
+  fileReserve: () => number = () => 0
+  /** Whether fewer were free at the last check. */
+  #lacksInodes = false
   readonly #disk: Disk
   readonly #directory: string
   readonly #reserveBytes: () => number
@@ -56,12 +60,15 @@ export class DiskSpace {
   check(): void {
     try {
       this.#free = this.#disk.freeBytes(this.#directory)
+      const files = this.fileReserve()
+      this.#lacksInodes = files > 0 && this.#disk.freeFiles(this.#directory) < files
     } catch (error) {
       this.#logger.warn({ error: asDiskError(error).message }, 'cannot read the free disk space')
       return
     }
     const reserve = this.#reserveBytes()
     this.#room = this.#free - reserve - this.snapshotReserve()
+    if (this.#lacksInodes) this.#room = Math.min(this.#room, -1)
     this.#checksWithRoom = this.#isLow && this.#room >= 0 ? this.#checksWithRoom + 1 : 0
     const needsMargin = this.#isLow && this.#checksWithRoom < RECOVERY_CHECKS
     this.setLow(this.#room < (needsMargin ? reserve * RECOVERY_SHARE : 0))
@@ -71,7 +78,8 @@ export class DiskSpace {
   setLow(isLow: boolean): void {
     if (isLow === this.#isLow) return
     this.#isLow = isLow
-    if (isLow) this.#logger.warn({}, 'disk is nearly full: commands that add data are refused')
+    const fields = this.#lacksInodes ? { lacks: 'inodes' } : {}
+    if (isLow) this.#logger.warn(fields, 'disk is nearly full: commands that add data are refused')
     else this.#logger.info({}, 'disk has space again')
   }
 }

@@ -92,6 +92,8 @@ export interface Disk {
   /** Names in a directory, sorted. Empty if the directory does not exist. */
   list(path: string): readonly string[]
   exists(path: string): boolean
+  /** Of a file, without opening it. */
+  sizeOf(path: string): number
   /** When a directory was made, in us since 1970. 0: the file system does not tell. */
   born(directory: string): number
   /** The content of a small file. Null if it does not exist. */
@@ -115,4 +117,6 @@ export interface Disk {
   syncDirectoryLater(path: string, done: DiskDone): void
   /** Free space on the disk that holds `path`. */
   freeBytes(path: string): number
+  /** How many more files that disk can hold: its free inodes. Infinity: it has no such limit. */
+  freeFiles(path: string): number
 }

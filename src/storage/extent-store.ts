@@ -3,17 +3,21 @@
 // A file is written under another name, synced and renamed, so one with its name is complete. An empty file beside it,
 // a *mark*, tells the next start of its damage.
 //
-// The log's writes share the four threads of the process with these files. So one is written at a time, and two read.
+// The log's writes share the four threads of the process with these files. So two are read at a time and one is
+// written, or up to three small ones while nothing is read. Files that are written together share a directory sync.
 
 import { EXTENT_NAME } from '../base/extent.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { ShardId } from '../base/types.ts'
-import { asDiskError, type Disk, type DiskDone, type DiskFile, removeLeftover } from './disk.ts'
+import { asDiskError, type Disk, type DiskDone, type DiskError, type DiskFile, removeLeftover } from './disk.ts'
 
 const FILE_NAME = /^(\d+)-(.+)\.(ext|suspect|partial)$/
 /** A write of the log waits for at most so much on the same disk. */
-const WRITE_BYTES = 1024 * 1024
+export const WRITE_BYTES = 1024 * 1024
 export const READS_MAX = 2
+const THREADS_MAX = READS_MAX + 1
+/** Each removal takes a thread too, so the next ones wait for a directory sync behind them. */
+const REMOVALS_MAX = 32
 const NO_BYTES = Buffer.alloc(0)
 const NO_FILES: ReadonlyMap<string, number> = new Map()
 
@@ -24,9 +28,12 @@ type Mark = (typeof MARKS)[number]
 /** Gets less than was asked for if the file is short, missing or unreadable. */
 type ReadDone = (bytes: Buffer) => void
 
+export type NewFile = { readonly shard: ShardId; readonly name: string; readonly bytes: Buffer }
+
 export class ExtentStore {
   /** Of all files. */
   bytes = 0
+  count = 0
   readonly #disk: Disk
   readonly #parent: string
   readonly #directory: string
@@ -34,10 +41,16 @@ export class ExtentStore {
   readonly #files = new Map<ShardId, Map<string, number>>()
   readonly #marks = new Set<string>()
   readonly #reads: (() => void)[] = []
+  /** Paths of the files that count as removed, and are still there. */
+  readonly #doomed = new Set<string>()
+  /** Paths of the files that are renamed, until the directory is synced. A removal cancels that. */
+  readonly #unsynced = new Set<string>()
+  #removals = 0
   #reading = 0
   #hasDirectory = false
+  #isClosed = false
 
-  /** Lists the files, and removes unfinished ones. It reads none. @param parent the data directory */
+  /** Lists the files, and removes unfinished ones. It opens none. @param parent the data directory */
   constructor(disk: Disk, parent: string) {
     this.#disk = disk
     this.#parent = parent
@@ -48,7 +61,7 @@ export class ExtentStore {
       if (entry.endsWith('.tmp')) removeLeftover(disk, `${this.#directory}/${entry}`)
       else if (!EXTENT_NAME.test(name)) continue
       else if (kind !== 'ext') this.#marks.add(this.#path(Number(shard), name, kind))
-      else this.#note(Number(shard), name, this.#use(Number(shard), name, file => file.size()) ?? 0)
+      else this.#note(Number(shard), name, sizeOrZero(disk, `${this.#directory}/${entry}`))
     }
     // The last process may have ended between a rename and its sync.
     if (entries.length > 0) disk.syncDirectory(this.#directory)
@@ -63,8 +76,50 @@ export class ExtentStore {
     return this.#files.get(shard) ?? NO_FILES
   }
 
-  /** Writes or replaces a file, durably. One call at a time. @param done may run at once with an error */
+  /** See `writeAll`. */
   write(shard: ShardId, name: string, bytes: Buffer, done: DiskDone): void {
+    this.writeAll([{ shard, name, bytes }], done)
+  }
+
+  /**
+   * Writes or replaces files, durably. One call at a time.
+   *
+   * @param done may run at once with an error. After an error, some of the files may be there all the same
+   */
+  writeAll(files: readonly NewFile[], done: DiskDone): void {
+    const left = files.toReversed()
+    const renamed: NewFile[] = []
+    let writing = 0
+    let failure: DiskError | null = null
+    const goOn = (): void => {
+      while (left.length > 0 && (writing === 0 || writing + this.#reading < THREADS_MAX)) {
+        const file = left.pop() as NewFile
+        writing += 1
+        this.#put(file, error => {
+          writing -= 1
+          failure ??= error
+          if (error === null) renamed.push(file)
+          if (error !== null || this.#isClosed) left.length = 0
+          if (writing > 0 || left.length > 0) goOn()
+          else if (renamed.length === 0) done(failure)
+          else this.#commit(renamed, syncError => done(failure ?? syncError))
+        })
+      }
+    }
+    goOn()
+  }
+
+  #commit(files: readonly NewFile[], done: DiskDone): void {
+    this.#disk.syncDirectoryLater(this.#directory, failure => {
+      for (const { shard, name, bytes } of files)
+        if (this.#unsynced.delete(this.#path(shard, name)) && failure === null)
+          this.#note(shard, name, bytes.length)
+      done(failure)
+    })
+  }
+
+  /** Writes one file, and gives it its name. */
+  #put({ shard, name, bytes }: NewFile, done: DiskDone): void {
     const disk = this.#disk
     const temporary = this.#path(shard, name, 'tmp')
     let file: DiskFile
@@ -86,10 +141,9 @@ export class ExtentStore {
         done(asDiskError(failure))
         return
       }
-      disk.syncDirectoryLater(this.#directory, failure => {
-        if (failure === null) this.#note(shard, name, bytes.length)
-        done(failure)
-      })
+      this.#doomed.delete(this.#path(shard, name))
+      this.#unsynced.add(this.#path(shard, name))
+      done(null)
     })
   }
 
@@ -116,11 +170,38 @@ export class ExtentStore {
 
   remove(shard: ShardId, name: string): void {
     const files = this.#files.get(shard)
+    const isMarked = MARKS.some(mark => this.isMarked(shard, name, mark))
     this.clearMarks(shard, name)
     if (files === undefined || !files.has(name)) return
     this.bytes -= files.get(name) as number
     files.delete(name)
-    this.#disk.removeLater(this.#path(shard, name))
+    this.count -= 1
+    this.#unsynced.delete(this.#path(shard, name))
+    // A start would take a damaged file without its mark for sound.
+    if (isMarked) this.#disk.removeLater(this.#path(shard, name))
+    else this.#doomed.add(this.#path(shard, name))
+    this.#removeNext()
+  }
+
+  /** Another process may have the directory from now on. Its first sweep removes what is left. */
+  close(): void {
+    this.#isClosed = true
+    this.#doomed.clear()
+  }
+
+  #removeNext(): void {
+    if (this.#removals === REMOVALS_MAX) return
+    for (const path of this.#doomed) {
+      this.#doomed.delete(path)
+      this.#disk.removeLater(path)
+      this.#removals += 1
+      if (this.#removals < REMOVALS_MAX) continue
+      this.#disk.syncDirectoryLater(this.#directory, () => {
+        this.#removals = 0
+        this.#removeNext()
+      })
+      return
+    }
   }
 
   dropAll(shard: ShardId): void {
@@ -149,6 +230,7 @@ export class ExtentStore {
   }
 
   clearMarks(shard: ShardId, name: string): void {
+    if (this.#marks.size === 0) return
     for (const path of MARKS.map(mark => this.#path(shard, name, mark)))
       if (this.#marks.delete(path)) removeLeftover(this.#disk, path)
   }
@@ -174,6 +256,7 @@ export class ExtentStore {
   #note(shard: ShardId, name: string, size: number): void {
     const files = getOrMake(this.#files, shard, () => new Map<string, number>())
     this.bytes += size - (files.get(name) ?? 0)
+    this.count += Number(!files.has(name))
     files.set(name, size)
   }
 
@@ -189,8 +272,18 @@ export class ExtentStore {
   }
 }
 
+function sizeOrZero(disk: Disk, path: string): number {
+  try {
+    return disk.sizeOf(path)
+  } catch (error) {
+    asDiskError(error)
+    return 0
+  }
+}
+
 function writeAndSync(file: DiskFile, bytes: Buffer, at: number, done: DiskDone): void {
-  if (at >= bytes.length) file.syncLater(done)
+  if (bytes.length <= WRITE_BYTES) file.writeDurably([bytes], 0, done)
+  else if (at >= bytes.length) file.syncLater(done)
   else
     file.writeLater(bytes.subarray(at, at + WRITE_BYTES), at, error =>
       error === null ? writeAndSync(file, bytes, at + WRITE_BYTES, done) : done(error),

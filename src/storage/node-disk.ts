@@ -68,6 +68,10 @@ export class NodeDisk implements Disk {
     return fs.existsSync(path)
   }
 
+  sizeOf(path: string): number {
+    return guard(`size of ${path}`, () => fs.statSync(path).size)
+  }
+
   readFile(path: string): Buffer | null {
     return guard(`read ${path}`, () => (fs.existsSync(path) ? fs.readFileSync(path) : null))
   }
@@ -145,6 +149,11 @@ export class NodeDisk implements Disk {
         done(error === null ? null : failure(`sync ${path}`, error))
       })
     })
+  }
+
+  freeFiles(path: string): number {
+    const { files, ffree } = guard(`inodes of ${path}`, () => fs.statfsSync(path))
+    return files === 0 ? Infinity : ffree
   }
 
   freeBytes(path: string): number {

@@ -33,6 +33,9 @@ import type { SnapshotStore } from './snapshot-store.ts'
 import { type ShardWrite, type StagedWrite, showWrite, stageWrite } from './staged-write.ts'
 import { Wal } from './wal.ts'
 
+/** Inodes for the extents that are under way, and for the log and the snapshots that let others go. */
+const FILE_RESERVE_MAX = 2_048
+
 export type { ShardWrite } from './staged-write.ts'
 
 const MiB = 1024 * 1024
@@ -143,6 +146,7 @@ export class Storage {
     const reserve = (): number =>
       reserveBytes + Math.min(this.extents.bytes * EXTENT_RESERVE_SHARE, EXTENT_RESERVE_MAX)
     this.space = new DiskSpace(disk, directory, reserve, logger)
+    this.space.fileReserve = () => Math.min(this.extents.count, FILE_RESERVE_MAX)
     this.#syncSeconds = metrics.histogram(
       'wal_sync_seconds',
       'Time of one durable write of the log.',
@@ -444,6 +448,7 @@ export class Storage {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#wal.close()
+    this.extents.close()
     this.#lock.release()
   }
 

@@ -54,6 +54,8 @@ export type DiskFaults = {
   before: ((operation: string, path: string) => void) | null
   /** Bytes that all files may have together. */
   quotaBytes: number
+  /** Its inodes. Absent: any number. */
+  quotaFiles?: number
   /** Ms that an asynchronous operation takes; 0: the next turn. */
   latency: (() => number) | null
 }
@@ -277,6 +279,10 @@ class FakeDiskView implements Disk {
     return this.disk.directory(parentOf(path)).live.has(nameOf(path))
   }
 
+  sizeOf(path: string): number {
+    return this.disk.inode(path).size
+  }
+
   readFile(path: string): Buffer | null {
     if (!this.exists(path)) return null
     this.check('read', path, null)
@@ -291,6 +297,7 @@ class FakeDiskView implements Disk {
     if (mode !== 'create') return new FakeFile(this, path, this.disk.inode(path))
     this.check('write', path, 'create')
     if (this.exists(path)) throw new DiskError(`${path}: file exists`, false)
+    if (this.freeFiles() <= 0) throw new DiskError(`${path}: ENOSPC`, true)
     const inode = new Inode(this.disk.nextBorn())
     this.disk.directory(parentOf(path)).change([{ name: nameOf(path), inode }])
     return new FakeFile(this, path, inode)
@@ -340,6 +347,11 @@ class FakeDiskView implements Disk {
       const error = this.attempt(() => this.syncDirectory(path))
       return () => done(error)
     })
+  }
+
+  freeFiles(): number {
+    const { quotaFiles } = this.disk.faults
+    return quotaFiles === undefined ? Infinity : quotaFiles - this.disk.paths().length
   }
 
   freeBytes(): number {

@@ -60,8 +60,8 @@ export const extentBugs: readonly Planted[] = [
     CRASHES,
     {
       file: 'src/storage/extent-store.ts',
-      from: 'disk.syncDirectoryLater(this.#directory,',
-      to: 'disk.syncDirectoryLater(this.#parent,',
+      from: 'disk.syncDirectoryLater(this.#directory, failure',
+      to: 'disk.syncDirectoryLater(this.#parent, failure',
     },
   ),
   bug(

@@ -45,6 +45,7 @@ import type { Parking } from './parking.ts'
 import { ReadQuery } from './read-query.ts'
 import type { Request } from './request.ts'
 import type { Router } from './router.ts'
+import { WritePacer } from './write-pacer.ts'
 
 /** The reply to one write may take this part of `unreadMax`, unless the command has a lower limit. */
 const REPLY_SHARE = 4
@@ -57,6 +58,7 @@ export class Dispatcher {
   readonly #gate: Gate
   readonly #parking: Parking
   readonly #held: HeldCommands
+  readonly #pacer: WritePacer
   readonly #transactions: TransactionDispatcher
   readonly #fanOut: FanOutDispatcher
   /** Null: there are slots, or the node is standalone. */
@@ -83,6 +85,7 @@ export class Dispatcher {
     this.#gate = gate
     this.#parking = parking
     this.#held = held
+    this.#pacer = new WritePacer(context.ports, context.wake)
     this.#transactions = new TransactionDispatcher(
       context,
       commands,
@@ -146,6 +149,7 @@ export class Dispatcher {
     const barred = this.#gate.barred(request) ?? this.#follower?.barred(request) ?? null
     if (barred !== null) return this.#barred(request, barred)
     if (transaction !== null && command.nodeCommand?.immediate !== true) {
+      if (command.grows && this.#isPaced(request, this.#router.slotOf(command, argv), 0)) return null
       this.#audit(request)
       if (this.#gate.isPaused(request)) return null
       const queued = this.#follower?.queue(request, transaction) ?? HERE
@@ -248,8 +252,17 @@ export class Dispatcher {
     return (hasQuotas ? this.#gate.throttle.refuse(session, argv, false) : null) ?? error
   }
 
+  /** For the commands of a transaction, which are not routed yet. @returns whether the request is held */
+  #isPaced(request: Request, slot: number, bytes: number): boolean {
+    const replica = this.#router.replicaOf(Math.max(0, slot))?.replica
+    return replica?.isLeader === true && this.#pacer.holds(request, replica.shard, bytes)
+  }
+
   #exec(request: Request): Reply | null {
     if (this.#gate.isPaused(request)) return null
+    const queued = request.session.transaction
+    const adds = queued !== null && (queued.grows || queued.hasScripts)
+    if (adds && this.#isPaced(request, queued.slot, queued.bytes)) return null
     if (request.session.transaction?.needsLibraries === true) {
       const admitted = this.#context.scripts.functions.admit(request)
       if (admitted !== true) return admitted === false ? null : this.#denied(request, admitted)
@@ -359,6 +372,8 @@ export class Dispatcher {
         argv,
         this.#context.ports.directory.map().level,
       ) !== true
+    const adds = grows || (command.isScript && !command.spec.flags.includes('readonly'))
+    if (adds && this.#pacer.holds(request, shard.replica.shard, argv.end - argv.start)) return null
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
     if (this.#gate.isPaused(request)) return null

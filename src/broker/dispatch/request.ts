@@ -23,6 +23,8 @@ export class Request implements HeldCommand {
   isRetry = false
   /** The command is already counted for the quotas of its user. */
   isCounted = false
+  /** The command has had its turn among the writers that wait for the disk. */
+  isPaced = false
   /** The command has waited while its session went on, so the session cannot hold it any more. */
   isSetAside = false
 
@@ -38,6 +40,7 @@ export class Request implements HeldCommand {
     this.producer = producer
     this.isRetry = false
     this.isCounted = false
+    this.isPaced = false
   }
 
   /** The session waits with this command and takes no other until `retry`. */

@@ -1,4 +1,4 @@
-// Writes the images of extents to their files, one at a time.
+// Writes the images of extents to their files, a large one or a batch of small ones at a time.
 //
 // A failed write is not fatal, unlike one of the log. The image stays in memory and is written again, and until then
 // its entries are in the log or in the last snapshot.
@@ -7,9 +7,11 @@ import type { Histogram } from '../../base/metrics.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
 import type { DiskError } from '../../storage/disk.ts'
+import { WRITE_BYTES } from '../../storage/extent-store.ts'
 import type { ExtentPorts } from './ports.ts'
 
 const RETRY_MS: Ms = 1_000
+const BATCH_FILES_MAX = 32
 
 export type Write = {
   readonly shard: ShardId
@@ -21,17 +23,19 @@ export type Write = {
 export class ExtentWriter {
   /** Of the files that wait. */
   bytes = 0
+  /** Of all that were written. */
+  writtenBytes = 0
   /** Of the last write; null: it has succeeded. */
   failure: DiskError | null = null
   readonly #ports: ExtentPorts
   readonly #seconds: Histogram
-  /** In order. The one that is being written is among them. */
+  /** In order. Those that are being written are among them. */
   readonly #waiting = new Map<Extent, Write>()
   #isBusy = false
 
   constructor(ports: ExtentPorts) {
     this.#ports = ports
-    this.#seconds = ports.metrics.histogram('extent_write_seconds', 'Time to write one extent.')
+    this.#seconds = ports.metrics.histogram('extent_write_seconds', 'Time to write an extent, or a batch of small ones.')
   }
 
   get count(): number {
@@ -54,21 +58,35 @@ export class ExtentWriter {
   }
 
   #next(): void {
-    const write = this.#isBusy ? undefined : this.#waiting.values().next().value
-    if (write === undefined) return
+    if (this.#isBusy || this.#waiting.size === 0) return
+    const batch = this.#nextBatch()
+    const files = batch.map(({ shard, extent, bytes }) => ({ shard, name: extent.name, bytes }))
     const { clock, storage } = this.#ports
     const since = clock.monotonic()
     this.#isBusy = true
-    storage.extents.write(write.shard, write.extent.name, write.bytes, error => {
+    storage.extents.writeAll(files, error => {
       if (storage.isClosed) return
       if (error === null) this.#seconds.observe((clock.monotonic() - since) / 1000)
-      this.#end(write, error)
+      this.#end(batch, error)
     })
   }
 
-  #end(write: Write, error: DiskError | null): void {
+  #nextBatch(): Write[] {
+    const batch: Write[] = []
+    let bytes = 0
+    for (const write of this.#waiting.values()) {
+      bytes += write.bytes.length
+      if (batch.length === BATCH_FILES_MAX || (batch.length > 0 && bytes > WRITE_BYTES)) break
+      // A broken machine and its successor may write the same file. After a failure, one may still fit.
+      if (batch.some(({ extent }) => this.failure !== null || extent.name === write.extent.name)) break
+      batch.push(write)
+    }
+    return batch
+  }
+
+  #end(batch: readonly Write[], error: DiskError | null): void {
     const { clock, logger, storage, schedule } = this.#ports
-    const { shard, extent } = write
+    const { shard } = batch[0] as Write
     if (error !== null && this.failure === null)
       logger.warn({ shard, error: error.message }, 'an extent could not be written')
     this.failure = error
@@ -84,11 +102,20 @@ export class ExtentWriter {
       clock.after(RETRY_MS, goOn)
       return
     }
-    const waiting = this.#waiting.get(extent)
-    if (waiting === write) {
-      this.cancel(extent)
-      write.done()
-    } else if (waiting === undefined) storage.extents.remove(shard, extent.name)
+    for (const write of batch) this.#settle(write)
     goOn()
+  }
+
+  #settle(write: Write): void {
+    const { extents } = this.#ports.storage
+    const { shard, extent } = write
+    const waiting = this.#waiting.get(extent)
+    if (waiting === undefined) extents.remove(shard, extent.name)
+    // A file that was removed meanwhile is written again.
+    else if (waiting === write && extents.filesOf(shard).has(extent.name)) {
+      this.cancel(extent)
+      this.writtenBytes += extent.size
+      write.done()
+    }
   }
 }

@@ -1,17 +1,18 @@
 // The extents of all replicas on a node (docs/internals/extents.md): their cache, their files, and what peers ask for.
 
-import { sizeOfAll } from '../../base/extent.ts'
 import { EXTENTS_LEVEL } from '../../base/level.ts'
 import type { Histogram } from '../../base/metrics.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
-import type { Extent, ExtentOwner } from '../../machine/stream/extents/extent.ts'
+import type { ExtentOwner } from '../../machine/stream/extents/extent.ts'
 import { ExtentCache } from '../../machine/stream/extents/extent-cache.ts'
 import type { PeerChannel } from '../../replica/loop/channels.ts'
 import { READS_MAX } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { FILES_PER_EXTENT } from './closer.ts'
 import { Closers } from './closers.ts'
+import { FileReview } from './file-review.ts'
+import { TAILS_WHEN_FULL, TARGET_SHARE } from './tail-budget.ts'
 import { ExtentRepairs } from './extent-repairs.ts'
 import { ExtentWriter } from './extent-writer.ts'
 import { decodeMessage, type ExtentMessage, encodeMessage, PART_BYTES } from './message.ts'
@@ -37,14 +38,14 @@ const HUNG_MS: Ms = 500
 /** So many replicas hardly ever lose the same block. */
 const SAFE_COPIES = 3
 const REVIEW_MS: Ms = 2_000
-/** Files that no stream needs wait for a snapshot. It is taken for them when they have this many extents' bytes. */
-const DROPPED_EXTENTS_MIN = 4
+/** Near the data limit, garbage is collected when this part of it has moved to disk, but not more often. */
+const COLLECTED_SHARE = 1 / 16
+const COLLECT_MS: Ms = 500
 
 type Hosted = {
   readonly extents: ReplicaExtents
   readonly shard: MovingShard
-  /** As of the last review. */
-  reviewed: { readonly applied: number; readonly named: readonly Extent[]; readonly bytes: number }
+  readonly review: FileReview
 }
 
 export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
@@ -70,7 +71,9 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   /** Monotonic. Null: no entry waited at the end of the last turn. */
   #stalledAt: Ms | null = null
   #reviewAt: Ms = 0
-  #reviewedFileBytes = 0
+  #collectAt: Ms = 0
+  /** The writer's `writtenBytes` at the last collection. */
+  #collectedBytes = 0
 
   constructor(ports: ExtentPorts, options: ExtentOptions) {
     const { metrics } = ports
@@ -118,8 +121,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   hosted(shard: MovingShard): void {
     const extents = this.#byTable.get(shard.machine.extents) as ReplicaExtents
     this.closers.add(shard)
-    const reviewed = { applied: -1, named: [], bytes: 0 }
-    this.#hosted.set(extents.shard, { extents, shard, reviewed })
+    const review = new FileReview(this.#ports, extents, shard.replica, this.#fullBytes)
+    this.#hosted.set(extents.shard, { extents, shard, review })
     this.#reviewAt = 0
     extents.start()
   }
@@ -134,11 +137,11 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   /** Of the extents that streams need, and the bytes of other files, as of the last review. */
   get figures(): { readonly count: number; readonly bytes: number; readonly droppedBytes: number } {
     const sum = { count: 0, bytes: 0, droppedBytes: 0 }
-    for (const { reviewed } of this.#hosted.values()) {
-      sum.count += reviewed.named.length
-      sum.bytes += reviewed.bytes
+    for (const { review } of this.#hosted.values()) {
+      sum.count += review.named.count
+      sum.bytes += review.named.bytes
+      sum.droppedBytes += review.otherBytes
     }
-    sum.droppedBytes = Math.max(0, this.#reviewedFileBytes - sum.bytes)
     return sum
   }
 
@@ -211,6 +214,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.closers.reconcile(now)
     this.repairs.reconcile()
     this.#scrubber.reconcile(now, count)
+    if (now >= this.#collectAt && this.writer.writtenBytes > this.#collectedBytes) this.#collect(now)
     if (now >= this.#reviewAt) this.#review(now)
   }
 
@@ -310,9 +314,21 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     return !storage.full && !this.#hasUnwritten(UNWRITTEN_TO_CLOSE) && !this.#hasFullVoter(shard)
   }
 
-  /** Sizes the cache, and has a snapshot taken where its sweep frees much, or the disk is nearly full. */
+  /** Closed blocks are old objects. They count as used until a full collection, which the engine is slow to begin. */
+  #collect(now: Ms): void {
+    const { memoryOf, self, process } = this.#ports
+    const { bytesMax, usedShare, isFull } = memoryOf(self)
+    const written = this.writer.writtenBytes - this.#collectedBytes
+    const least = bytesMax * (isFull ? TAILS_WHEN_FULL / 4 : COLLECTED_SHARE)
+    if (written < least || !(isFull || usedShare > TARGET_SHARE)) return
+    this.#collectedBytes += written
+    this.#collectAt = now + COLLECT_MS
+    process.collectSoon(() => {})
+  }
+
+  /** Sizes the cache, and counts the files. */
   #review(now: Ms): void {
-    const { memoryOf, self, storage, wantSnapshot } = this.#ports
+    const { memoryOf, self } = this.#ports
     const { bytesMax, usedShare } = memoryOf(self)
     const share = Math.max(CACHE_BYTES_MIN, bytesMax * CACHE_SHARE)
     const usual = bytesMax === 0 ? CACHE_BYTES_MAX : Math.min(share, CACHE_BYTES_MAX)
@@ -320,24 +336,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.#capacity = usedShare > NEARLY_FULL_SHARE ? Math.min(wanted, CACHE_BYTES_MIN) : wanted
     this.cache.trim()
     this.#reviewAt = now + REVIEW_MS
-    this.#reviewedFileBytes = storage.extents.bytes
-    for (const [id, hosted] of this.#hosted) {
-      const { table, recordedIndex } = hosted.extents
-      const { machine, replica } = hosted.shard
-      if (hosted.reviewed.applied !== replica.applied) {
-        const named = table.known.size === 0 ? [] : machine.namedExtents()
-        hosted.reviewed = { applied: replica.applied, named, bytes: sizeOfAll(named) }
-      }
-      const dropped = hosted.extents.unneededBytes(replica.applied, hosted.reviewed.named)
-      if (dropped === 0) continue
-      const snapshot = storage.snapshots.newest(id)
-      const cost = snapshot === null ? 0 : storage.snapshots.size(id, snapshot)
-      const least = storage.full ? 0 : Math.max(cost, DROPPED_EXTENTS_MIN * this.#fullBytes)
-      if (dropped < least) continue
-      // A full disk takes no writes, so a new entry for another snapshot may never come.
-      if (replica.applied > recordedIndex) wantSnapshot(id)
-      else if (storage.full && !replica.isDamaged) hosted.extents.sweepNow()
-    }
+    for (const [id, { review }] of this.#hosted) review.run(now, this.closers.lacksFiles(id))
   }
 
   #list(): Listed[] {
@@ -347,7 +346,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
         {
           shard: { machine },
         },
-      ]) => machine.namedExtents().map(extent => ({ shard, table: machine.extents, extent })),
+      ]) => [...machine.namedExtentSet()].map(extent => ({ shard, table: machine.extents, extent })),
     )
   }
 }

@@ -3,6 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
+import type { ProcessPort } from '../../base/process.ts'
 import type { Random } from '../../base/random.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Condition } from '../../replica/conditions.ts'
@@ -32,6 +33,7 @@ export type ExtentPorts = {
   readonly random: Random
   readonly logger: Logger
   readonly metrics: Metrics
+  readonly process: Pick<ProcessPort, 'collectSoon'>
   readonly storage: Storage
   readonly self: NodeId
   readonly map: () => SlotMap

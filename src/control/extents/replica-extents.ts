@@ -38,6 +38,8 @@ type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly excused: Set<Extent>
 }
 
+export type FileSum = { readonly count: number; readonly bytes: number }
+
 export type SharedParts = {
   readonly writer: ExtentWriter
   readonly repairs: ExtentRepairs
@@ -359,15 +361,28 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     return [...later.map(([, { extents }]) => extents), ...this.table.holds]
   }
 
-  /** Bytes that a snapshot at `index` with the extents `named` would free, also of files from before the start. */
-  unneededBytes(index: Index, named: readonly Extent[]): number {
+  /** The files that a snapshot at `index` with the extents `named` would free, also those from before the start. */
+  unneeded(index: Index, named: ReadonlySet<Extent>): FileSum {
     const files = this.#store.filesOf(this.shard)
     const { known } = this.table
-    if (files.size <= named.length && known.size <= named.length) return 0
-    const sizes = new Map(files)
-    for (const { name, size, image } of known.values()) if (image !== null) sizes.set(name, size)
-    for (const { name } of [named, ...this.#inUseAfter(index)].flat()) sizes.delete(name)
-    return [...sizes.values()].reduce((sum, size) => sum + size, 0)
+    const sum = { count: 0, bytes: 0 }
+    if (files.size <= named.size && known.size <= named.size) return sum
+    const inUse = new Set(this.#inUseAfter(index).flat())
+    const add = (extent: Extent | undefined, size: number): void => {
+      if (extent !== undefined && (named.has(extent) || inUse.has(extent))) return
+      sum.count += 1
+      sum.bytes += size
+    }
+    for (const [name, size] of files) add(known.get(name), size)
+    for (const extent of known.values())
+      if (extent.image !== null && !files.has(extent.name)) add(extent, extent.size)
+    return sum
+  }
+
+  /** Changes when `unneeded` may have another result without a new entry. */
+  get revision(): string {
+    const { size } = this.#store.filesOf(this.shard)
+    return `${size} ${this.recordedIndex} ${this.#candidates.size} ${this.table.holds.size}`
   }
 
   /** Removes what the recorded snapshot does not need. That includes what a broken transfer has left. */

@@ -36,10 +36,13 @@ export class Scrubber {
 
   /** @param count of the extents that the node has now */
   reconcile(now: Ms, count: number): void {
+    // The list would keep the extents of drained streams in memory for days.
+    if (count < this.#left.length / 2) this.#left = []
     if (this.#periodMs === 0 || this.#isReading || count === 0) return
     if (now - this.#readAt < this.#periodMs / Math.max(count, this.#count)) return
     if (this.#left.length === 0) this.#beginPass()
     const next = this.#left.pop()
+    if (next === undefined) this.#readAt = now
     if (next === undefined || !isOnDisk(next)) return
     const { shard, table, extent } = next
     this.#readAt = now

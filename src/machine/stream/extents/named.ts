@@ -20,11 +20,15 @@ export function* storedStreams(keyspace: Keyspace): Generator<readonly [string, 
 }
 
 /** Each once, by name. */
-export function extentsOf({ keyspace, importing }: Owned, load: Loading): Extent[] {
+export function extentsOf(owned: Owned, load: Loading): Extent[] {
+  return [...extentSetOf(owned, load)].sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+export function extentSetOf({ keyspace, importing }: Owned, load: Loading): Set<Extent> {
   const extents = new Set(importing?.extents)
   for (const { extent } of load.open?.runs?.stored() ?? []) extents.add(extent)
   for (const database of keyspace.databases)
     for (const [, { runs }] of storedStreams(database))
       for (const { extent } of runs.stored()) extents.add(extent)
-  return [...extents].sort((a, b) => (a.name < b.name ? -1 : 1))
+  return extents
 }
