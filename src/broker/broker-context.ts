@@ -106,4 +106,6 @@ export interface BrokerContext extends ShardsContext {
   readonly startedAt: Ms
   /** Closes `session` after the replies that it has got. */
   kill(session: Session, reason: string): void
+  /** Lets `session` try its held command again. */
+  readonly wake: (session: Session) => void
 }

@@ -184,8 +184,7 @@ export class Broker {
       rights,
       userEditor: new UserEditor({ clock, store: ports.users, users, refresh: this.#refreshUsers }),
       aclLog,
-      settings: this.settings,
-      meter: this.meter,
+      ...{ settings, meter: this.meter },
       readTimes: new ReplyTimeMetrics(ports, 'read'),
       args: new ArgumentRing(),
       pause: new Pause(clock, this.#wake),
@@ -203,6 +202,7 @@ export class Broker {
       ledShards: this.#ledShards,
       queues: this.queues,
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
+      wake: this.#wake,
     }
     this.#context = { ...parts, scripts: new Scripts({ ...parts, faults }, index, this.#wake) }
     const gate = new Gate(ports, rights, throttle, parts.pause, settings, this.#context.scripts)

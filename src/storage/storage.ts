@@ -33,12 +33,11 @@ import type { SnapshotStore } from './snapshot-store.ts'
 import { type ShardWrite, type StagedWrite, showWrite, stageWrite } from './staged-write.ts'
 import { Wal } from './wal.ts'
 
-/** Inodes for the extents that are under way, and for the log and the snapshots that let others go. */
-const FILE_RESERVE_MAX = 2_048
-
 export type { ShardWrite } from './staged-write.ts'
 
 const MiB = 1024 * 1024
+/** Inodes for the extents that are under way, and for the log and the snapshots that let others go. */
+const FILE_RESERVE_MAX = 2_048
 /** The reserve grows with the extents, because streams that have many can fill a disk between two checks. */
 const EXTENT_RESERVE_SHARE = 1 / 8
 const EXTENT_RESERVE_MAX = 1024 * MiB

@@ -119,6 +119,8 @@ export type Knobs = {
   readonly sicknesses?: readonly Sickness[]
   /** Absent: all nodes are alike. */
   readonly nodeSettings?: readonly NodeSettings[]
+  /** Streams that the writers have besides the usual ones. */
+  readonly moreStreams?: number
   /** Of n1, n2 and so on. Absent: no limit. */
   readonly memories?: readonly (MemoryKnobs | undefined)[]
   /** `cluster.limits.script_memory_bytes_max`. Absent: its default. */
@@ -182,7 +184,9 @@ const OPERATED = 0.2
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
   const drawn = drawCluster(seed)
   const isSick = drawn.sicknesses?.length !== 0
-  const knobs = isSick && seed.fork('backlog').chance(0.3) ? withBacklog(drawn) : drawn
+  const memory = seed.fork('memory')
+  const usual = memory.chance(0.1) ? withSmallStreams(drawn, memory) : drawn
+  const knobs = isSick && seed.fork('backlog').chance(0.3) ? withBacklog(drawn) : usual
   return isOperated ? withOperator(knobs, seed.fork('operator knobs')) : knobs
 }
 
@@ -210,6 +214,19 @@ export function withExtents(knobs: Knobs): Knobs {
     storage: { ...storage, extentBytes: storage.extentBytes === 256 ? 256 : 64 },
     blockEntries: Math.min(blockEntries, 4),
     workloads: new Set(['streams', 'groups', ...kept]),
+  }
+}
+
+/** Streams that never fill an extent, and nodes of which some are short of memory but never full. */
+function withSmallStreams(knobs: Knobs, prng: Prng): Knobs {
+  const bytesMax = prng.pick([32, 128]) * KiB
+  const short = { bytesMax, otherBytes: bytesMax * 0.9, countsEntries: false }
+  return {
+    ...withExtents(knobs),
+    storage: { ...knobs.storage, extentBytes: 16 * KiB },
+    padding: 2_000,
+    moreStreams: 24,
+    memories: [short, ...[2, 3, 4, 5].map(() => (prng.chance(0.5) ? short : undefined))],
   }
 }
 

@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Argv } from '../../src/base/argv.ts'
 import type { NodeId } from '../../src/base/types.ts'
+import { Runs } from '../../src/machine/stream/runs.ts'
 import type { Node } from '../../src/node/node.ts'
 import { DirectSession } from './direct-session.ts'
 import { EXTENTS_DIR } from './extent-invariants.ts'
@@ -105,4 +107,94 @@ test('a leader closes tails before a smaller follower is full', () => {
     assert.ok(residentBytes(story.node(3)) < 0.6 * MiB)
   }
   story.expectAll()
+})
+
+/** Appends of 10 KiB, as fast as the node takes them, with eight under way. @returns their replies, as they come */
+function flood(story: Backlogs, count: number, ordered: boolean, inMulti: boolean): string[] {
+  const { process } = story.cluster.machine(story.leader())
+  const { broker } = story.node(story.leader())
+  const replies: string[] = []
+  const commands = Array.from({ length: count }, (_, i) => {
+    const add = ['XADD', `user${i % 20}`, `${i + 1}-1`, 'v', '.'.repeat(10 * KiB)]
+    return inMulti ? [['MULTI'], add, ['EXEC']] : [add]
+  }).flat()
+  let open = 0
+  const send = (): void => {
+    while (open < 8 && !session.paused && commands.length > 0) {
+      open += 1
+      broker.execute(session, Argv.of(...(commands.shift() as string[])), 0, null)
+    }
+  }
+  const session = broker.connect(
+    {
+      answer(_tag, reply) {
+        open -= 1
+        replies.push(reply.kind === 'error' ? reply.text : 'ok')
+        process?.soon(send)
+      },
+      resume: () => process?.soon(send),
+      close() {},
+    },
+    { server: ordered ? 'resp' : 'grpc', ordered, address: 'a:1', localAddress: 'b:1' },
+  )
+  process?.run(send)
+  return replies
+}
+
+for (const [name, ordered, inMulti] of [
+  ['a session without order', false, false],
+  ['transactions', true, true],
+] as const)
+  test(`a writer that outruns the disk is slowed down while trims go on: ${name}`, () => {
+    const storage = { ...PLAIN_KNOBS.storage, extentBytes: 64 * KiB }
+    const story = new Backlogs(name, { nodes: 1, replicas: 1, storage, memories: [memory(MiB)] })
+    const { process, metrics } = story.cluster.machine(1)
+    const store = story.node(1).storage.extents
+    const writeAll = store.writeAll.bind(store)
+    store.writeAll = (files, done) => process?.after(40 * files.length, () => writeAll(files, done))
+    story.cluster.machine(1).disk.faults.latency = () => 2
+    const replies = flood(story, 250, ordered, inMulti)
+    while (replies.length < (inMulti ? 750 : 250)) {
+      const since = story.scheduler.now
+      assert.equal(story.say('user0', 'XTRIM', 'user0', 'MINID', '0'), '0')
+      assert.ok(story.scheduler.now - since < 30_000)
+      story.pass(100)
+    }
+    assert.deepEqual(new Set(replies), new Set(['ok']))
+    assert.ok((metrics.counters.get('writes_paced_total')?.value ?? 0) > 0)
+  })
+
+test('at the limit of files a write is refused at once, and a drain frees them all', () => {
+  const story = new Backlogs('limit', { nodes: 1, replicas: 1, memories: [memory(400 * KiB)] })
+  assert.match(story.fill(keys(10), 100) ?? '', /OOM/)
+  story.pass(3_000)
+  assert.ok(story.files() >= 100 && story.files() <= 110, `${story.files()} files`)
+  const since = story.scheduler.now
+  assert.match(story.fill(keys(1), 1) ?? '', /OOM.*limit of 100 small files/)
+  assert.ok(story.scheduler.now - since < 1_000)
+  story.expectAll()
+  for (const key of keys(10)) story.say(key, 'XTRIM', key, 'MAXLEN', '0')
+  story.until('the files are gone', () => story.files() === 0, 5_000)
+  story.pass(1_000)
+  assert.equal(story.fill(keys(10), 8), null)
+})
+
+test('a disk that runs out of inodes counts as full until a drain', () => {
+  const story = new Backlogs('inodes', { nodes: 1, replicas: 1, memories: [memory(400 * KiB)] })
+  story.cluster.machine(1).disk.faults.quotaFiles = 60
+  assert.match(story.fill(keys(10), 100) ?? '', /MISCONF/)
+  assert.equal(story.node(1).extents.writer.failure, null)
+  for (const key of keys(10)) story.say(key, 'DEL', key)
+  story.pass(5_000)
+  assert.equal(story.fill(keys(10), 2), null)
+})
+
+test('an idle node goes through no streams or files', t => {
+  const story = new Backlogs('idle', { nodes: 1, replicas: 1, memories: [memory(400 * KiB)] })
+  story.fill(keys(10), 6)
+  story.pass(30_000)
+  assert.ok(story.files() > 0)
+  const walks = t.mock.method(Runs.prototype, 'stored')
+  story.pass(30_000)
+  assert.equal(walks.mock.callCount(), 0)
 })

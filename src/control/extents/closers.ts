@@ -13,6 +13,8 @@ const LOOK_MS: Ms = 10
 const RESTING_LOOK_MS: Ms = 250
 
 export class Closers {
+  /** Whether closing lags so that writers are slowed down, as of the last look. */
+  isPacing = false
   readonly #ports: ExtentPorts
   readonly #extentBytes: number
   readonly #mayClose: (shard: ShardId) => boolean
@@ -20,8 +22,6 @@ export class Closers {
   readonly #pressures = new Map<NodeId, MemoryPressure>()
   /** The shards here that each node holds too, as of the last look. */
   #shared = new Map<NodeId, Closer[]>()
-  /** Whether writers may have to wait, as of the last look. */
-  #isPacing = false
   /** Monotonic. */
   #lookAt: Ms = 0
   #restUntil: Ms = 0
@@ -56,7 +56,7 @@ export class Closers {
   /** How fast commands may add data to `shard`. Infinity: they need not wait for the disk. */
   bytesPerMs(shard: ShardId): number {
     const { clock, isMemoryFull, memoryOf } = this.#ports
-    if (!this.#isPacing && !isMemoryFull(shard)) return Infinity
+    if (!this.isPacing && !isMemoryFull(shard)) return Infinity
     const now = clock.monotonic()
     let least = Infinity
     for (const [node, pressure] of this.#pressures)
@@ -92,13 +92,13 @@ export class Closers {
     }
     for (const node of this.#pressures.keys())
       if (!this.#shared.has(node) || memoryOf(node).bytesMax === 0) this.#pressures.delete(node)
-    this.#isPacing = false
+    this.isPacing = false
     for (const [node, closers] of this.#shared) {
       const memory = memoryOf(node)
       if (memory.bytesMax === 0) continue
       const pressure = getOrMake(this.#pressures, node, () => new MemoryPressure())
       pressure.assess(now, memory, closers)
-      this.#isPacing ||= pressure.bytesPerMs(now, false) < Infinity
+      this.isPacing ||= pressure.bytesPerMs(now, false) < Infinity
     }
   }
 }

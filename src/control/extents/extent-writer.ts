@@ -46,6 +46,10 @@ export class ExtentWriter {
     return this.#waiting.has(extent)
   }
 
+  hasAnyOf(shard: ShardId): boolean {
+    return this.#waiting.values().some(write => write.shard === shard)
+  }
+
   add(write: Write): void {
     this.cancel(write.extent)
     this.#waiting.set(write.extent, write)

@@ -29,6 +29,8 @@ const NEARLY_FULL_SHARE = 0.9
 /** Unwritten extents from which a leader closes no more, and from which a follower stops applying. */
 const UNWRITTEN_TO_CLOSE = 4
 const UNWRITTEN_TO_APPLY = 8
+/** While writers wait here, followers stop earlier. Else leaders with faster disks would leave this node's no turn. */
+const UNWRITTEN_TO_YIELD = 6
 /** For a node that closes none itself. */
 const USUAL_EXTENT_BYTES = 4 * MiB
 /** Parts that are being read for peers. */
@@ -95,8 +97,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.#parts = {
       writer: this.writer,
       repairs: this.repairs,
-      // If the disk is full, the trim that would free it may be among the next entries.
-      isBacklogged: () => this.writer.failure === null && this.#hasUnwritten(UNWRITTEN_TO_APPLY),
+      isBacklogged: shard => this.#isBacklogged(shard),
       count: how => counters[how].add(),
     }
     this.#scrubber = new Scrubber(ports, options.scrubMs, () => this.#list())
@@ -299,6 +300,13 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     return bytes >= extents * this.#fullBytes || count >= extents * FILES_PER_EXTENT
   }
 
+  #isBacklogged(shard: ShardId): boolean {
+    // If the disk is full, the trim that would free it may be among the next entries.
+    if (this.writer.failure !== null) return false
+    const yields = this.closers.isPacing && this.#hosted.get(shard)?.shard.replica.isLeader !== true
+    return this.#hasUnwritten(yields ? UNWRITTEN_TO_YIELD : UNWRITTEN_TO_APPLY)
+  }
+
   #hasFullVoter(shard: ShardId): boolean {
     const { map, isUp, isDiskFull } = this.#ports
     return (
@@ -311,7 +319,9 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   #mayClose(shard: ShardId): boolean {
     const { map, storage } = this.#ports
     if (map().level < EXTENTS_LEVEL) return false
-    return !storage.full && !this.#hasUnwritten(UNWRITTEN_TO_CLOSE) && !this.#hasFullVoter(shard)
+    if (storage.full || this.#hasFullVoter(shard)) return false
+    if (!this.#hasUnwritten(UNWRITTEN_TO_CLOSE)) return true
+    return this.closers.isPacing && !this.writer.hasAnyOf(shard)
   }
 
   /** Closed blocks are old objects. They count as used until a full collection, which the engine is slow to begin. */

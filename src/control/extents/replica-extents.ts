@@ -43,7 +43,7 @@ export type FileSum = { readonly count: number; readonly bytes: number }
 export type SharedParts = {
   readonly writer: ExtentWriter
   readonly repairs: ExtentRepairs
-  isBacklogged(): boolean
+  isBacklogged(shard: ShardId): boolean
   /** Counts an extent that has come from a peer. */
   count(how: 'received' | 'repaired'): void
 }
@@ -131,7 +131,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   isBacklogged(): boolean {
-    return this.#parts.isBacklogged()
+    return this.#parts.isBacklogged(this.shard)
   }
 
   // ── for snapshots ───────────────────────────────────────────────────────────
