@@ -9,7 +9,14 @@
 import { EXTENT_NAME } from '../base/extent.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { ShardId } from '../base/types.ts'
-import { asDiskError, type Disk, type DiskDone, type DiskError, type DiskFile, removeLeftover } from './disk.ts'
+import {
+  asDiskError,
+  type Disk,
+  type DiskDone,
+  type DiskError,
+  type DiskFile,
+  removeLeftover,
+} from './disk.ts'
 
 const FILE_NAME = /^(\d+)-(.+)\.(ext|suspect|partial)$/
 /** A write of the log waits for at most so much on the same disk. */

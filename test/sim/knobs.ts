@@ -4,9 +4,9 @@
 // fault is on or off with a rate of its own, so that each run is narrow and the
 // runs together are wide. Tiny limits reach in seconds what defaults reach in days.
 
-import type { MemoryKnobs } from './fake-memory.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import type { ActorKnobs } from './actor.ts'
+import type { MemoryKnobs } from './fake-memory.ts'
 import type { LinkKnobs } from './links.ts'
 import type { NetworkKnobs } from './network.ts'
 import { drawNodeSettings, type NodeSettings } from './node-settings.ts'

@@ -77,7 +77,10 @@ class Backlogs extends Scenario {
 }
 
 test('small streams of twice the memory are taken, and survive a power cut', () => {
-  const story = new Backlogs('in turn', { shards: 3, memories: [1, 2, 3].map(() => memory(2 * MiB)) })
+  const story = new Backlogs('in turn', {
+    shards: 3,
+    memories: [1, 2, 3].map(() => memory(2 * MiB)),
+  })
   assert.equal(story.fill(keys(40), 10), null)
   assert.ok(story.files() > 40 && story.files() < 130, `${story.files()} files`)
   story.restart()

@@ -52,7 +52,10 @@ export class Workloads {
       calmFrom: Infinity,
     }
     const { workloads } = knobs
-    const more = Array.from({ length: knobs.moreStreams ?? 0 }, (_, i) => `${i % 3 === 0 ? 'trimmed' : 'log'}:${i + 3}`)
+    const more = Array.from(
+      { length: knobs.moreStreams ?? 0 },
+      (_, i) => `${i % 3 === 0 ? 'trimmed' : 'log'}:${i + 3}`,
+    )
     this.keys = {
       logs: workloads.has('streams') ? ['log:1', 'log:2', 'trimmed:1', 'trimmed:2', ...more] : [],
       transacted: workloads.has('pairs') ? [...PAIR, COUNT] : [],

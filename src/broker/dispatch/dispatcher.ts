@@ -149,7 +149,8 @@ export class Dispatcher {
     const barred = this.#gate.barred(request) ?? this.#follower?.barred(request) ?? null
     if (barred !== null) return this.#barred(request, barred)
     if (transaction !== null && command.nodeCommand?.immediate !== true) {
-      if (command.grows && this.#isPaced(request, this.#router.slotOf(command, argv), 0)) return null
+      if (command.grows && this.#isPaced(request, this.#router.slotOf(command, argv), 0))
+        return null
       this.#audit(request)
       if (this.#gate.isPaused(request)) return null
       const queued = this.#follower?.queue(request, transaction) ?? HERE

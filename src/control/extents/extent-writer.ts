@@ -35,7 +35,10 @@ export class ExtentWriter {
 
   constructor(ports: ExtentPorts) {
     this.#ports = ports
-    this.#seconds = ports.metrics.histogram('extent_write_seconds', 'Time to write an extent, or a batch of small ones.')
+    this.#seconds = ports.metrics.histogram(
+      'extent_write_seconds',
+      'Time to write an extent, or a batch of small ones.',
+    )
   }
 
   get count(): number {
@@ -82,7 +85,8 @@ export class ExtentWriter {
       bytes += write.bytes.length
       if (batch.length === BATCH_FILES_MAX || (batch.length > 0 && bytes > WRITE_BYTES)) break
       // A broken machine and its successor may write the same file. After a failure, one may still fit.
-      if (batch.some(({ extent }) => this.failure !== null || extent.name === write.extent.name)) break
+      if (batch.some(({ extent }) => this.failure !== null || extent.name === write.extent.name))
+        break
       batch.push(write)
     }
     return batch

@@ -31,7 +31,12 @@ export class FileReview {
   /** At the last run. */
   #applied: Index = -1
 
-  constructor(ports: ExtentPorts, extents: ReplicaExtents, replica: MovingShard['replica'], fullBytes: number) {
+  constructor(
+    ports: ExtentPorts,
+    extents: ReplicaExtents,
+    replica: MovingShard['replica'],
+    fullBytes: number,
+  ) {
     this.#ports = ports
     this.#extents = extents
     this.#replica = replica
@@ -52,7 +57,8 @@ export class FileReview {
       this.#counted = { applied, revision, at: now }
       this.#count(applied)
     }
-    if (this.#dropped.count === 0 || !(storage.full || this.#isWorthIt(isResting, lacksFiles))) return
+    if (this.#dropped.count === 0 || !(storage.full || this.#isWorthIt(isResting, lacksFiles)))
+      return
     // A full disk takes no writes, so a new entry for another snapshot may never come.
     if (applied > recordedIndex) wantSnapshot(shard)
     else if (storage.full && !isDamaged) this.#extents.sweepNow()

@@ -11,14 +11,14 @@ import { READS_MAX } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { FILES_PER_EXTENT } from './closer.ts'
 import { Closers } from './closers.ts'
-import { FileReview } from './file-review.ts'
-import { TAILS_WHEN_FULL, TARGET_SHARE } from './tail-budget.ts'
 import { ExtentRepairs } from './extent-repairs.ts'
 import { ExtentWriter } from './extent-writer.ts'
+import { FileReview } from './file-review.ts'
 import { decodeMessage, type ExtentMessage, encodeMessage, PART_BYTES } from './message.ts'
 import type { ExtentOptions, ExtentPorts } from './ports.ts'
 import { ReplicaExtents, type SharedParts } from './replica-extents.ts'
 import { type Listed, Scrubber } from './scrubber.ts'
+import { TAILS_WHEN_FULL, TARGET_SHARE } from './tail-budget.ts'
 
 const MiB = 1024 * 1024
 /** The cache takes this part of `maxmemory`, within the bounds, and the lower bound once memory is nearly full. */
@@ -215,7 +215,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.closers.reconcile(now)
     this.repairs.reconcile()
     this.#scrubber.reconcile(now, count)
-    if (now >= this.#collectAt && this.writer.writtenBytes > this.#collectedBytes) this.#collect(now)
+    if (now >= this.#collectAt && this.writer.writtenBytes > this.#collectedBytes)
+      this.#collect(now)
     if (now >= this.#reviewAt) this.#review(now)
   }
 
@@ -356,7 +357,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
         {
           shard: { machine },
         },
-      ]) => [...machine.namedExtentSet()].map(extent => ({ shard, table: machine.extents, extent })),
+      ]) =>
+        [...machine.namedExtentSet()].map(extent => ({ shard, table: machine.extents, extent })),
     )
   }
 }

@@ -9,6 +9,7 @@ import { awaitCaughtUp, checkReplicas } from './replicas.ts'
 import { KiB, MiB, Stage, type StageOptions } from './stage.ts'
 import { Usage } from './usage.ts'
 import type { Tags, Workload } from './workload.ts'
+import { backlogs } from './workloads/backlogs.ts'
 import { counters } from './workloads/counters.ts'
 import { extents } from './workloads/extents.ts'
 import { histories } from './workloads/histories.ts'
@@ -18,6 +19,7 @@ import { pubsub } from './workloads/pubsub.ts'
 import { scripts } from './workloads/scripts.ts'
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
+  backlogs,
   scripts,
   extents,
   counters,

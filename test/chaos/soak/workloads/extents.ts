@@ -32,11 +32,19 @@ export class CheckedStream {
     this.#flow = flow
   }
 
+  async fill(): Promise<void> {
+    while (this.added < this.#flow.backlog) await this.#append()
+  }
+
+  async awaitStored({ cluster }: Stage): Promise<void> {
+    await awaitExtents(cluster, this.#key, 1)
+  }
+
   async start(stage: Stage): Promise<void> {
     const { restMs, backlog } = this.#flow
     const key = this.#key
-    while (this.added < backlog) await this.#append()
-    await awaitExtents(stage.cluster, key, 1)
+    await this.fill()
+    await this.awaitStored(stage)
     stage.repeat(`XADD ${key}`, { restMs, limitMs: WRITE_MS }, () => this.#append())
     stage.repeat(`reading ${key}`, { restMs, limitMs: PATIENCE_MS }, async () => {
       if (this.added - this.#read < backlog + PAGE) return
