@@ -178,6 +178,7 @@ test('a disk that is full of files which a power cut has brought back is swept w
   const disk = story.disk(FOLLOWER)
   const files = story.filesAt(FOLLOWER).map(path => [path, disk.bytes(path)] as const)
   story.trim(30)
+  story.until('the follower has the trim', () => story.extentsAt(FOLLOWER).length < files.length)
   story.save()
   story.cluster.crash(FOLLOWER, 'power')
   for (const [path, bytes] of files) disk.plant(path, bytes)

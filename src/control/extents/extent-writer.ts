@@ -50,7 +50,7 @@ export class ExtentWriter {
   }
 
   hasAnyOf(shard: ShardId): boolean {
-    return this.#waiting.values().some(write => write.shard === shard)
+    return [...this.#waiting.values()].some(write => write.shard === shard)
   }
 
   add(write: Write): void {
