@@ -114,9 +114,12 @@ groups:
           runbook: docs/monitoring.md#slotcastslowwrites
 
       - alert: SlotcastMemoryLow
-        # The lowest value leaves out most garbage.
+        # The lowest value leaves out most garbage. Earlier builds have no ratio.
         expr: |
-          max by (cluster) (min_over_time(slotcast_memory_used_bytes[2m]) / (slotcast_memory_limit_bytes > 0)) > 0.85
+          max by (cluster) (
+            min_over_time(slotcast_memory_used_ratio[2m])
+            or min_over_time(slotcast_memory_used_bytes[2m]) / (slotcast_memory_limit_bytes > 0)
+          ) > 0.85
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -153,14 +153,14 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'info',
-    'Has no fields about forks, modules or replication backlogs. `# Shards` shows each replica on this node. `used_memory` is the JavaScript heap plus all buffers.',
+    'Has no fields about forks, modules or replication backlogs. `# Shards` shows each replica on this node. `used_memory` is the JavaScript heap plus all buffers, and [further fields](memory.md) show its parts and limits.',
   ],
   ['latency|histogram', 'Fast commands are timed in groups, and share the time equally.'],
   ['latency|latest', 'The only events are `command` and `fast-command`.'],
   ['memory|purge', 'Blocks the node while it collects garbage.'],
   [
     'memory|stats memory|usage',
-    'The numbers describe the JavaScript engine, and differ from those of Redis. `dataset.bytes` counts buffers outside the heap.',
+    'The numbers describe the JavaScript engine, and differ from those of Redis. `dataset.bytes` is an estimate for all replicas on this node.',
   ],
   [
     'monitor',

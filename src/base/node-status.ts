@@ -10,6 +10,8 @@ export const CURES = {
   'disk-full': 'Trim or delete streams, or enlarge the volume (docs/sizing.md)',
   paused:
     'Free or enlarge its volume, or let workers drain the backlog. It then catches up by itself. Until then, stop no other node (docs/sizing.md)',
+  'memory-full':
+    'Commands that add data get OOM. Drain or delete what INFO memory shows, or add memory (docs/sizing.md)',
   'small-memory':
     'Give it as much memory as the others (node.memory_bytes), or delete data. Stopping it lets the others resume (docs/sizing.md)',
   slow: 'Check its disk and the load on its machine, or replace the node (docs/recovery.md)',

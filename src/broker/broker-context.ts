@@ -18,6 +18,7 @@ import type { Audit } from './audit.ts'
 import type { Pause } from './dispatch/pause.ts'
 import type { NodeExport } from './export/node-export.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
+import type { MemoryParts } from './memory/memory-parts.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
 import type { ShardsContext } from './ports.ts'
@@ -104,6 +105,8 @@ export interface BrokerContext extends ShardsContext {
   readonly lastTime: { micros: number }
   /** When the broker was made. Monotonic. */
   readonly startedAt: Ms
+  /** What holds the `used` bytes of memory, by default those of now. */
+  readonly memoryParts: (used?: number) => MemoryParts
   /** Closes `session` after the replies that it has got. */
   kill(session: Session, reason: string): void
   /** Lets `session` try its held command again. */

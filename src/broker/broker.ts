@@ -46,6 +46,7 @@ import { Router } from './dispatch/router.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
 import { JobService } from './jobs/job-service.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
+import { memoryParts } from './memory/memory-parts.ts'
 import { NoSlots } from './no-slots/no-slots.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { ChannelOwners } from './pubsub/channel-owners.ts'
@@ -177,11 +178,7 @@ export class Broker {
       commands: index.table,
       aclCommands: index.acl,
       errorCounts: new ErrorCounts(),
-      users,
-      logins,
-      throttle,
-      audit,
-      rights,
+      ...{ users, logins, throttle, audit, rights },
       userEditor: new UserEditor({ clock, store: ports.users, users, refresh: this.#refreshUsers }),
       aclLog,
       ...{ settings, meter: this.meter },
@@ -200,6 +197,7 @@ export class Broker {
       startedAt,
       shards: () => this.#shards(),
       ledShards: this.#ledShards,
+      memoryParts: memoryParts(ports, () => this.#shards()),
       queues: this.queues,
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
       wake: this.#wake,

@@ -15,7 +15,7 @@ import type { Tracer } from '../base/tracing.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
 import type { LuaPort } from '../machine/lua/port.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { ErrorReply, Reply } from '../machine/replies/reply.ts'
+import type { Reply } from '../machine/replies/reply.ts'
 import type { Calendar } from '../machine/stream/delivery/recurrence.ts'
 import type { BackupReader } from '../replica/backups/backup-reader.ts'
 import type { Pins } from '../replica/backups/pins.ts'
@@ -26,6 +26,7 @@ import type { LibraryEdits, LibraryTable } from '../topology/library-table.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import type { ChangeOutcome, UserEdits, UserTable } from '../topology/user-table.ts'
 import type { OperationsPort } from './admin/port.ts'
+import type { OomReplies } from './memory/oom-replies.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
 export type { ProducerMark }
@@ -192,8 +193,8 @@ export type BrokerPorts = {
    * @param shard the shard that they add to: all nodes with a replica count; null: this node counts
    */
   memoryFull(shard: ShardId | null): boolean
-  /** The OOM reply while `memoryFull`. Absent: that of Redis. */
-  memoryRefusal?(shard: ShardId | null): ErrorReply
+  /** Absent: OOM replies have only the words of Redis. */
+  readonly oomReplies?: OomReplies
   /** See `Intake`. Absent: memory is not checked for long commands. */
   readonly expectMemory?: (bytes: number) => boolean
   /** How fast commands may add data to `shard`. Absent, or Infinity: at any rate. */

@@ -11,6 +11,7 @@ import { META_SHARD, type NodeId, type ShardId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
+import { OomReplies } from '../broker/memory/oom-replies.ts'
 import { SmallNodes } from '../broker/memory/small-nodes.ts'
 import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
@@ -485,6 +486,7 @@ export class Node {
       isDiskFull: () => this.storage.full,
       pausedShards: () => shardsWhere(({ requests }) => requests.isPaused),
       warnings: {
+        'memory-full': () => [this.#memory.cause ?? []].flat(),
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
         applying: () => this.#slowApplies.sentences,
@@ -538,6 +540,17 @@ export class Node {
     })
   }
 
+  #makeOomReplies(): OomReplies {
+    const self = this.facts.id
+    return new OomReplies({
+      self,
+      fullNode: shard => (this.#memory.isFull(null) ? self : this.#memory.fullPeer(shard)),
+      ownCause: () => this.#memory.cause,
+      statusOf: node => this.#members.reports.statusOf(node),
+      smallness: node => this.#smallNodes.advice(node),
+    })
+  }
+
   #makeBroker(settings: RuntimeSettings): Broker {
     const { random, logger, metrics, process, shutdown, tracer = null } = this.#ports
     const self = this.#config.node.id
@@ -558,7 +571,7 @@ export class Node {
       shard: id => this.#replicas.shards.get(id),
       health: () => this.ready(),
       memoryFull: shard => this.#memory.isFull(shard),
-      memoryRefusal: shard => this.#smallNodes.refusal(shard),
+      oomReplies: this.#makeOomReplies(),
       expectMemory: bytes => this.#memory.expect(bytes),
       writeBytesPerMs: shard => this.extents.closers.bytesPerMs(shard),
       process,

@@ -139,6 +139,33 @@ test('rates, CPU and memory stand under their titles, in their units', needsChro
   }),
 )
 
+test('the overview shows what holds the memory, and the nearest limit', needsChromium, async () => {
+  const value = 'x'.repeat(2 ** 20)
+  await run('held', `XADD held DELAY 600000 * a ${value} b ${value}`)
+  await run('held', `RPUSH {held}list ${value} ${value} ${value}`)
+  await stage().visit('', async page => {
+    const first = async (title: string, ...columns: string[]) =>
+      (await cells(section(page, title), ...columns))[0]
+    await settles(() => first('Memory', 'Delayed jobs'), ['2 MiB'])
+    assert.match(String(await first('Memory', 'Other keys')), /^3(\.\d)? MiB$/)
+    const json = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
+    Object.assign(json.nodes?.[0]?.load ?? {}, {
+      nearestLimit: { name: 'resident', usedBytes: 220 * 2 ** 20, limitBytes: 230 * 2 ** 20 },
+      memoryParts: { entries: 1, pending: 2, delayed: 3, keys: 4, clients: 5, cache: 6, rest: 7 },
+    })
+    await page.route('**/v1/events', route => route.abort())
+    await page.route('**/v1/overview', route => route.fulfill({ json }))
+    await page.reload()
+    await settles(() => first('Nodes', 'Memory'), ['220 MiB of 230 MiB resident'])
+    const titles = ['Entries', 'Pending', 'Delayed jobs', 'Other keys', 'Clients', 'Cache', 'Rest']
+    assert.deepEqual(
+      await first('Memory', ...titles),
+      titles.map((_, i) => `${i + 1} B`),
+    )
+  })
+  await run('held', 'DEL held {held}:later {held}list')
+})
+
 test('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
   await fill('paged', 60)
   await stage().visit('streams/paged', async page => {

@@ -37,6 +37,21 @@ test('a full follower is spared by every leader', { timeout: 120_000 }, async ()
     assert.ok(Number(derived) > 0, 'there is a bound by default')
     await second.ask(['CONFIG', 'SET', 'maxmemory', '1'])
     await until(pushAll, /^OOM OOM OOM$/)
+    const cause = /'maxmemory'\..* The memory of n2 is full: it has reached its data limit/
+    const script = "return redis.call('RPUSH', KEYS[1], 'a')"
+    for (const key of keys)
+      for (const args of [
+        ['RPUSH', key, 'a'],
+        ['EVAL', script, '1', key],
+      ]) {
+        const { reply } = await client.perform({ args, key, expects: ['OOM'] })
+        assert.match(JSON.stringify(reply), cause)
+      }
+    assert.match(String(await second.ask(['INFO', 'memory'])), /oom_refusing:1\s+oom_limit:data/)
+    assert.match(
+      JSON.stringify(await second.ask(['SLOTCAST', 'HEALTH'])),
+      /n2: it has reached its data limit/,
+    )
     for (const key of keys) assert.equal(await ask(key, 'LPOP', key), show('a'))
     await second.ask(['CONFIG', 'SET', 'maxmemory', String(derived)])
     await until(pushAll, /^ok ok ok$/)

@@ -41,6 +41,22 @@ export const NodeLoad = z
     cpu: z.number().describe('In cores.'),
     memoryBytes: z.number(),
     memoryLimitBytes: z.number(),
+    nearestLimit: z
+      .object({ name: z.string(), usedBytes: Count, limitBytes: Count })
+      .nullish()
+      .describe('The limit that decides about `OOM`: `data`, `heap` or `resident`.'),
+    memoryParts: z
+      .object({
+        entries: Count,
+        pending: Count,
+        delayed: Count,
+        keys: Count,
+        clients: Count,
+        cache: Count,
+        rest: Count,
+      })
+      .nullish()
+      .describe('What holds `memoryBytes`. Nodes with an older build do not tell.'),
     diskFreeBytes: z.number(),
     diskUsedBytes: z.number(),
     extentBytes: Count.nullable().describe('The part of `diskUsedBytes` with old entries.'),

@@ -65,7 +65,7 @@ function sickNodes({ statuses }: ClusterView): ClusterProblem[] {
   return [...(statuses ?? [])]
     .sort(([a], [b]) => a - b)
     .flatMap(([, { problems }]) => problems)
-    .filter(({ kind }) => kind !== 'disk-full')
+    .filter(({ kind }) => kind !== 'disk-full' && kind !== 'memory-full')
     .map(({ text, cure }) => ({ text, advice: cure }))
 }
 

@@ -19,7 +19,11 @@ export const showHealth: Operate = operation => {
     problems: array(
       problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
     ),
-    notes: array([...backupNotes(operation.ports), ...notesOf(operation.map)].map(text)),
+    notes: array(
+      [...memoryNotes(operation), ...backupNotes(operation.ports), ...notesOf(operation.map)].map(
+        text,
+      ),
+    ),
   })
 }
 
@@ -56,6 +60,15 @@ function backupText({ hasHeard, ageMs }: Pins): string {
   return hasHeard
     ? `the newest backup is ${age} old`
     : `no backup was made in the ${age} since this node has started`
+}
+
+/** No problems, because the rolling restart that adds memory waits for a healthy cluster. */
+function memoryNotes({ map, cluster }: AdminOperation): readonly string[] {
+  if (map.epoch === 0) return []
+  return [...(cluster.view().statuses?.values() ?? [])]
+    .flatMap(({ problems }) => problems)
+    .filter(({ kind }) => kind === 'memory-full')
+    .map(({ text, cure }) => `${text}. ${cure}`)
 }
 
 function backupNotes({ backups }: BrokerPorts): readonly string[] {

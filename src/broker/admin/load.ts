@@ -126,7 +126,8 @@ function put(
   const [load, attempt, shard, number] = numbers as [number, number, number, number]
   const pieces = Array.from({ length: count }, (_, i) => argv.bytes(FIRST_PIECE + i))
   const grows = pieces.some(addsData)
-  if (grows && ports.memoryFull(shard) && !mayExceedMemory(ports)) return outOfMemory
+  if (grows && ports.memoryFull(shard) && !mayExceedMemory(ports))
+    return ports.oomReplies?.refusal(shard) ?? outOfMemory
   return atLeader(ports, session, position, shard, ({ replica }) => {
     const command = loadCommand({ kind: 'put', load, attempt, number, pieces })
     return replica.requests.propose(session, position, command, null, grows)

@@ -7,6 +7,8 @@ import type { Ms } from '../../base/types.ts'
 import type { ScriptTable } from '../../machine/scripts/script-table.ts'
 import { clusterNodeId } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { datasetBytes } from '../memory/memory-parts.ts'
+import { nearestLimit } from '../memory/nearest-limit.ts'
 import type { ShardsContext } from '../ports.ts'
 import { RECEIVED_CUTS, UNREAD_CUTS } from '../sessions/byte-budget.ts'
 import { type ClientsContext, clientBytes, isBlocked } from './client-line.ts'
@@ -27,6 +29,7 @@ export type InfoContext = ShardsContext &
     | 'users'
     | 'pubsub'
     | 'scripts'
+    | 'memoryParts'
   >
 
 export type InfoFields = readonly (readonly [string, string | number])[]
@@ -126,6 +129,9 @@ export function memory(context: InfoContext): InfoFields {
   const used = heap + buffers
   context.tally.peakMemoryBytes = Math.max(context.tally.peakMemoryBytes, used)
   const bound = context.settings.memoryBytesMax
+  const parts = context.memoryParts(used)
+  const dataset = datasetBytes(parts)
+  const nearest = nearestLimit(process, bound)
   return [
     ['used_memory', used],
     ['used_memory_human', human(used)],
@@ -134,9 +140,10 @@ export function memory(context: InfoContext): InfoFields {
     ['used_memory_peak', context.tally.peakMemoryBytes],
     ['used_memory_peak_human', human(context.tally.peakMemoryBytes)],
     ['used_memory_peak_perc', percent(used, context.tally.peakMemoryBytes)],
-    ['used_memory_overhead', heap],
-    ['used_memory_dataset', buffers],
-    ['used_memory_dataset_perc', percent(buffers, used)],
+    ['used_memory_overhead', used - dataset],
+    ['used_memory_dataset', dataset],
+    ['used_memory_dataset_perc', percent(dataset, used)],
+    ...Object.entries(parts).map(([part, bytes]) => [`used_memory_${part}`, bytes] as const),
     ['allocator_allocated', used],
     ['allocator_active', heapReserved + buffers],
     ['allocator_resident', resident],
@@ -147,6 +154,11 @@ export function memory(context: InfoContext): InfoFields {
     ['maxmemory', bound],
     ['maxmemory_human', human(bound)],
     ['maxmemory_policy', 'noeviction'],
+    ['oom_refusing', Number(context.ports.memoryFull(null))],
+    ['oom_limit', nearest.name],
+    ['oom_limit_bytes', nearest.limitBytes],
+    ['oom_used_bytes', nearest.usedBytes],
+    ['oom_used_perc', percent(nearest.usedBytes, nearest.limitBytes)],
     ['mem_fragmentation_ratio', (resident / Math.max(1, used)).toFixed(2)],
     ['mem_fragmentation_bytes', resident - used],
     ['mem_clients_normal', clientBytes(context)],

@@ -4,6 +4,8 @@ import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { OK, type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { usedBytes } from '../memory/memory-limit.ts'
+import { datasetBytes } from '../memory/memory-parts.ts'
+import { nearestLimit, shareOf } from '../memory/nearest-limit.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
@@ -11,7 +13,9 @@ import { CLIENTS_OF_FOLLOWERS_STAT } from '../redis-words.ts'
 import { type ClientsContext, clientBytes } from './client-line.ts'
 import { container } from './define.ts'
 
-type MemoryContext = ShardsContext & ClientsContext & Pick<BrokerContext, 'settings' | 'tally'>
+type MemoryContext = ShardsContext &
+  ClientsContext &
+  Pick<BrokerContext, 'settings' | 'tally' | 'memoryParts'>
 
 /** Below this, MEMORY DOCTOR reports nothing, as in Redis. */
 const SMALL_BYTES = 5 * 1024 * 1024
@@ -30,6 +34,8 @@ const stats: RunCommand<MemoryContext> = context => {
   context.tally.peakMemoryBytes = Math.max(context.tally.peakMemoryBytes, used)
   const keys = context.ledShards().reduce((sum, { machine }) => sum + machine.size, 0)
   const clients = clientBytes(context)
+  const dataset = datasetBytes(context.memoryParts(used))
+  const stored = context.shards().reduce((sum, { machine }) => sum + machine.size, 0)
   return record({
     'peak.allocated': context.tally.peakMemoryBytes,
     'total.allocated': used,
@@ -37,9 +43,9 @@ const stats: RunCommand<MemoryContext> = context => {
     [CLIENTS_OF_FOLLOWERS_STAT]: 0,
     'clients.normal': clients,
     'keys.count': keys,
-    'keys.bytes-per-key': keys === 0 ? 0 : Math.floor(buffers / keys),
-    'dataset.bytes': buffers,
-    'dataset.percentage': ratio((buffers * 100) / used),
+    'keys.bytes-per-key': stored === 0 ? 0 : Math.floor(dataset / stored),
+    'dataset.bytes': dataset,
+    'dataset.percentage': ratio((dataset * 100) / used),
     'peak.percentage': ratio((used * 100) / context.tally.peakMemoryBytes),
     'heap.used': heap,
     'heap.reserved': heapReserved,
@@ -58,10 +64,10 @@ const doctor: RunCommand<MemoryContext> = context => {
       text: "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be used in these conditions. Please, leave for your mission on Earth and fill it with some data. The new Sam and I will be back to our programming as soon as I finished rebooting.\n",
     }
   const found: string[] = []
-  const bound = context.settings.memoryBytesMax
-  if (bound > 0 && used > bound * 0.9)
+  const nearest = nearestLimit(context.ports.process, context.settings.memoryBytesMax)
+  if (shareOf(nearest) > 0.9)
     found.push(
-      ` * Close to the limit: ${used} of ${bound} bytes are used. At the limit, commands that add data are refused. Trim streams, or raise maxmemory.`,
+      ` * Close to the limit: ${nearest.usedBytes} of ${nearest.limitBytes} bytes are used (${nearest.name}). At the limit, commands that add data are refused. Trim streams, or raise maxmemory.`,
     )
   if (resident > used * LOOSE)
     found.push(

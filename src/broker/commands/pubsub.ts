@@ -9,7 +9,7 @@ import { limits } from '../../base/limits.ts'
 import { isError } from '../../machine/command.ts'
 import { keyAt, keysFrom } from '../../machine/commands/command-info.ts'
 import { matchingTooLong, readGlob } from '../../machine/glob.ts'
-import { channelTooLong, outOfMemory } from '../../machine/replies/refusals.ts'
+import { channelTooLong } from '../../machine/replies/refusals.ts'
 import {
   array,
   bulk,
@@ -23,6 +23,7 @@ import {
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { oomBecause } from '../memory/oom-replies.ts'
 import { NO_POSITION, type RunCommand } from '../node-command.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { bytesOf, type PubSubChannel, Subscriptions } from '../pubsub/subscriber.ts'
@@ -65,7 +66,8 @@ function subscribe(kind: NameKind): RunCommand<PubSubContext> {
     // Asked before, since one command may subscribe to gigabytes of patterns.
     let bytes = 0
     for (let i = 1; i < argv.count; i += 1) bytes += bytesOf(argv.latin1(i), kind === 'patterns')
-    if (!session.received.take(bytes)) return outOfMemory
+    if (!session.received.take(bytes))
+      return oomBecause('The subscriptions would exceed cluster.limits.received_bytes_max.')
     session.received.take(-bytes)
     const pushes: Reply[][] = []
     for (let i = 1; i < argv.count; i += 1) {

@@ -6,6 +6,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { FIRST_LEVEL, LEVELS, SCRIPTING_LEVEL } from '../../base/level.ts'
+import { inMiB } from '../../base/readable.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import type { CommandSpec } from '../../machine/command.ts'
 import { outOfMemory } from '../../machine/replies/refusals.ts'
@@ -15,6 +16,7 @@ import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
 import type { Rights } from '../acl/rights.ts'
 import type { Throttle } from '../acl/throttle.ts'
 import { GARBAGE_SHARE_MAX, usedBytes } from '../memory/memory-limit.ts'
+import { oomBecause } from '../memory/oom-replies.ts'
 import type { BrokerPorts } from '../ports.ts'
 import * as refusals from '../refusals.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
@@ -131,7 +133,7 @@ export class Gate {
    */
   memory(grows: boolean, shard: ShardId | null): ErrorReply | null {
     if (!grows || !this.#ports.memoryFull(shard)) return null
-    return this.#ports.memoryRefusal?.(shard) ?? outOfMemory
+    return this.#ports.oomReplies?.refusal(shard) ?? outOfMemory
   }
 
   /**
@@ -143,7 +145,9 @@ export class Gate {
   adds(session: Session, position: number, bytes: number): ErrorReply | null {
     if (!this.hasRoom(bytes)) {
       this.#collect()
-      return outOfMemory
+      return oomBecause(
+        `It may add ${inMiB(bytes, Math.ceil)}, which would take n${this.#ports.self} beyond its data limit (maxmemory) of ${inMiB(this.#settings.memoryBytesMax)}.`,
+      )
     }
     if (bytes > 0) session.adds(position, bytes)
     return null

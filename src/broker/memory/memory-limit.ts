@@ -3,16 +3,13 @@
 // The process' memory is read ten times a second, or a hundred times near the limit, and not for each command. The
 // engine's figure includes garbage. So before commands are refused, the garbage is collected, but for no more than a
 // fiftieth of the time, unless much was added.
-//
-// Three things can end a node: data beyond `maxmemory`, objects beyond the engine's heap, and a process beyond the
-// machine's memory. The last one counts only while there is much data, because freed memory is used again, even if the
-// process cannot return it.
 
 import type { Clock } from '../../base/clock.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import type { Ms } from '../../base/types.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { GarbageRoom } from './garbage-room.ts'
+import { HEAP_SHARE_MAX, type LimitUse, nearestLimit, shareOf } from './nearest-limit.ts'
 
 const CHECK_EVERY_MS: Ms = 100
 const NEAR_CHECK_EVERY_MS: Ms = 10
@@ -45,10 +42,6 @@ const FULL_SHARE = 1 + 3 / 16
 /** A restore goes on up to these parts of `maxmemory` and of the heap, so that it can bring back all of a full node. */
 const RESTORE_SHARE_MAX = 1 + 1 / 4
 const RESTORE_HEAP_SHARE_MAX = 0.9
-/** Part of the engine's heap that objects may use. */
-const HEAP_SHARE_MAX = 0.8
-/** Part of the node's memory that the process may use while more than half of `maxmemory` is in use. */
-const RESIDENT_SHARE_MAX = 0.9
 
 /** Bytes that count for `maxmemory`: objects and buffers, as `used_memory` reports them. */
 export function usedBytes(process: ProcessPort): number {
@@ -64,6 +57,8 @@ export class MemoryLimit {
   spareBytes = Number.POSITIVE_INFINITY
   readonly #garbageRoom = new GarbageRoom()
   #full = false
+  /** The limit that was exceeded at the last check; null: memory is not full. */
+  reached: LimitUse | null = null
   /** When the memory is checked next. */
   #checkAt: Ms = 0
   /** `maxmemory` as of the last check. */
@@ -168,6 +163,7 @@ export class MemoryLimit {
   }
 
   #become(full: boolean): void {
+    this.reached = full ? nearestLimit(this.#process, this.#bound) : null
     if (full === this.#full) return
     this.#full = full
     this.#changed(full)
@@ -217,11 +213,9 @@ export class MemoryLimit {
   /** @param times factor for the limits */
   #exceeds(times: number, heapShare: number = HEAP_SHARE_MAX * times): boolean {
     const { memoryBytesMax } = this.#settings
-    const { heapBytesMax, memoryBytes } = this.#process
-    const memory = this.#process.memory()
-    const { heap, buffers } = memory
-    const used = heap + buffers
-    if (used > memoryBytesMax * times || heap > heapBytesMax * heapShare) return true
-    return used > memoryBytesMax / 2 && memory.resident > memoryBytes * RESIDENT_SHARE_MAX
+    return (
+      shareOf(nearestLimit(this.#process, memoryBytesMax * times, heapShare, memoryBytesMax / 2)) >
+      1
+    )
   }
 }

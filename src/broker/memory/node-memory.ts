@@ -14,6 +14,7 @@ import { IdleCollection, type ShardReplicas } from './idle-collection.ts'
 import { keyReview, type ShardMachines } from './key-review.ts'
 import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
+import { nearestLimit, reachedText } from './nearest-limit.ts'
 
 const QUIET_MS: Ms = 60_000
 /** The mark after the node's info. Older versions ignore marked info, and later get it again without the mark. */
@@ -73,7 +74,10 @@ export class NodeMemory {
       // It changes often when data is removed as fast as it is added.
       if (full && clock.monotonic() >= quietUntil) {
         quietUntil = clock.monotonic() + QUIET_MS
-        logger.warn({}, 'memory is full: commands that add data are refused')
+        logger.warn(
+          { limit: nearestLimit(process, settings.memoryBytesMax) },
+          'memory is full: commands that add data are refused',
+        )
       }
       this.#send(full)
     })
@@ -119,9 +123,20 @@ export class NodeMemory {
 
   /** Whether a node that holds `shard` is full. Null: only this node is checked. */
   isFull(shard: ShardId | null): boolean {
-    if (this.#limit.full || shard === null || this.#fullPeers.size === 0) return this.#limit.full
+    return this.#limit.full || this.fullPeer(shard) !== null
+  }
+
+  /** Another node that holds `shard` and is full, or null. */
+  fullPeer(shard: ShardId | null): NodeId | null {
+    if (shard === null || this.#fullPeers.size === 0) return null
     const voters = this.#cluster.votersOf(shard)
-    return voters.some(node => this.#fullPeers.has(node) && this.#cluster.isUp(node))
+    return voters.find(node => this.#fullPeers.has(node) && this.#cluster.isUp(node)) ?? null
+  }
+
+  /** Which limit this node has reached, for OOM replies and `ctl health`. Null: it is not full. */
+  get cause(): string | null {
+    const { reached } = this.#limit
+    return reached === null ? null : reachedText(reached)
   }
 
   isPeerFull(peer: NodeId): boolean {

@@ -3,9 +3,7 @@
 import { CURES } from '../../base/node-status.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import { inMiB } from '../../base/readable.ts'
-import type { NodeId, ShardId } from '../../base/types.ts'
-import { outOfMemory } from '../../machine/replies/refusals.ts'
-import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import type { NodeId } from '../../base/types.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 
 export type SmallNodesPorts = {
@@ -27,18 +25,10 @@ export class SmallNodes {
     this.#ports = ports
   }
 
-  /** The reply to a command that finds the memory of `shard` full. It begins with the words of Redis. */
-  refusal(shard: ShardId | null): ErrorReply {
-    const { self, map } = this.#ports
-    const voters = shard === null ? [] : (map().shard(shard)?.voters ?? [])
-    for (const node of [self, ...voters]) {
-      const limits = this.#limitsIfSmall(node)
-      if (limits !== null)
-        return fail(
-          `${outOfMemory.text} The memory of n${node} is full: ${limits}. ${CURES['small-memory']}.`,
-        )
-    }
-    return outOfMemory
+  /** For OOM replies. Null unless `node` is full, and a larger one is not. */
+  advice(node: NodeId): string | null {
+    const limits = this.#limitsIfSmall(node)
+    return limits === null ? null : `It is too small: ${limits}. ${CURES['small-memory']}.`
   }
 
   /** Of this node. */

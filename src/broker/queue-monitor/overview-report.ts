@@ -1,6 +1,7 @@
 // SLOTCAST OVERVIEW: the totals of the cluster, and the load of each node.
 
 import { usedBytes } from '../memory/memory-limit.ts'
+import { nearestLimit } from '../memory/nearest-limit.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import type { Load } from './node-meter.ts'
 import { largest, type PartContext, type Report, sumOf } from './report.ts'
@@ -18,6 +19,8 @@ function* loadOf({ cpu, commandRate }: Load, partContext: PartContext): Sliced<N
     uptimeMs: ports.clock.monotonic() - startedAt,
     memoryBytes: usedBytes(ports.process),
     memoryLimitBytes: settings.memoryBytesMax,
+    nearestLimit: nearestLimit(ports.process, settings.memoryBytesMax),
+    memoryParts: context.memoryParts(),
     diskFreeBytes: ports.disk?.freeBytes ?? 0,
     diskUsedBytes: ports.disk?.usedBytes ?? 0,
     extentBytes: ports.metrics.read('extent_bytes'),

@@ -14,7 +14,7 @@ import type { ReportSlicer, Sliced } from './slices.ts'
 
 /** What a node needs to make its part of a report. */
 export type ReportContext = ShardsContext &
-  Pick<BrokerContext, 'queues' | 'settings' | 'sessions' | 'startedAt'>
+  Pick<BrokerContext, 'queues' | 'settings' | 'sessions' | 'startedAt' | 'memoryParts'>
 
 const NAME_BYTES_MAX = 4 * 1024 * 1024
 

@@ -141,6 +141,19 @@ const NODE_LOAD = recordOf({
   cpu: DECIMAL,
   memoryBytes: WHOLE,
   memoryLimitBytes: WHOLE,
+  /** Both are absent in the part of a node with an older build. */
+  nearestLimit: orNull(recordOf({ name: TEXT, usedBytes: WHOLE, limitBytes: WHOLE })),
+  memoryParts: orNull(
+    recordOf({
+      entries: WHOLE,
+      pending: WHOLE,
+      delayed: WHOLE,
+      keys: WHOLE,
+      clients: WHOLE,
+      cache: WHOLE,
+      rest: WHOLE,
+    }),
+  ),
   diskFreeBytes: WHOLE,
   diskUsedBytes: WHOLE,
   /** Absent in the part of a node with an older build. */

@@ -67,6 +67,8 @@ export interface SessionOwner {
   audited(session: Session, position: number, reply: Reply): void
   /** A command was answered with `reply`. */
   settled(session: Session, reply: Reply, isExec: boolean): void
+  /** `error` with its cause, if it is an OOM that lacks one. */
+  explained(error: ErrorReply, slot: number): ErrorReply
   /** The reply for a command that the replica failed with `why`. */
   failureReply(session: Session, position: number, why: FailureReason): Reply
   /** See `Requester.follows`. */
@@ -321,9 +323,11 @@ export class Session implements Requester<Reply>, Subscriber {
     this.watch = null
   }
 
-  answer(position: number, reply: Reply): void {
+  answer(position: number, given: Reply): void {
     this.#settleAddition(position)
     if (this.closed) return
+    const reply =
+      given.kind === 'error' ? this.#owner.explained(given, this.replies.slot(position)) : given
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
     this.tracker?.reads.get(position)?.answered(reply, (marks & READS) !== 0)

@@ -324,6 +324,12 @@ export class Sessions implements SessionOwner {
     this.#context.errorCounts.add(reply)
   }
 
+  explained(error: ErrorReply, slot: number): ErrorReply {
+    const { oomReplies } = this.#context.ports
+    if (oomReplies === undefined || !error.text.startsWith('OOM')) return error
+    return oomReplies.explained(error, this.#router.ownerOf(Math.max(0, slot)))
+  }
+
   failureReply(session: Session, position: number, why: FailureReason): Reply {
     switch (why) {
       case 'timeout': {

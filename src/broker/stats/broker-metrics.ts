@@ -4,12 +4,13 @@
 import type { BrokerContext } from '../broker-context.ts'
 import type { Gate } from '../dispatch/gate.ts'
 import { usedBytes } from '../memory/memory-limit.ts'
+import { nearestLimit, shareOf } from '../memory/nearest-limit.ts'
 import type { ShardsContext } from '../ports.ts'
 import { exposeQueues } from '../queue-monitor/queue-metrics.ts'
 import type { Sessions } from '../sessions/sessions.ts'
 
 type MetricsContext = ShardsContext &
-  Pick<BrokerContext, 'sessions' | 'tally' | 'settings' | 'queues'>
+  Pick<BrokerContext, 'sessions' | 'tally' | 'settings' | 'queues' | 'memoryParts'>
 
 export function exposeMetrics(context: MetricsContext, clients: Sessions, gate: Gate): void {
   const { ports, tally, sessions } = context
@@ -64,6 +65,17 @@ export function exposeMetrics(context: MetricsContext, clients: Sessions, gate: 
   gauge('memory_full', '1 while commands that add data are refused, because memory is full', () =>
     Number(ports.memoryFull(null)),
   )
+  gauge(
+    'memory_used_ratio',
+    'Use of the nearest limit: data, heap or resident memory. OOM begins above 1',
+    () => shareOf(nearestLimit(ports.process, context.settings.memoryBytesMax)),
+  )
+  ports.metrics.gauge({
+    name: 'memory_part_bytes',
+    help: 'What holds the used memory',
+    label: 'part',
+    read: () => new Map(Object.entries(context.memoryParts())),
+  })
   exposeQueues(context)
   gauge('broker_sessions', 'Clients that are connected', () => sessions.size)
   gauge('broker_in_flight', 'Commands without a reply', () => gate.inFlight)

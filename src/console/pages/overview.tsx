@@ -12,12 +12,11 @@ import { useQueues } from '../state/queues.ts'
 import { useStore } from '../state/store.ts'
 import { visible } from '../text/bytes.ts'
 import { count, counted, duration, percent, rate, sentence, size } from '../text/format.ts'
+import { MemoryMeter, MemoryParts } from './memory.tsx'
 import { NoQueues, QueueTable } from './queue-table.tsx'
 
 const GROUPS_SHOWN = 4
 const QUEUES_SHOWN = 5
-/** Memory that is fuller than this is marked. */
-const FULL_SHARE = 0.85
 
 export function OverviewPage({ session: { may } }: { session: Session }) {
   useTitle('Overview')
@@ -46,6 +45,7 @@ export function OverviewPage({ session: { may } }: { session: Session }) {
               {map && data.nodes.length > 1 && <SlotMap slots={ownersIn(map)} />}
             </Section>
           )}
+          {data.nodes && <MemoryParts nodes={data.nodes} />}
         </>
       )}
     </Loaded>
@@ -124,10 +124,9 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
         figure('Commands', ({ load }) => rate(load?.commandRate), minor),
         figure('Clients', ({ load }) => count(load?.clients), minor),
         figure('CPU', ({ load }) => percent(load?.cpu), { ...minor, hint: 'Of one core' }),
-        figure(
-          'Memory',
-          ({ load }) => load && <Memory used={load.memoryBytes} limit={load.memoryLimitBytes} />,
-        ),
+        figure('Memory', ({ load }) => load && <MemoryMeter of={load} />, {
+          hint: 'Of the nearest limit, at which writes get OOM',
+        }),
         figure('Disk used', ({ load }) => size(load?.diskUsedBytes), {
           ...minor,
           hint: 'Log, snapshots and extents',
@@ -142,18 +141,6 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
         figure('Uptime', ({ load }) => duration(load?.uptimeMs), minor),
       ]}
     />
-  )
-}
-
-function Memory({ used, limit }: { used: number; limit: number }) {
-  if (limit === 0) return <>{size(used)}</>
-  return (
-    <>
-      {size(used)} <span class="dim minor">of {size(limit)}</span>
-      <span class={used / limit > FULL_SHARE ? 'meter bad' : 'meter plain'}>
-        <i style={{ width: `${(100 * used) / limit}%` }} />
-      </span>
-    </>
   )
 }
 

@@ -60,6 +60,7 @@ const GROWTH_MAX = 8
 /** The room for keys that did not come may stay up to this part of the used bytes. */
 const UNUSED_MAX = 1 / 16
 
+const POINTER_BYTES = 8
 const NO_BYTES = Buffer.alloc(0)
 /** Holds the bytes of a page while they are rearranged. It grows to the largest page. */
 let scratch = NO_BYTES
@@ -92,6 +93,14 @@ export class KeyPage {
     this.#doubles = new Float64Array(places * DOUBLES)
     this.#words = new Int32Array(this.#doubles.buffer)
     this.#held = new Array<KeyRecord | SharedFields>(places).fill(null)
+  }
+
+  /** Its rows and packed keys, without the records of open ones. */
+  get memoryBytes(): number {
+    const expiries = (this.#expiries?.byteLength ?? 0) + (this.#heapPlaces?.byteLength ?? 0)
+    return (
+      this.#doubles.byteLength + this.#held.length * POINTER_BYTES + expiries + this.#bytes.length
+    )
   }
 
   #facts(place: number): number {

@@ -4,6 +4,8 @@ import { limits } from '../../base/limits.ts'
 import { fail, failAtLimit } from './reply.ts'
 
 export const outOfMemory = fail("OOM command not allowed when used memory > 'maxmemory'.")
+/** The same words for a script that finds memory full, so that the broker can tell it from a used-up reserve. */
+export const scriptOutOfMemory = fail(outOfMemory.text)
 export const diskFull = fail(
   'MISCONF The disk of this node is full. Commands that add data are refused; reads, acknowledgements and trims go on.',
 )

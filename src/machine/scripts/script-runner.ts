@@ -9,7 +9,7 @@ import { type CommandRunner, SPREAD } from '../command-runner.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
 import { FIRST_TRY_WORK } from '../lua/limits.ts'
 import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
-import { diskFull, outOfMemory } from '../replies/refusals.ts'
+import { diskFull, scriptOutOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
 import { AddedMemory } from './added-memory.ts'
@@ -272,7 +272,7 @@ export class ScriptRunner {
 /** The error for adding data, or null. */
 function fullOf(terms: number, flags: Flags): ErrorReply | null {
   if (flags?.has('allow-oom') === true || flags?.has('no-writes') === true) return null
-  if ((terms & TERMS.MEMORY_FULL) !== 0) return outOfMemory
+  if ((terms & TERMS.MEMORY_FULL) !== 0) return scriptOutOfMemory
   return (terms & TERMS.DISK_FULL) === 0 ? null : diskFull
 }
 

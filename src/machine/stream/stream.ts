@@ -399,7 +399,16 @@ export class Stream implements Value {
   memoryBytes(samples: number): number {
     let bytes = this.storedBytes > 0 ? this.#residentBytes() : this.#sampledBytes(samples)
     for (const [name, group] of this.groups) bytes += name.length + group.memoryBytes()
-    bytes += (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
+    return bytes + this.#ownBytes()
+  }
+
+  /** Like `memoryBytes`, from all blocks. */
+  memoryWithoutGroups(): number {
+    return this.#residentBytes() + this.#ownBytes()
+  }
+
+  #ownBytes(): number {
+    const bytes = (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
     return STREAM_OVERHEAD_BYTES + bytes + (this.idempotence?.memoryBytes() ?? 0)
   }
 

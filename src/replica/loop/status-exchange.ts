@@ -111,6 +111,8 @@ export class StatusExchange {
   setFacts(facts: Uint8Array): void {
     this.#facts = facts
     for (const peer of this.#up) this.#sendFacts(peer)
+    // The facts tell that memory is full, and the status tells why.
+    if (this.#up.size > 0) this.announceSoon()
   }
 
   #sendFacts(peer: NodeId): void {

@@ -7,7 +7,7 @@ import type {
   AdminServiceListFindingsResponse,
   AdminServiceListQueuesResponse,
 } from '../../../gen/slotcast/v1/admin_service.ts'
-import { Totals } from '../../../gen/slotcast/v1/queues.ts'
+import { type MemoryLimit, Totals } from '../../../gen/slotcast/v1/queues.ts'
 import { columns } from '../output/columns.ts'
 import { findingFacts, findingLine, groupsVerdict, missingNote } from '../output/findings.ts'
 import { printQueues, queueFacts } from '../output/print-queues.ts'
@@ -70,6 +70,13 @@ export function frameLines(frame: Frame, size: Size): string[] {
   return [...head, ...printQueues(queues, nameMax).split('\n')]
 }
 
+/** How near a node is to OOM: `41%`, or `97% heap` if not the data limit decides. */
+function fullText(limit: MemoryLimit | undefined): string {
+  if (limit === undefined || limit.limitBytes === 0n) return '-'
+  const { name, usedBytes, limitBytes } = limit
+  return `${(usedBytes * 100n) / limitBytes}%${name === 'data' ? '' : ` ${safeText(name)}`}`
+}
+
 function nodeLines({ nodes }: AdminServiceGetOverviewResponse, most: number): string[] {
   if (nodes.length === 0) return []
   const rows = nodes
@@ -78,6 +85,7 @@ function nodeLines({ nodes }: AdminServiceGetOverviewResponse, most: number): st
       safeText(node.node),
       `${Math.round(node.cpu * 100)}%`,
       bytesText(node.memoryBytes),
+      fullText(node.nearestLimit),
       bytesText(node.diskFreeBytes),
       `${node.clients}`,
       rateText(node.commandRate),
@@ -86,7 +94,7 @@ function nodeLines({ nodes }: AdminServiceGetOverviewResponse, most: number): st
       ageText(msOf(node.uptime)),
     ])
   const table = columns(
-    'NODE CPU> MEMORY> DISK-FREE> CLIENTS> CMD/S> IN/S> OUT/S> UP>'.split(' '),
+    'NODE CPU> MEMORY> FULL> DISK-FREE> CLIENTS> CMD/S> IN/S> OUT/S> UP>'.split(' '),
     rows,
   )
   const more = nodes.length - rows.length

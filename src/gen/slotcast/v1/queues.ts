@@ -199,6 +199,40 @@ export interface NodeLoad {
   deliveryRate: number;
   /** The size of its extents, the files with old entries of streams. */
   extentBytes: bigint;
+  /** The limit that decides about `OOM`; unset if the node runs an older build. */
+  nearestLimit:
+    | MemoryLimit
+    | undefined;
+  /** What holds `memory_bytes`; unset if the node runs an older build. */
+  memoryParts: MemoryParts | undefined;
+}
+
+/** One limit on the memory of a node. */
+export interface MemoryLimit {
+  /** The kind of limit: `data`, `heap` or `resident`. */
+  name: string;
+  /** The memory that counts toward it. */
+  usedBytes: bigint;
+  /** The limit; 0 means none. */
+  limitBytes: bigint;
+}
+
+/** What holds the memory of a node, in estimated bytes. */
+export interface MemoryParts {
+  /** Streams, without their entries on disk. */
+  entries: bigint;
+  /** Groups, with their consumers and pending entries. */
+  pending: bigint;
+  /** Delayed and recurring entries. */
+  delayed: bigint;
+  /** All other keys. */
+  keys: bigint;
+  /** Commands and replies that the node keeps for clients. */
+  clients: bigint;
+  /** Entries that were read from disk. */
+  cache: bigint;
+  /** The program, its buffers, and garbage. */
+  rest: bigint;
 }
 
 /** One figure over time. */
@@ -1495,6 +1529,8 @@ function createBaseNodeLoad(): NodeLoad {
     writeRate: 0,
     deliveryRate: 0,
     extentBytes: 0n,
+    nearestLimit: undefined,
+    memoryParts: undefined,
   };
 }
 
@@ -1556,6 +1592,12 @@ export const NodeLoad: MessageFns<NodeLoad> = {
         throw new globalThis.Error("value provided for field message.extentBytes of type uint64 too large");
       }
       writer.uint32(104).uint64(message.extentBytes);
+    }
+    if (message.nearestLimit !== undefined) {
+      MemoryLimit.encode(message.nearestLimit, writer.uint32(114).fork()).join();
+    }
+    if (message.memoryParts !== undefined) {
+      MemoryParts.encode(message.memoryParts, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -1677,6 +1719,22 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             message.extentBytes = reader.uint64() as bigint;
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.nearestLimit = MemoryLimit.decode(reader, reader.uint32());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.memoryParts = MemoryParts.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1736,6 +1794,16 @@ export const NodeLoad: MessageFns<NodeLoad> = {
         : isSet(object.extent_bytes)
         ? BigInt(object.extent_bytes)
         : 0n,
+      nearestLimit: isSet(object.nearestLimit)
+        ? MemoryLimit.fromJSON(object.nearestLimit)
+        : isSet(object.nearest_limit)
+        ? MemoryLimit.fromJSON(object.nearest_limit)
+        : undefined,
+      memoryParts: isSet(object.memoryParts)
+        ? MemoryParts.fromJSON(object.memoryParts)
+        : isSet(object.memory_parts)
+        ? MemoryParts.fromJSON(object.memory_parts)
+        : undefined,
     };
   },
 
@@ -1780,6 +1848,12 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     if (message.extentBytes !== 0n) {
       obj.extentBytes = message.extentBytes.toString();
     }
+    if (message.nearestLimit !== undefined) {
+      obj.nearestLimit = MemoryLimit.toJSON(message.nearestLimit);
+    }
+    if (message.memoryParts !== undefined) {
+      obj.memoryParts = MemoryParts.toJSON(message.memoryParts);
+    }
     return obj;
   },
 
@@ -1813,6 +1887,315 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     message.extentBytes = (object.extentBytes !== undefined && object.extentBytes !== null)
       ? BigInt(object.extentBytes)
       : 0n;
+    message.nearestLimit = (object.nearestLimit !== undefined && object.nearestLimit !== null)
+      ? MemoryLimit.fromPartial(object.nearestLimit)
+      : undefined;
+    message.memoryParts = (object.memoryParts !== undefined && object.memoryParts !== null)
+      ? MemoryParts.fromPartial(object.memoryParts)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMemoryLimit(): MemoryLimit {
+  return { name: "", usedBytes: 0n, limitBytes: 0n };
+}
+
+export const MemoryLimit: MessageFns<MemoryLimit> = {
+  encode(message: MemoryLimit, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.usedBytes !== 0n) {
+      if (BigInt.asUintN(64, message.usedBytes) !== message.usedBytes) {
+        throw new globalThis.Error("value provided for field message.usedBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.usedBytes);
+    }
+    if (message.limitBytes !== 0n) {
+      if (BigInt.asUintN(64, message.limitBytes) !== message.limitBytes) {
+        throw new globalThis.Error("value provided for field message.limitBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.limitBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemoryLimit {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemoryLimit();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.usedBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.limitBytes = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemoryLimit {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      usedBytes: isSet(object.usedBytes)
+        ? BigInt(object.usedBytes)
+        : isSet(object.used_bytes)
+        ? BigInt(object.used_bytes)
+        : 0n,
+      limitBytes: isSet(object.limitBytes)
+        ? BigInt(object.limitBytes)
+        : isSet(object.limit_bytes)
+        ? BigInt(object.limit_bytes)
+        : 0n,
+    };
+  },
+
+  toJSON(message: MemoryLimit): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.usedBytes !== 0n) {
+      obj.usedBytes = message.usedBytes.toString();
+    }
+    if (message.limitBytes !== 0n) {
+      obj.limitBytes = message.limitBytes.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemoryLimit>): MemoryLimit {
+    return MemoryLimit.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemoryLimit>): MemoryLimit {
+    const message = createBaseMemoryLimit();
+    message.name = object.name ?? "";
+    message.usedBytes = (object.usedBytes !== undefined && object.usedBytes !== null) ? BigInt(object.usedBytes) : 0n;
+    message.limitBytes = (object.limitBytes !== undefined && object.limitBytes !== null)
+      ? BigInt(object.limitBytes)
+      : 0n;
+    return message;
+  },
+};
+
+function createBaseMemoryParts(): MemoryParts {
+  return { entries: 0n, pending: 0n, delayed: 0n, keys: 0n, clients: 0n, cache: 0n, rest: 0n };
+}
+
+export const MemoryParts: MessageFns<MemoryParts> = {
+  encode(message: MemoryParts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.entries !== 0n) {
+      if (BigInt.asUintN(64, message.entries) !== message.entries) {
+        throw new globalThis.Error("value provided for field message.entries of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.entries);
+    }
+    if (message.pending !== 0n) {
+      if (BigInt.asUintN(64, message.pending) !== message.pending) {
+        throw new globalThis.Error("value provided for field message.pending of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.pending);
+    }
+    if (message.delayed !== 0n) {
+      if (BigInt.asUintN(64, message.delayed) !== message.delayed) {
+        throw new globalThis.Error("value provided for field message.delayed of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.delayed);
+    }
+    if (message.keys !== 0n) {
+      if (BigInt.asUintN(64, message.keys) !== message.keys) {
+        throw new globalThis.Error("value provided for field message.keys of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.keys);
+    }
+    if (message.clients !== 0n) {
+      if (BigInt.asUintN(64, message.clients) !== message.clients) {
+        throw new globalThis.Error("value provided for field message.clients of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.clients);
+    }
+    if (message.cache !== 0n) {
+      if (BigInt.asUintN(64, message.cache) !== message.cache) {
+        throw new globalThis.Error("value provided for field message.cache of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.cache);
+    }
+    if (message.rest !== 0n) {
+      if (BigInt.asUintN(64, message.rest) !== message.rest) {
+        throw new globalThis.Error("value provided for field message.rest of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.rest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemoryParts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemoryParts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.entries = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.pending = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.delayed = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.keys = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.clients = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.cache = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.rest = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemoryParts {
+    return {
+      entries: isSet(object.entries) ? BigInt(object.entries) : 0n,
+      pending: isSet(object.pending) ? BigInt(object.pending) : 0n,
+      delayed: isSet(object.delayed) ? BigInt(object.delayed) : 0n,
+      keys: isSet(object.keys) ? BigInt(object.keys) : 0n,
+      clients: isSet(object.clients) ? BigInt(object.clients) : 0n,
+      cache: isSet(object.cache) ? BigInt(object.cache) : 0n,
+      rest: isSet(object.rest) ? BigInt(object.rest) : 0n,
+    };
+  },
+
+  toJSON(message: MemoryParts): unknown {
+    const obj: any = {};
+    if (message.entries !== 0n) {
+      obj.entries = message.entries.toString();
+    }
+    if (message.pending !== 0n) {
+      obj.pending = message.pending.toString();
+    }
+    if (message.delayed !== 0n) {
+      obj.delayed = message.delayed.toString();
+    }
+    if (message.keys !== 0n) {
+      obj.keys = message.keys.toString();
+    }
+    if (message.clients !== 0n) {
+      obj.clients = message.clients.toString();
+    }
+    if (message.cache !== 0n) {
+      obj.cache = message.cache.toString();
+    }
+    if (message.rest !== 0n) {
+      obj.rest = message.rest.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemoryParts>): MemoryParts {
+    return MemoryParts.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemoryParts>): MemoryParts {
+    const message = createBaseMemoryParts();
+    message.entries = (object.entries !== undefined && object.entries !== null) ? BigInt(object.entries) : 0n;
+    message.pending = (object.pending !== undefined && object.pending !== null) ? BigInt(object.pending) : 0n;
+    message.delayed = (object.delayed !== undefined && object.delayed !== null) ? BigInt(object.delayed) : 0n;
+    message.keys = (object.keys !== undefined && object.keys !== null) ? BigInt(object.keys) : 0n;
+    message.clients = (object.clients !== undefined && object.clients !== null) ? BigInt(object.clients) : 0n;
+    message.cache = (object.cache !== undefined && object.cache !== null) ? BigInt(object.cache) : 0n;
+    message.rest = (object.rest !== undefined && object.rest !== null) ? BigInt(object.rest) : 0n;
     return message;
   },
 };

@@ -79,10 +79,19 @@ function totalsOf({ oldestPendingMs, ...totals }: reports.Totals): messages.Tota
   }
 }
 
-function loadOf({ uptimeMs, ...load }: reports.NodeLoad): messages.NodeLoad {
+function loadOf({
+  uptimeMs,
+  nearestLimit: limit,
+  memoryParts: parts,
+  ...load
+}: reports.NodeLoad): messages.NodeLoad {
   return {
     ...load,
     ...counts(load, 'memoryBytes', 'memoryLimitBytes', 'diskFreeBytes', 'diskUsedBytes', 'clients'),
+    nearestLimit: limit ? { ...limit, ...counts(limit, 'usedBytes', 'limitBytes') } : undefined,
+    memoryParts: parts
+      ? counts(parts, 'entries', 'pending', 'delayed', 'keys', 'clients', 'cache', 'rest')
+      : undefined,
     extentBytes: BigInt(load.extentBytes ?? 0),
     uptime: timeOf(uptimeMs),
   }
