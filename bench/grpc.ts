@@ -22,6 +22,7 @@ import { Faults } from '../src/base/faults.ts'
 import { LEVELS } from '../src/base/level.ts'
 import { Metrics } from '../src/base/metrics.ts'
 import { ByteBudget } from '../src/broker/sessions/byte-budget.ts'
+import { Intake } from '../src/broker/sessions/intake.ts'
 import { OUTPUT_LIMITS } from '../src/broker/sessions/output-limits.ts'
 import type { SessionClient as BrokerClient } from '../src/broker/sessions/session-client.ts'
 import { SessionRequest } from '../src/gen/slotcast/v1/command_service.ts'
@@ -30,6 +31,7 @@ import { ONE, type Reply } from '../src/machine/replies/reply.ts'
 import type { BrokerPort } from '../src/server/broker-port.ts'
 import { GrpcServer } from '../src/server/grpc/server.ts'
 import { systemClock } from '../src/system/ports.ts'
+import { idleProcess } from '../test/support/idle-process.ts'
 import { quiet } from '../test/support/logger.ts'
 import { openAccess } from '../test/support/open-access.ts'
 
@@ -58,6 +60,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   #tags: number[] = []
   #sequence = 0
   readonly received = new ByteBudget('too much was sent', Number.POSITIVE_INFINITY)
+  readonly intake = new Intake({ clock: systemClock, process: idleProcess }, { memoryBytesMax: 0 })
   readonly settings = { outputLimits: OUTPUT_LIMITS, unreadMax: Number.POSITIVE_INFINITY }
   readonly faults = new Faults({ clock: systemClock, logger: quiet, metrics: new Metrics() })
   readonly #view = {

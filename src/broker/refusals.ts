@@ -55,6 +55,7 @@ export const followerLags = fail('TRYAGAIN This follower lags behind its leader,
 export const waitAtFollower = fail('ERR WAIT cannot be used with replica instances.')
 export const hasNoSlots = fail('ERR This cluster has no slots: its one shard has all keys')
 export const overloaded = fail('TRYAGAIN Too many commands are in flight, try again')
+export const crowded = fail('TRYAGAIN Too many requests wait for memory on this node, try again')
 export const slotIsMoving = fail('TRYAGAIN The slot is moving to another shard, try again')
 export const closedBefore = fail('TRYAGAIN The session was closed before the command began')
 export const inDoubt = fail(

@@ -131,16 +131,21 @@ export class MessageReader {
    * or there is a refusal.
    */
   next(): Buffer | null {
+    const message = this.nextLength() < 0 ? null : this.#take(this.#length)
+    if (message !== null) this.#length = -1
+    return message
+  }
+
+  /** The length of the next message, before it gets memory. -1: it needs more bytes, or there is a refusal. */
+  nextLength(): number {
     if (this.#length < 0) {
       const prefix = this.#take(PREFIX_BYTES)
-      if (prefix === null) return null
+      if (prefix === null) return -1
       this.#flag = prefix[0] as number
       this.#length = prefix.readUInt32BE(1)
       this.refusal = this.#refusal()
     }
-    const message = this.refusal === null ? this.#take(this.#length) : null
-    if (message !== null) this.#length = -1
-    return message
+    return this.refusal === null ? this.#length : -1
   }
 
   /** The next `length` bytes, or null while some are missing. */

@@ -16,6 +16,7 @@ import type { JobService } from '../broker/jobs/job-service.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { ProducerMark } from '../broker/ports.ts'
 import type { ByteBudget } from '../broker/sessions/byte-budget.ts'
+import type { Intake } from '../broker/sessions/intake.ts'
 import type { OutputLimits } from '../broker/sessions/output-limits.ts'
 import type { SessionClient } from '../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../broker/sessions/session-options.ts'
@@ -56,6 +57,8 @@ export type AccessPort = Pick<
 export interface BrokerPort<S = unknown> {
   /** Bytes received from clients that the node still keeps. */
   readonly received: ByteBudget
+  /** Decides when a message may be read. */
+  readonly intake: Intake
   /** Logs and counts exceptions in the work for one client. */
   readonly faults: Faults
   /** `unreadMax`: bytes that all clients may leave unread. */

@@ -118,7 +118,7 @@ export class Dispatcher {
     } catch (error) {
       reply = session.fault(error)
       // The transaction now lacks this command.
-      if (session.transaction !== null) session.transaction.dirty = true
+      if (session.transaction !== null) session.transaction.abort()
     }
     if (reply === null) return
     if (reply.kind === 'error') {
@@ -212,7 +212,7 @@ export class Dispatcher {
 
   #barred(request: Request, barred: ErrorReply): Reply {
     const { transaction } = request.session
-    if (transaction !== null) transaction.dirty = true
+    if (transaction !== null) transaction.abort()
     return this.#redirect(request) ?? barred
   }
 
@@ -225,7 +225,7 @@ export class Dispatcher {
       session.dropTransaction()
       return refusals.abortedBy(denied)
     }
-    if (session.transaction !== null) session.transaction.dirty = true
+    if (session.transaction !== null) session.transaction.abort()
     return denied
   }
 
@@ -247,7 +247,7 @@ export class Dispatcher {
       session.dropTransaction()
       return refusals.abortedBy(error)
     }
-    if (session.transaction !== null) session.transaction.dirty = true
+    if (session.transaction !== null) session.transaction.abort()
     // A flood of them costs as much as one of commands.
     const { hasQuotas } = session.account
     return (hasQuotas ? this.#gate.throttle.refuse(session, argv, false) : null) ?? error

@@ -136,6 +136,19 @@ export class Gate {
     return this.#ports.oomReplies?.refusal(shard) ?? outOfMemory
   }
 
+  /** Like `memory`, between MULTI and EXEC. A large transaction takes memory itself, whatever its commands do. */
+  queuing(
+    { command, argv }: Request,
+    { memoryBytes }: { readonly memoryBytes: number },
+  ): ErrorReply | null {
+    const bytes = memoryBytes + argv.end - argv.start
+    return this.memory(
+      command.grows ||
+        (this.#ports.memoryFull(null) && bytes > UNCHECKED_BYTES && !this.hasRoom(bytes)),
+      null,
+    )
+  }
+
   /**
    * Checks a command that adds much more memory than it has bytes: a copy or a transaction. Gigabytes of them could be
    * in flight before the memory in use is measured again.

@@ -93,9 +93,10 @@ export class FollowerDispatcher {
       if (!transaction.isForwarded) return HERE
       refusal = command.noMulti ? refusals.notInsideMulti : notInPipeline(command)
       if (transaction.isFull(argv.end - argv.start)) refusal = refusals.transactionTooLarge
+      refusal ??= this.#gate.queuing(request, transaction)
     }
     if (refusal !== null) {
-      transaction.dirty = true
+      transaction.abort()
       return refusal
     }
     transaction.add({ ...command, writes: !onlyReads(command) }, argv, NO_KEYS)

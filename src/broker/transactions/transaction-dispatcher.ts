@@ -87,7 +87,7 @@ export class TransactionDispatcher {
     else if (transaction.judgedFor !== user) transaction.judgedFor = null
     const refusal = this.#queue(request, transaction)
     if (refusal === null) return QUEUED
-    transaction.dirty = true
+    transaction.abort()
     return refusal
   }
 
@@ -106,7 +106,7 @@ export class TransactionDispatcher {
       (wrong === null && nodeCommand === null ? this.#gate.tooNew(request) : null)
     if (misrouted !== null) return misrouted
     // Redis refuses every command here. We let those that free memory pass.
-    const full = this.#gate.memory(command.grows, null)
+    const full = this.#gate.queuing(request, transaction)
     if (full !== null) return full
     // EXEC answers wrong arguments. The parser runs here too, so that a bug in it does not strike
     // every replica when the transaction is applied.

@@ -108,8 +108,17 @@ export class Transaction {
     )
   }
 
+  /** A command was refused. EXEC will run none, so their bytes are freed. */
+  abort(): void {
+    this.dirty = true
+    this.#bytes = Buffer.alloc(0)
+    this.#used = 0
+  }
+
   /** Queues a command for the shard. Its bytes are copied. */
   add({ spec, writes, grows }: ShardCommand, argv: Argv, slot: number): void {
+    this.steps.push({ spec, runHere: null })
+    if (this.dirty) return
     const length = argv.end - argv.start
     this.#reserve(length + DATABASE_MARK_BYTES)
     this.#used = writeDatabaseMark(this.#bytes, this.#used, argv.database)
@@ -121,7 +130,6 @@ export class Transaction {
     if (isEval(spec)) this.hasScripts = true
     if (isFcall(spec)) this.needsLibraries = true
     if (!this.searches && isSearching(spec, argv)) this.searches = true
-    this.steps.push({ spec, runHere: null })
   }
 
   /** Queues a command that the node answers itself. It keeps `argv`. */

@@ -2,6 +2,7 @@
 //
 // The call counts the memory of what its client has sent and its handler has not finished with
 // (broker/sessions/byte-budget.ts). Once the handler has ended the call, it also counts what the client has not read.
+// A message is read only with a permit (broker/sessions/intake.ts).
 
 import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
@@ -13,7 +14,9 @@ import type { Faults } from '../../base/faults.ts'
 import type { ListenerName } from '../../base/listener.ts'
 import { traceparentOf } from '../../base/tracing.ts'
 import type { Account } from '../../broker/acl/account.ts'
+import { crowded } from '../../broker/refusals.ts'
 import type { BudgetShare } from '../../broker/sessions/byte-budget.ts'
+import { type Intake, type Permit, SHORT_COMMAND_BYTES } from '../../broker/sessions/intake.ts'
 import {
   type GrpcFailure,
   MessageReader,
@@ -23,6 +26,7 @@ import {
 import { internalError } from '../../machine/replies/reply.ts'
 import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
 import { refuse } from '../grpc-connections.ts'
+import { MessagePermit } from '../message-permit.ts'
 import { TooManyParts } from './field-limit.ts'
 import { inflate } from './inflate.ts'
 import { inPieces } from './pieces.ts'
@@ -41,6 +45,9 @@ const CALL_BYTES = 8 * 1024
 /** Headers that this call, a late refusal of its login, or Node.js keeps. Each may have nearly 64 KiB. */
 const KEPT_HEADERS = [':authority', ':scheme', 'grpc-encoding', 'authorization']
 
+/** Deflate makes a message at most about so many times smaller. */
+const INFLATION_MAX = 1024
+
 const ENCODINGS = 'identity,deflate,gzip'
 const ANSWER = {
   ':status': 200,
@@ -56,6 +63,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 /** The part of a method in the generated code that a call needs. */
 export type ServerMethod<Q, A> = {
   readonly path: string
+  readonly requestStream?: boolean
   requestDeserialize(bytes: Buffer): Q
   responseSerialize(answer: A): Buffer
 }
@@ -67,6 +75,8 @@ export type CallClient = {
   /** For the options of the broker's sessions. */
   readonly certificateUser: string | null
   readonly share: Pick<BudgetShare, 'take'>
+  /** Absent: messages need no permit. */
+  readonly intake?: Intake
   readonly messageBytesMax: number
   readonly faults: Pick<Faults, 'survive'>
   /** Paces large output. Null: it is written at once. */
@@ -98,6 +108,12 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   readonly #ownBytes: number
   readonly #reader: MessageReader
   readonly #deadline: NodeJS.Timeout | undefined
+  /** For the message that is being read. Null: none has needed one. */
+  #permit: MessagePermit | null = null
+  /** Of the last message that was handed on, until the next one begins or the call ends. */
+  #lastPermit: Permit | null = null
+  /** Its messages free memory, so they are read before those of others. */
+  isUrgent = false
   #isPaused = false
   #isInflating = false
   /** An inflated message that was not handed on yet. */
@@ -229,6 +245,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   end(refusal?: GrpcFailure, isCounted = false): void {
     if (this.#isEnded || this.isOver) return
     this.#isEnded = true
+    this.#endPermits()
     clearTimeout(this.#deadline)
     const stream = this.#stream
     if (refusal !== undefined && !stream.headersSent) refuse(stream, refusal, ENCODINGS)
@@ -265,12 +282,52 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     if (!this.#isInflating && this.#inflated === null) this.#keptBytes = 0
     if (!this.#isPaused) return
     this.#isPaused = false
-    this.#read()
-    if (!this.#isStill) this.#stream.resume()
+    this.#readOn()
+  }
+
+  /** The permit of the last message, if it has one. The handler releases it. */
+  takePermit(): Permit | null {
+    const permit = this.#lastPermit
+    this.#lastPermit = null
+    return permit
+  }
+
+  /** The handler keeps nothing of the last message. */
+  releasePermit(): void {
+    const permit = this.takePermit()
+    if (permit !== null) this.#client.intake?.release(permit)
+  }
+
+  #endPermits(): void {
+    this.#permit?.close()
+    this.releasePermit()
+  }
+
+  /** Whether a message of `length` may be read now. If not, HTTP/2 holds the client back, or the call is refused. */
+  #mayRead(length: number): boolean {
+    const { intake, messageBytesMax } = this.#client
+    const bytes = this.#reader.isCompressed
+      ? Math.min(length * INFLATION_MAX, messageBytesMax)
+      : length
+    this.releasePermit()
+    // Without a login nobody may make others wait.
+    if (bytes < SHORT_COMMAND_BYTES || this.#account === null || intake === undefined) return true
+    this.#permit ??= new MessagePermit(intake, () => this.#readOn())
+    if (this.#permit.allows(bytes, this.isUrgent)) return true
+    // The end of a stream would leave its earlier messages in doubt.
+    if (this.#method.requestStream || !intake.isCrowded) this.#stream.pause()
+    else this.#giveUp(statusOf(crowded, null))
+    return false
   }
 
   get #isStill(): boolean {
-    return this.#isPaused || this.#isInflating || this.#isEnded || this.isOver
+    const isWaiting = this.#permit?.isWaiting === true
+    return this.#isPaused || this.#isInflating || isWaiting || this.#isEnded || this.isOver
+  }
+
+  #readOn(): void {
+    this.#read()
+    if (!this.#isStill) this.#stream.resume()
   }
 
   /** Hands on the messages that are there, until the call is paused. */
@@ -285,7 +342,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
         this.#receive(inflated)
         continue
       }
-      const message = reader.next()
+      const length = reader.nextLength()
+      const message = length >= 0 && this.#mayRead(length) ? reader.next() : null
       if (message === null) break
       this.#keptBytes += message.length
       if (reader.isCompressed) this.#inflate(message)
@@ -300,6 +358,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   }
 
   #receive(bytes: Buffer): void {
+    this.#lastPermit = this.#permit?.arrived(bytes.length) ?? null
     let message: Q
     try {
       message = this.#method.requestDeserialize(bytes)
@@ -329,8 +388,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
       if (refusal === null) this.#inflated = inflated
       else this.#giveUp(refusal)
       // The call may have been paused meanwhile. Then the message waits for `resume`.
-      this.#read()
-      if (!this.#isStill) this.#stream.resume()
+      this.#readOn()
     })
   }
 
@@ -351,6 +409,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   #close(): void {
     if (this.isOver) return
     this.isOver = true
+    this.#endPermits()
     clearTimeout(this.#deadline)
     this.#stream.resume()
     this.#emitSafely('close')
@@ -373,7 +432,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     const read = this.#keptBytes > 0 ? READ_BYTES : 0
     const waiting = this.#isPaused || this.#isInflating ? WINDOW_BYTES + read : 0
     const held = this.#reader.heldBytes + this.#keptBytes + this.#unreadBytes
-    const bytes = this.#ownBytes + held + waiting
+    const ahead = this.#permit?.isWaiting ? Math.min(this.#reader.nextLength(), WINDOW_BYTES) : 0
+    const bytes = this.#ownBytes + held + waiting + ahead
     const more = bytes - this.#countedBytes
     this.#countedBytes = bytes
     return more === 0 || this.#client.share.take(more)

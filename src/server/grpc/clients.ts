@@ -139,7 +139,7 @@ export class Clients {
   #enter(socket: Socket, end: () => void, liveness: ClientLiveness | null): Client | null {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
-    const { received, faults } = this.#broker
+    const { received, intake, faults } = this.#broker
     const share = received.open(reason => {
       logger.warn({ address, door: 'grpc', reason }, 'client cut off')
       end()
@@ -147,7 +147,7 @@ export class Clients {
     const { messageBytesMax } = limits
     const certificateUser = tls?.userOf(socket) ?? null
     const client = {
-      ...{ address, certificateUser, share, messageBytesMax, faults, end, liveness },
+      ...{ address, certificateUser, share, intake, messageBytesMax, faults, end, liveness },
       listener: listenerOf(socket, this.#options.listeners),
       lateLogins: 0,
     }

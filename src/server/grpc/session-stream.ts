@@ -15,6 +15,7 @@ import type { ArgvBuilder } from './argv-builder.ts'
 import type { ServerCall } from './call.ts'
 import type { ClientStream, StreamTools } from './client-stream.ts'
 import { failureOf } from './failure.ts'
+import { FramePermits } from './frame-permits.ts'
 import { lengthGuess, writeReply } from './reply-writer.ts'
 import { SessionReader } from './session-reader.ts'
 
@@ -39,6 +40,7 @@ export class SessionStream implements SessionClient, ClientStream {
   readonly #session: unknown
   readonly #reader: SessionReader
   readonly #frame: ProtobufWriter
+  readonly #permits: FramePermits
   /** Calls that are not answered yet. */
   #unanswered = 0
   /** The broker takes no more commands for now. */
@@ -61,6 +63,7 @@ export class SessionStream implements SessionClient, ClientStream {
     this.#call = call
     this.#tools = tools
     this.#reader = new SessionReader(tools.args)
+    this.#permits = new FramePermits(tools.broker.intake)
     this.#frame = new ProtobufWriter()
     const { address, listener, account, certificateUser, database } = call
     const client = { address, listener, localAddress, account, certificateUser, database }
@@ -77,6 +80,7 @@ export class SessionStream implements SessionClient, ClientStream {
   answer(tag: number, reply: Reply): void {
     if (this.#ended) return
     this.#unanswered -= 1
+    this.#permits.answered(tag)
     this.#write(tag, reply)
   }
 
@@ -123,6 +127,7 @@ export class SessionStream implements SessionClient, ClientStream {
 
   #receive(frame: Buffer): void {
     if (this.#ended || this.#closing) return
+    this.#permits.begin(this.#call.takePermit())
     this.#reader.begin(frame)
     this.#read()
   }
@@ -137,6 +142,7 @@ export class SessionStream implements SessionClient, ClientStream {
         left -= 1
         if (left === 0) this.#rest()
         this.#unanswered += 1
+        this.#permits.runs(reader.tag, args.argv.end - args.argv.start)
         const fault = reader.fault ?? sessionFault(args)
         if (fault !== null) this.answer(reader.tag, fail(`ERR ${fault}`))
         else if (!broker.execute(this.#session, args.argv, reader.tag, reader.producer)) {
@@ -148,6 +154,7 @@ export class SessionStream implements SessionClient, ClientStream {
       this.fail(codes.INVALID_ARGUMENT, `malformed SessionRequest: ${fault.message}`)
       return
     }
+    if (!reader.hasMore) this.#permits.end()
     // Immediate answers, such as redirects, need not wait for the end of the turn.
     this.flush()
     this.#applyBackpressure()
@@ -238,6 +245,7 @@ export class SessionStream implements SessionClient, ClientStream {
   #leave(): void {
     if (this.#ended) return
     this.#ended = true
+    this.#permits.close()
     this.#tools.broker.disconnect(this.#session)
   }
 }

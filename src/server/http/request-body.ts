@@ -1,8 +1,10 @@
 // Reads the JSON bodies of requests, within limits.
 
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { limits } from '../../base/limits.ts'
-import type { ByteBudget } from '../../broker/sessions/byte-budget.ts'
+import { SHORT_COMMAND_BYTES } from '../../broker/sessions/intake.ts'
+import type { BrokerPort } from '../broker-port.ts'
+import { MessagePermit } from '../message-permit.ts'
 import { jsonExcess } from './json-bounds.ts'
 
 /** Why a body is not accepted: it is too large, or not JSON. */
@@ -17,28 +19,49 @@ export class BodyFault {
 const NOT_JSON = new BodyFault('the body is not JSON')
 export const NO_BODY = new BodyFault('the body is empty, and so not JSON')
 
-/** Reads a whole body. `done` gets its JSON value, or a BodyFault. If the client leaves, it is not called. */
+/** As text and as its parsed value, a body takes more memory than a command of its size. */
+const JSON_WEIGHT = 2
+
+export type Exchange = { readonly request: IncomingMessage; readonly response: ServerResponse }
+export type BodyRoom = Pick<BrokerPort, 'received' | 'intake'>
+
+/**
+ * Reads a whole body, with a permit that lasts until the response (broker/sessions/intake.ts).
+ * `done` gets its JSON value, or a BodyFault. If the client leaves, it is not called.
+ */
 export function readBody(
-  request: IncomingMessage,
-  received: ByteBudget,
+  { request, response }: Exchange,
+  { received, intake }: BodyRoom,
   done: (body: unknown) => void,
   bytesMax: number = limits.commandBytesMax,
 ): void {
   const share = received.open(() => request.destroy())
   request.once('close', () => share.close())
+  const permit = new MessagePermit(intake, () => request.resume())
+  response.once('close', () => permit.close())
+  const announced = Number(request.headers['content-length'] ?? 0)
   const parts: Buffer[] = []
   let length = 0
+  /** @returns whether the body is kept */
+  const admit = (): boolean => {
+    const bytes = Math.max(announced, length)
+    if (bytes > bytesMax) return false
+    if (bytes >= SHORT_COMMAND_BYTES && !permit.allows(bytes * JSON_WEIGHT)) request.pause()
+    return true
+  }
   request.on('data', (part: Buffer) => {
     length += part.length
-    if (length <= bytesMax && share.take(part.length)) parts.push(part)
+    if (admit() && share.take(part.length)) parts.push(part)
   })
   request.on('end', () => {
     if (length > bytesMax) {
       done(new BodyFault(`the body is over ${bytesMax} bytes`))
       return
     }
-    done(parsed(Buffer.concat(parts)))
+    intake.arrived(length)
+    done(parsed(Buffer.concat(parts.splice(0))))
   })
+  admit()
 }
 
 function parsed(json: Buffer): unknown {

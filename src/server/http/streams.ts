@@ -55,7 +55,7 @@ export class StreamRoutes {
       this.#events(incoming, match)
       return
     }
-    readBody(request, this.#broker.received, body =>
+    readBody(incoming, this.#broker, body =>
       guarded(this.#broker.faults, response, () =>
         match.id === 'appendEntry'
           ? this.#append(incoming, match, body)

@@ -10,6 +10,7 @@ import { TLSSocket } from 'node:tls'
 import type { ListenerName } from '../../base/listener.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
+import { SHORT_COMMAND_BYTES } from '../../broker/sessions/intake.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/sessions/output-limits.ts'
 import type { Session } from '../../broker/sessions/session.ts'
 import type { SessionClient } from '../../broker/sessions/session-client.ts'
@@ -63,6 +64,8 @@ const LINGER_MS = 1_000
 
 /** Bytes given to the socket at once if much waits. */
 const WRITTEN_AT_ONCE_BYTES = 1024 * 1024
+/** Part of `maxmemory`. With so many bytes of commands under way, the node is busy. */
+const BUSY_SHARE = 1 / 128
 const NOTHING = Buffer.alloc(0)
 
 const now = (): number => performance.now()
@@ -132,6 +135,7 @@ export class RespConnection implements SessionClient {
     this.#decoder = new Decoder(this.#session.received, isStranger)
     this.#permits = new Permits(server.broker.intake, () => {
       if (!this.#paused && !this.#isOutputFull) this.#try(() => this.#drain())
+      if (this.#inputEnded) this.#markDirty()
     })
     socket.setNoDelay(true)
     socket.on('data', chunk => this.#try(() => this.#onData(chunk)))
@@ -391,11 +395,22 @@ export class RespConnection implements SessionClient {
     this.#writingSince = 0
     if (!this.#decoder.feed(chunk)) return
     const { pending } = this.#decoder
-    if (!this.#paused && !this.#isOutputFull) this.#drain()
-    else if (pending > this.#server.limits.inputPauseBytes) {
+    if (!this.#paused && !this.#isOutputFull) {
+      if (pending < SHORT_COMMAND_BYTES || this.#mayRun(pending)) this.#drain()
+      else this.#socket.pause()
+    } else if (pending > this.#server.limits.inputPauseBytes) {
       // A client may send all its commands before it reads a reply.
       if (!this.#isOutputFull || pending > this.#server.broker.received.free) this.#limitInput()
     }
+  }
+
+  /** Short commands need a permit only when many clients send them at once. */
+  #mayRun(bytes: number): boolean {
+    const { received, settings } = this.#server.broker
+    return (
+      received.bytes < settings.memoryBytesMax * BUSY_SHARE ||
+      this.#permits.allowChunk(this.#tag, bytes)
+    )
   }
 
   /**
@@ -430,7 +445,7 @@ export class RespConnection implements SessionClient {
         return
       }
       if (found === MORE) {
-        if (!this.#permits.allow(this.#tag, decoder.awaited)) {
+        if (!this.#permits.allow(this.#tag, decoder.awaited, this.#session.transaction)) {
           decoder.shrink()
           this.#socket.pause()
         } else if (this.#socket.isPaused()) this.#socket.resume()
@@ -465,7 +480,8 @@ export class RespConnection implements SessionClient {
   /** Whether all commands are answered. */
   #isDone(): boolean {
     const { waitsForOthers, queuedCount } = this.#session
-    return waitsForOthers || (queuedCount === 0 && !this.#paused && !this.#isOutputFull)
+    const isHeld = this.#paused || this.#isOutputFull || this.#permits.isWaiting
+    return waitsForOthers || (queuedCount === 0 && !isHeld)
   }
 
   /** Everything is written: ends the socket, and destroys it if the other side does not end too. */

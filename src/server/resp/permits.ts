@@ -1,10 +1,15 @@
 // The permits of one connection to read long commands (broker/sessions/intake.ts). Each lasts until its command is
-// answered.
+// answered. That of a transaction grows with it, and lasts until EXEC is answered.
 
 import { type Intake, LONG_COMMAND_BYTES, type Permit } from '../../broker/sessions/intake.ts'
 
 /** Shorter commands, such as reads and acks, need no permit however many they are. */
 const COUNTED_BYTES_MIN = 256
+
+/** Stands for the tag of an EXEC that has not come yet. */
+const OPEN = Number.POSITIVE_INFINITY
+
+type Queued = { readonly bytes: number }
 
 export class Permits {
   readonly #intake: Intake
@@ -15,6 +20,8 @@ export class Permits {
   #answered = -1
   /** Bytes of the commands that have run without a permit since the last `allow`. */
   #ranBytes = 0
+  /** The session's transaction at the last `allow`. */
+  #transaction: Queued | null = null
   readonly #take: (permit: Permit) => void
 
   /** @param resume called when a command that had to wait may be read */
@@ -34,11 +41,29 @@ export class Permits {
     else this.#intake.arrived(bytes)
   }
 
+  get isWaiting(): boolean {
+    return this.#asking >= 0
+  }
+
+  /** Whether `bytes` that have just come may run, from the command with `tag` on. */
+  allowChunk(tag: number, bytes: number): boolean {
+    if (this.isWaiting) return false
+    return this.#transaction !== null || this.#request(tag, Math.min(bytes, LONG_COMMAND_BYTES - 1))
+  }
+
   /** Whether more may be read. The next command has `tag`, and at least `bytes`. */
-  allow(tag: number, bytes: number): boolean {
+  allow(tag: number, bytes: number, transaction: Queued | null): boolean {
     const ranBytes = this.#ranBytes
     this.#ranBytes = 0
-    if (this.#asking >= 0) return false
+    if (this.isWaiting) return false
+    if (transaction !== this.#transaction) {
+      this.#transaction = transaction
+      const ended = this.#held.at(-1)?.tag === OPEN ? this.#held.pop() : undefined
+      if (ended !== undefined) this.#hold(tag - 1, ended.permit)
+    }
+    const isOpen = this.#held.at(-1)?.tag === OPEN
+    if (transaction !== null && (isOpen || transaction.bytes + bytes >= LONG_COMMAND_BYTES))
+      return this.#request(OPEN, transaction.bytes + bytes)
     if (bytes >= LONG_COMMAND_BYTES) return this.#request(tag, bytes)
     return ranBytes < LONG_COMMAND_BYTES || this.#request(tag - 1, ranBytes)
   }

@@ -39,6 +39,7 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
   ) {
     this.#call = call
     this.#broker = broker
+    call.isUrgent = true
     const { address, listener, account, certificateUser, database } = call
     const client = { address, listener, localAddress, account, certificateUser, database }
     this.#session = broker.connect(this, { server: 'grpc', ordered: false, ...client })
@@ -101,6 +102,7 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
   }
 
   #count(): void {
+    if (this.#work?.outcomeBytes === 0) this.#call.releasePermit()
     if (!this.#isEnded)
       this.#broker.setUnreadBytes(this.#session, this.#unreadBytes + (this.#work?.memoryBytes ?? 0))
   }

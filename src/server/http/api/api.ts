@@ -93,7 +93,7 @@ export class Api {
     demandRights(commands, match.id, match.params.get('key'))
     const params = paramsOf(operation, match)
     const query = queryOf(operation, match)
-    const body = await bodyOf(operation, request, this.#broker.received)
+    const body = await bodyOf(operation, incoming, this.#broker)
     if (match.id === 'watchCluster') {
       this.#events.add(incoming)
       return

@@ -1,10 +1,8 @@
 // Checks the path, the query and the body of a request against the schemas of its operation.
 
-import type { IncomingMessage } from 'node:http'
 import * as z from 'zod'
 import type { Operation } from '../../../api/operations.ts'
-import type { ByteBudget } from '../../../broker/sessions/byte-budget.ts'
-import { BodyFault, NO_BODY, readBody } from '../request-body.ts'
+import { BodyFault, type BodyRoom, type Exchange, NO_BODY, readBody } from '../request-body.ts'
 import type { Match } from '../router.ts'
 import { HttpFault } from './faults.ts'
 import { bytesOf } from './replies.ts'
@@ -25,15 +23,16 @@ export function queryOf({ query }: Operation, match: Match): unknown {
 /** An empty body counts as `{}`. Rejects with HttpFault. */
 export async function bodyOf(
   { body }: Operation,
-  request: IncomingMessage,
-  received: ByteBudget,
+  exchange: Exchange,
+  room: BodyRoom,
 ): Promise<unknown> {
+  const { request } = exchange
   if (body === undefined) {
     request.resume()
     return undefined
   }
   const json = await new Promise(resolve => {
-    readBody(request, received, resolve, BODY_BYTES_MAX)
+    readBody(exchange, room, resolve, BODY_BYTES_MAX)
     request.once('close', () => resolve(new BodyFault('the body is incomplete')))
   })
   if (json instanceof BodyFault && json !== NO_BODY) throw new HttpFault(400, json.text)

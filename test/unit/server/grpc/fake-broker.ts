@@ -5,11 +5,14 @@ import type { Argv } from '../../../../src/base/argv.ts'
 import { LEVELS } from '../../../../src/base/level.ts'
 import type { ProducerMark } from '../../../../src/broker/ports.ts'
 import { ByteBudget } from '../../../../src/broker/sessions/byte-budget.ts'
+import { Intake } from '../../../../src/broker/sessions/intake.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from '../../../../src/broker/sessions/output-limits.ts'
 import type { SessionClient } from '../../../../src/broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../../src/broker/sessions/session-options.ts'
 import { NULL_ARRAY, type Reply } from '../../../../src/machine/replies/reply.ts'
 import type { BrokerPort, MapView } from '../../../../src/server/broker-port.ts'
+import { systemClock } from '../../../../src/system/ports.ts'
+import { idleProcess } from '../../../support/idle-process.ts'
 import { openAccess } from '../../../support/open-access.ts'
 import { strictFaults } from '../../../support/strict-faults.ts'
 
@@ -47,6 +50,7 @@ export class FakeBroker implements BrokerPort<FakeSession> {
   #due: (() => void)[] = []
   #turning = false
   readonly received = new ByteBudget('too much was sent', Number.POSITIVE_INFINITY)
+  readonly intake = new Intake({ clock: systemClock, process: idleProcess }, { memoryBytesMax: 0 })
   readonly faults = strictFaults
   readonly self = { id: 1, mode: 'cluster' } as const
   readonly access = openAccess

@@ -38,6 +38,10 @@ class FakeCall extends EventEmitter {
     this.isCut = true
   }
 
+  takePermit(): null {
+    return null
+  }
+
   pause(): void {
     this.paused = true
   }
