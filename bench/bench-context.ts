@@ -1,6 +1,7 @@
 // What a phase is given: how long to measure, where, and whom to tell.
 
 import { join } from 'node:path'
+import type { BacklogPlan } from './backlogs-plan.ts'
 import { Cluster, type Leader } from './cluster.ts'
 import type { Contender, Driven, Plan } from './contender.ts'
 import type { FlowsPlan } from './flows/plan.ts'
@@ -19,6 +20,7 @@ export type Context = {
   readonly entries: number
   readonly flows: FlowsPlan
   readonly history: HistoryPlan
+  readonly backlogs: BacklogPlan
   readonly scale: ScalePlan
   /** Only to see that it runs. */
   readonly isQuick: boolean

@@ -34,7 +34,11 @@ async function whenCalm(read: () => Promise<number>): Promise<number> {
   }
 }
 
-async function until(what: string, ms: number, holds: () => Promise<boolean>): Promise<void> {
+export async function until(
+  what: string,
+  ms: number,
+  holds: () => Promise<boolean>,
+): Promise<void> {
   // A node that is starting refuses connections.
   for (const end = performance.now() + ms; !(await holds().catch(() => false)); ) {
     if (performance.now() > end) throw new Error(`waited in vain until ${what}`)
@@ -59,7 +63,7 @@ export async function restart(cluster: LocalCluster, key: string, length: number
 }
 
 /** The values of a metric, by their labels. */
-async function series(
+export async function series(
   cluster: LocalCluster,
   node: number,
   name: string,

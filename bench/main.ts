@@ -7,10 +7,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
+import { BACKLOG_STEPS, SHAPES } from './backlogs-plan.ts'
 import type { Context } from './bench-context.ts'
-import { PERCENT_MIN } from './cpu-quota.ts'
+import { PERCENT_MIN } from './cgroup.ts'
 import { FLOW_PEERS, FLOWS } from './flows/plan.ts'
 import { HISTORY_PARTS } from './history-plan.ts'
+import { backlogsPhase } from './phase-backlogs.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { bullmqPhase } from './phase-bullmq.ts'
@@ -59,6 +61,8 @@ const FLOWS_WARM_UP_SECONDS = 40
 const FLOW_NAMES = Object.keys(FLOWS)
 const HISTORY_GIB = 10
 const QUICK_HISTORY_GIB = 0.05
+const BACKLOG_ROWS = Object.keys(SHAPES)
+const QUICK_BACKLOGS = { rows: ['2000', 'delayed'], share: 0.01 }
 const SCALE = { sizes: [3, 6, 12], warmUpSeconds: 5 }
 const QUICK_SCALE = { sizes: [3, 6], warmUpSeconds: 0.5 }
 
@@ -76,6 +80,11 @@ type Flags = {
   historyGib?: number
   historyValueBytes: number
   historyWithout: readonly string[]
+  backlogsRows: readonly string[]
+  backlogsSteps: readonly string[]
+  backlogsRate: number
+  backlogsValueBytes: number
+  backlogsShare?: number
   scaleNodes?: readonly number[]
   scaleRows: readonly string[]
   scalePercent: number
@@ -118,6 +127,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   migrate: migratePhase,
   backup: backupPhase,
   history: historyPhase,
+  backlogs: backlogsPhase,
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
@@ -181,6 +191,11 @@ function flagsOf(): Flags {
       namesOf(HISTORY_PARTS),
       [],
     )
+    .option('--backlogs-rows <list>', `of ${BACKLOG_ROWS.join(', ')}`, namesOf(BACKLOG_ROWS), [])
+    .option('--backlogs-steps <list>', `of ${BACKLOG_STEPS.join(', ')}`, namesOf(BACKLOG_STEPS), [])
+    .option('--backlogs-rate <n>', 'MiB a second; 0: unpaced', whole(0, 1024), 4)
+    .option('--backlogs-value-bytes <n>', 'of each value', whole(16, 1024 * 1024), 10 * 1024)
+    .option('--backlogs-share <n>', 'the part of the entries to write (default: 1)', positive)
     .option('--scale-nodes <list>', `sizes of the clusters (default: ${SCALE.sizes})`, text =>
       text.split(',').map(whole(3, 64)),
     )
@@ -214,6 +229,7 @@ async function main(): Promise<void> {
   const wanted = new Set(flags.only.length === 0 ? NAMES : flags.only)
   const plan = flags.quick === true ? QUICK : PLAN
   const scale = flags.quick === true ? QUICK_SCALE : SCALE
+  const backlogs = flags.quick === true ? QUICK_BACKLOGS : { rows: BACKLOG_ROWS, share: 1 }
   const rows: Row[] = []
   const context: Context = {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
@@ -224,6 +240,15 @@ async function main(): Promise<void> {
       gib: flags.historyGib ?? (flags.quick === true ? QUICK_HISTORY_GIB : HISTORY_GIB),
       valueBytes: flags.historyValueBytes,
       parts: HISTORY_PARTS.filter(part => !flags.historyWithout.includes(part)),
+    },
+    backlogs: {
+      rows: flags.backlogsRows.length === 0 ? backlogs.rows : flags.backlogsRows,
+      steps: BACKLOG_STEPS.filter(
+        step => flags.backlogsSteps.length === 0 || flags.backlogsSteps.includes(step),
+      ),
+      mibPerSecond: flags.backlogsRate,
+      valueBytes: flags.backlogsValueBytes,
+      share: flags.backlogsShare ?? backlogs.share,
     },
     scale: {
       sizes: flags.scaleNodes ?? scale.sizes,

@@ -5,8 +5,8 @@ import { cpus } from 'node:os'
 import { PARTITIONS_MAX } from '../src/base/partitions.ts'
 import { LocalCluster } from '../test/chaos/cluster.ts'
 import type { Context } from './bench-context.ts'
+import { Cgroup, cpuLimit } from './cgroup.ts'
 import { AS_STARTED } from './cluster.ts'
-import { CpuQuota } from './cpu-quota.ts'
 import { cpuMs, pause } from './processes.ts'
 import { hasRedis } from './redis.ts'
 import { withRedisCluster } from './redis-cluster.ts'
@@ -59,7 +59,7 @@ const minus = (after: readonly number[], before: readonly number[]): number[] =>
   after.map((value, i) => value - (before[i] ?? 0))
 
 export async function scalePhase(context: Context): Promise<void> {
-  const obstacle = CpuQuota.obstacle()
+  const obstacle = Cgroup.obstacle(cpuLimit(context.scale.percent))
   if (obstacle !== null) return context.say(`skipped: cannot set a CPU quota: ${obstacle}`)
   const { rows, sizes } = context.scale
   for (const row of rows) {
@@ -157,10 +157,10 @@ async function idle(context: Context, pids: readonly number[]): Promise<Result> 
 }
 
 async function throttled(context: Context, nodes: Nodes, load: Load): Promise<Result> {
-  const quotas: CpuQuota[] = []
+  const quotas: Cgroup[] = []
   try {
     await pause(nodes.warmUpSeconds * 1_000)
-    for (const pids of nodes.pids) quotas.push(new CpuQuota(pids, context.scale.percent))
+    for (const pids of nodes.pids) quotas.push(new Cgroup(pids, cpuLimit(context.scale.percent)))
     await nodes.awaitHome?.()
     return await measure(context, nodes, load)
   } finally {

@@ -66,12 +66,15 @@ export type ClusterOptions = {
   readonly tls?: TlsPaths | null
   /** The links between the founders lead through `switchboard`. */
   readonly hasSwitchboard?: boolean
+  /** Runs as soon as a node has a new process. */
+  readonly started?: (node: number, pid: number) => void
 }
 
 export class LocalNode {
   readonly number: number
   readonly dataDir: string
   readonly logPath: string
+  started: ClusterOptions['started']
   readonly #files: readonly string[]
   readonly #flags: readonly string[]
   readonly #crashed: (error: Error) => void
@@ -126,6 +129,7 @@ export class LocalNode {
     closeSync(log)
     onUnexpectedExit(child, this.#crashed)
     this.#child = child
+    this.started?.(this.number, this.pid)
     this.#ended = new Promise(resolve => {
       child.once('exit', (code, signal) => {
         if (this.#child === child) this.#child = null
@@ -231,6 +235,7 @@ export class LocalCluster {
       [...ENGINE_FLAGS, ...flags, ...heap],
       this.#crash.reject,
     )
+    added.started = this.#options.started
     this.nodes.push(added)
     return added
   }
