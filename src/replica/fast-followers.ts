@@ -12,6 +12,9 @@ import type { Raft } from '../raft/raft.ts'
 /** How long a follower is not spare after a read. Its reads would have to wait for the delayed entries. */
 const READER_MS: Ms = 10_000
 
+/** What waits for a follower: commits, reads of its own, or nothing. */
+export type Pace = 'fast' | 'reader' | 'spare'
+
 export class FastFollowers {
   readonly #raft: Pick<Raft, 'id' | 'conf' | 'matchOf'>
   readonly #clock: Pick<Clock, 'monotonic'>
@@ -26,6 +29,11 @@ export class FastFollowers {
   constructor(raft: Pick<Raft, 'id' | 'conf' | 'matchOf'>, clock: Pick<Clock, 'monotonic'>) {
     this.#raft = raft
     this.#clock = clock
+  }
+
+  paceOf(follower: ReplicaId): Pace {
+    if (this.isSpare(follower)) return 'spare'
+    return this.#reads(follower) ? 'reader' : 'fast'
   }
 
   /** Whether `follower` keeps up and serves no reads, and enough faster ones keep up. */

@@ -531,7 +531,7 @@ export class Replica<R> {
 
   #send(message: Message): void {
     const { type, context, to } = message
-    if (type === 'append') this.#host.send(this.shard, message, this.#fastFollowers.isSpare(to))
+    if (type === 'append') this.#host.send(this.shard, message, this.#fastFollowers.paceOf(to))
     else if (type === 'snapshot') this.#host.sendSnapshot(this.shard, message)
     else if (type === 'timeout-now') this.#host.send(this.shard, this.takeover.explain(message))
     else if (type === 'heartbeat' && context === null && this.raft.hasAll(to))

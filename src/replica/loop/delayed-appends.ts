@@ -3,15 +3,18 @@
 // They are those to a spare follower (fast-followers.ts), and those without entries, which tell the commit index only.
 // Joining them saves messages, their answers, and writes. The outbox's next envelope to the peer takes them along.
 
-import type { Clock } from '../../base/clock.ts'
-import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { type Index, META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
 import { payloadBytes } from '../../raft/entry-size.ts'
 import type { Entry, Message } from '../../raft/message.ts'
+import type { Pace } from '../fast-followers.ts'
 
-/** While nothing else is sent, followers apply that much later. */
+/** While entries are rare, and for a follower that serves reads. */
 const DELAY_MS: Ms = 2
-/** The delay while entries keep coming. A commit may wait that long when a fast follower stalls. */
-const BUSY_DELAY_MS: Ms = 10
+/** The delay while entries come at shorter intervals than this. */
+const BUSY_DELAY_MS: Ms = 25
+/** An entry that is not committed after so long leaves, because a fast follower may have stalled. */
+const OVERDUE_MS: Ms = 10
 /** A larger append is not delayed, since that would save little more. */
 const DELAYED_BYTES_MAX = 256 * 1024
 export const DELAYED_ENTRIES_MAX = 16
@@ -24,17 +27,25 @@ type Ports = {
   flush(): void
 }
 
-type Append = { readonly shard: ShardId; message: Message }
+type Append = {
+  readonly shard: ShardId
+  message: Message
+  /** Monotonic, like all times here. */
+  dueAt: Ms
+  /** It leaves at `overdueAt` if this entry is not committed by then. */
+  awaited: Index
+  overdueAt: Ms
+}
 
 export class DelayedAppends {
   readonly #ports: Ports
   /** At most one for each shard. */
   #appends: Append[] = []
-  /** When the oldest of them is due. Monotonic. */
-  #dueAt: Ms = 0
-  #isTimed = false
-  /** Entries have joined an append since `#dueAt` was set. */
-  #isBusy = false
+  #timer: Timer | null = null
+  #wakesAt: Ms = Infinity
+  /** When the last two appends with entries came. */
+  #lastAt: Ms = -Infinity
+  #beforeLastAt: Ms = -Infinity
 
   constructor(ports: Ports) {
     this.#ports = ports
@@ -51,20 +62,33 @@ export class DelayedAppends {
     return appends
   }
 
-  /** Delays `append` or sends it, in either case after the one before. @param isSpare no commit waits for it */
-  add(shard: ShardId, append: Message, isSpare: boolean): void {
+  /** Delays `append` or sends it, in either case after the one before. */
+  add(shard: ShardId, append: Message, pace: Pace): void {
     // Each step of a move waits until other nodes have applied the map, so its entries are no load and never wait.
     const isData = shard !== META_SHARD
+    const now = this.#ports.clock.monotonic()
+    if (isData && append.entries.length > 0) {
+      this.#beforeLastAt = this.#lastAt
+      this.#lastAt = now
+    }
     const before = this.#appends.find(each => each.shard === shard)
-    if (isData && append.entries.length > 0 && before !== undefined) this.#isBusy = true
     const message = before === undefined ? append : this.#join(before, append)
-    if (message.entries.length > 0 && !(isData && isSpare && isSmall(message.entries))) {
+    const { entries, index, commit } = message
+    if (entries.length > 0 && !(isData && pace === 'spare' && isSmall(entries))) {
       if (before !== undefined) this.#appends = this.#appends.filter(each => each !== before)
       this.#ports.send(shard, message)
-    } else if (before === undefined) {
-      if (this.isEmpty) this.#begin()
-      this.#appends.push({ shard, message })
-    } else before.message = message
+      return
+    }
+    const isBusy = isData && pace !== 'reader' && now - this.#beforeLastAt < BUSY_DELAY_MS
+    const dueAt = now + (isBusy ? BUSY_DELAY_MS : DELAY_MS)
+    const delayed = before ?? { shard, message, dueAt, awaited: 0, overdueAt: Infinity }
+    if (before === undefined) this.#appends.push(delayed)
+    delayed.message = message
+    if (commit >= delayed.awaited) {
+      delayed.awaited = entries.length > 0 ? index + entries.length : 0
+      delayed.overdueAt = commit < delayed.awaited ? now + OVERDUE_MS : Infinity
+    }
+    this.#wakeBy(leavesAt(delayed), now)
   }
 
   #join({ shard, message: before }: Append, append: Message): Message {
@@ -76,25 +100,26 @@ export class DelayedAppends {
     return append
   }
 
-  #begin(): void {
-    const delay = this.#isBusy ? BUSY_DELAY_MS : DELAY_MS
-    this.#isBusy = false
-    this.#dueAt = this.#ports.clock.monotonic() + delay
-    if (!this.#isTimed) this.#wake(delay)
+  #wakeBy(at: Ms, now: Ms): void {
+    if (at >= this.#wakesAt) return
+    this.#timer?.cancel()
+    this.#wakesAt = at
+    this.#timer = this.#ports.clock.after(Math.max(0, Math.round(at - now)), this.#onTimer)
   }
 
-  #wake(delay: Ms): void {
-    const { clock, flush } = this.#ports
-    this.#isTimed = true
-    clock.after(delay, () => {
-      this.#isTimed = false
-      if (this.isEmpty) return
-      // The timer may have been set for appends that have left.
-      const left = this.#dueAt - clock.monotonic()
-      if (left >= 1) this.#wake(left)
-      else flush()
-    })
+  readonly #onTimer = (): void => {
+    this.#timer = null
+    this.#wakesAt = Infinity
+    // The timer may have been set for appends that have left.
+    const at = this.#appends.reduce((first, each) => Math.min(first, leavesAt(each)), Infinity)
+    const now = this.#ports.clock.monotonic()
+    if (at - now >= 1) this.#wakeBy(at, now)
+    else this.#ports.flush()
   }
+}
+
+function leavesAt({ dueAt, overdueAt }: Append): Ms {
+  return Math.min(dueAt, overdueAt)
 }
 
 /** Whether `append` begins where `before` ends, in the log of one leader. */

@@ -6,6 +6,7 @@ import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Damage } from '../../storage/shard-state.ts'
 import type { ShardWrite } from '../../storage/storage.ts'
+import type { Pace } from '../fast-followers.ts'
 
 /** What a replica needs of the turn that drives it. */
 export interface Host {
@@ -27,8 +28,8 @@ export interface Host {
   schedule(): void
   /** Queues a write for this turn's batch, or the next one's if the disk is busy. */
   persist(work: PersistWork): void
-  /** Puts a message into this turn's envelope. @param isSpare it is an append that no commit waits for */
-  send(shard: ShardId, message: Message, isSpare?: boolean): void
+  /** Puts a message into this turn's envelope. @param pace of the follower, for an append */
+  send(shard: ShardId, message: Message, pace?: Pace): void
   /** Sends a heartbeat to a follower that has all entries. Its answer may be late. */
   sendHeartbeat(shard: ShardId, message: Message): void
   /** Streams the state that `message` (a snapshot) speaks of, then delivers it. */

@@ -8,6 +8,7 @@ import { nodeOf } from '../../base/replica-id.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Condition } from '../conditions.ts'
+import type { Pace } from '../fast-followers.ts'
 import type {
   Envelope,
   Lead,
@@ -68,10 +69,9 @@ export class Outbox {
     this.#isToldByHeartbeat = isToldByHeartbeat
   }
 
-  /** @param isSpare it is an append that no commit waits for */
-  message(shard: ShardId, message: Message, isSpare = false): void {
+  message(shard: ShardId, message: Message, pace: Pace = 'fast'): void {
     const peer = nodeOf(message.to)
-    if (message.type === 'append') this.#of(peer).delayed.add(shard, message, isSpare)
+    if (message.type === 'append') this.#of(peer).delayed.add(shard, message, pace)
     else this.to(peer).messages.push({ shard, message })
   }
 
@@ -140,12 +140,9 @@ export class Outbox {
   }
 
   #join(delayed: DelayedAppends, draft: Draft): void {
-    for (const append of delayed.take())
-      if (
-        append.message.entries.length > 0 ||
-        !this.#isToldByHeartbeat(append.shard, append.message)
-      )
-        draft.messages.push(append)
+    for (const { shard, message } of delayed.take())
+      if (message.entries.length > 0 || !this.#isToldByHeartbeat(shard, message))
+        draft.messages.push({ shard, message })
   }
 }
 

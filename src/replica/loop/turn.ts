@@ -17,6 +17,7 @@ import type { Random } from '../../base/random.ts'
 import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Damage } from '../../storage/shard-state.ts'
+import type { Pace } from '../fast-followers.ts'
 import type { Envelope, Network, NetworkListener } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { ApplyShare } from './apply-share.ts'
@@ -294,8 +295,8 @@ export class Turn implements Host, NetworkListener {
     this.#timer = this.clock.after(this.#plan.wake(this.clock.monotonic()), () => this.#onTick())
   }
 
-  send(shard: ShardId, message: Message, isSpare = false): void {
-    this.outbox.message(shard, message, isSpare)
+  send(shard: ShardId, message: Message, pace?: Pace): void {
+    this.outbox.message(shard, message, pace)
   }
 
   sendHeartbeat(shard: ShardId, message: Message): void {

@@ -42,8 +42,9 @@ function setUp(takes = true) {
     soon: () => {},
     after: (delay, callback) => {
       delays.push(delay)
-      timers.push({ at: now + delay, callback })
-      return { cancel() {} }
+      const timer = { at: now + delay, callback }
+      timers.push(timer)
+      return { cancel: () => (timers = timers.filter(each => each !== timer)) }
     },
   }
   const show = (to: number, { messages }: Envelope): string =>
@@ -106,14 +107,19 @@ test('an append with entries replaces the delayed one of its shard, not that of 
   assert.deepEqual(sent, ['2: 1@6+1 7@9+0'])
 })
 
-test('a commit index waits longer only while entries keep replacing it', () => {
-  const { outbox, delays, wake } = setUp()
-  for (const isReplaced of [false, true, true, false, false]) {
-    outbox.message(1, append(2, 5))
-    if (isReplaced) outbox.message(1, append(2, 5, [ENTRY]))
-    wake()
+test('a commit index waits longer only while entries keep coming, and never for a reader or the map', () => {
+  const delayOf = (shard, pace, interval) => {
+    const { outbox, delays, wake } = setUp()
+    outbox.message(1, append(2, 5, [ENTRY]), pace)
+    wake(interval)
+    outbox.message(1, append(2, 5, [ENTRY]), pace)
+    outbox.message(shard, append(2, 6), pace)
+    return delays[0]
   }
-  assert.deepEqual(delays, [2, 2, 10, 10, 2])
+  assert.equal(delayOf(1, 'fast', 20), 25)
+  assert.equal(delayOf(1, 'fast', 30), 2)
+  assert.equal(delayOf(1, 'reader', 1), 2)
+  assert.equal(delayOf(0, 'fast', 1), 2)
 })
 
 /** The append of entry `index`, with the one before as the commit index. */
@@ -123,8 +129,8 @@ function entryAt(index: number, more = {}): Message {
 
 test('the appends to a spare follower leave as one, with the newest commit index', () => {
   const { outbox, sent, envelopes, wake } = setUp()
-  for (const index of [2, 3, 4]) outbox.message(1, entryAt(index), true)
-  outbox.message(1, { ...append(3, 4), index: 4 }, true)
+  for (const index of [2, 3, 4]) outbox.message(1, entryAt(index), 'spare')
+  outbox.message(1, { ...append(3, 4), index: 4 }, 'spare')
   outbox.flush()
   assert.deepEqual(sent, [])
   wake(2)
@@ -134,7 +140,7 @@ test('the appends to a spare follower leave as one, with the newest commit index
 
 test('an append that a commit waits for takes the delayed entries along', () => {
   const { outbox, sent } = setUp()
-  outbox.message(1, entryAt(2), true)
+  outbox.message(1, entryAt(2), 'spare')
   outbox.message(1, entryAt(3))
   outbox.flush()
   assert.deepEqual(sent, ['3: 1@2+2'])
@@ -143,8 +149,8 @@ test('an append that a commit waits for takes the delayed entries along', () => 
 test('appends are not joined across a gap or a term, and keep their order', () => {
   for (const next of [entryAt(9), entryAt(2), entryAt(3, { term: 2 })]) {
     const { outbox, sent } = setUp()
-    outbox.message(1, entryAt(2), true)
-    outbox.message(1, next, true)
+    outbox.message(1, entryAt(2), 'spare')
+    outbox.message(1, next, 'spare')
     outbox.flush()
     assert.deepEqual(sent, [`3: 1@1+1 1@${next.commit}+1`])
   }
@@ -153,7 +159,7 @@ test('appends are not joined across a gap or a term, and keep their order', () =
 test('many entries, large ones and those of the map are not delayed', () => {
   const { outbox, sent } = setUp()
   const send = (shard, message) => {
-    outbox.message(shard, message, true)
+    outbox.message(shard, message, 'spare')
     outbox.flush()
   }
   for (let index = 2; index <= 18; index += 1) send(1, entryAt(index))
@@ -162,19 +168,24 @@ test('many entries, large ones and those of the map are not delayed', () => {
   assert.deepEqual(sent, ['3: 1@17+17', '3: 1@18+1', '3: 0@1+1'])
 })
 
-test('the delay counts from the oldest append that still waits', () => {
-  const { outbox, sent, wake } = setUp()
-  outbox.message(1, append(3, 1))
-  outbox.message(1, entryAt(2))
-  outbox.flush()
-  wake(1)
-  outbox.message(1, entryAt(3), true)
-  wake(1)
-  outbox.message(1, entryAt(4), true)
-  wake(8)
-  assert.deepEqual(sent, ['3: 1@1+1'])
-  wake(1)
-  assert.deepEqual(sent, ['3: 1@1+1', '3: 1@3+2'])
+test('the delay counts from the oldest append that still waits, and is short if that is not committed', () => {
+  for (const [commit, delay] of [
+    [2, 10],
+    [4, 25],
+  ]) {
+    const { outbox, sent, wake } = setUp()
+    outbox.message(1, append(3, 1))
+    outbox.message(1, entryAt(2))
+    outbox.flush()
+    wake(1)
+    outbox.message(1, entryAt(3), 'spare')
+    wake(1)
+    outbox.message(1, entryAt(4, { commit }), 'spare')
+    for (let ms = 2; ms < delay; ms += 1) wake(1)
+    assert.deepEqual(sent, ['3: 1@1+1'])
+    wake(1)
+    assert.deepEqual(sent, ['3: 1@1+1', `3: 1@${commit}+2`])
+  }
 })
 
 test('an envelope that the network does not take is reported', () => {
