@@ -92,13 +92,14 @@ export class Blocking {
   }
 
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */
-  waits(argv: Argv): Wait | null {
+  waits(argv: Argv, clock: { now(): Ms }): Wait | null {
     // A transaction never waits.
     if (argv.count === 0) return null
     const spec = machineTable.find(argv)
     if (isError(spec) || spec.waits === undefined) return null
     const args = spec.parse?.(argv)
-    const wait = isError(args) ? null : spec.waits(this.#keyspace.database(argv.database), args)
+    if (isError(args)) return null
+    const wait = spec.waits(this.#keyspace.database(argv.database), args, Math.floor(clock.now()))
     wait?.madeIn(argv.database, this.#keyspace.shared.changeNumber)
     return wait
   }

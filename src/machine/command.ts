@@ -269,7 +269,7 @@ export interface CommandFunctions<A> {
    * How it would wait if it ran now; null: it would be answered, or change something. The leader may then let it wait
    * without a log entry.
    */
-  waits?(state: Keyspace, args: A): Wait | null
+  waits?(state: Keyspace, args: A, now: Ms): Wait | null
   /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
   keyPatterns?(argv: Argv): readonly number[]
   /**

@@ -4,7 +4,7 @@
 //
 //   buffer      taken, not in Raft's log
 //   proposals   in the log, not applied here
-//   waiters     applied with the answer `Wait`
+//   waiters     applied with the answer `Wait`, or known to get it
 //
 // A read waits for its round (queries.ts) and may then be a waiter, too. Each request is answered or failed exactly
 // once, unless its requester is forgotten.
@@ -27,6 +27,7 @@ import { blockedWrite } from './blocking/blocked-write.ts'
 import { Hints } from './blocking/hints.ts'
 import { PutBacks } from './blocking/put-backs.ts'
 import { Retries } from './blocking/retries.ts'
+import { UntriedWaits } from './blocking/untried-waits.ts'
 import { Waiter, Waiters } from './blocking/waiters.ts'
 import { DeposedLeader } from './deposed-leader.ts'
 import { LeaderTasks } from './leader-tasks.ts'
@@ -72,7 +73,7 @@ export class OpenRequests<R> {
   readonly #linger: BatchLinger
   readonly #proposals = new Proposals<R>()
   readonly #waiters: Waiters<R>
-  readonly #hints: Hints<R> | null
+  readonly #untried: UntriedWaits<R> | null
   readonly #retries: Retries<R>
   readonly #reads: Reads<R>
   readonly #putBacks: PutBacks<R>
@@ -105,12 +106,15 @@ export class OpenRequests<R> {
       stamp: () => this.slots.stamp,
       grants: () => machine.grants,
     })
-    this.#waiters = new Waiters(clock, waiter => this.#serveDue(waiter))
-    this.#hints = blocking && new Hints({ host, blocking, queues: this.#waiters.queues, log: raft })
+    const propose = (waiter: Waiter<R>): void => this.#serveDue(waiter)
+    this.#waiters = new Waiters(clock, propose, waiter => this.#untried?.timeOut(waiter))
+    const hints = blocking && new Hints({ host, blocking, queues: this.#waiters.queues, log: raft })
     const isServed = (key: string): boolean => this.slots.servesKey(key)
-    this.#retries = new Retries(this.#waiters, blocking, this.#buffer, isServed, this.#hints)
+    this.#retries = new Retries(this.#waiters, blocking, this.#buffer, isServed, hints)
     this.queries = new ReplicaQueries(host, options, { raft, machine }, this.#waiters, this.slots)
     this.#reads = this.queries.rounds
+    const open = { buffer: this.#buffer, waiters: this.#waiters, reads: this.#reads }
+    this.#untried = blocking && new UntriedWaits({ ...open, host, blocking, raft, hints, propose })
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
       const windows = new PopWindows(host, this, options.redeliverWindowMs ?? 0)
@@ -165,7 +169,8 @@ export class OpenRequests<R> {
     if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
-    if (producer === null && this.#letWait(requester, tag, argv)) return null
+    if (producer === null && this.#untried?.take(requester, tag, argv)) return null
+    if (grows) this.#untried?.grows()
     try {
       this.#buffer.add(requester, tag, argv, producer)
       this.#retries.follow(argv)
@@ -185,30 +190,6 @@ export class OpenRequests<R> {
 
   #wait(): void {
     this.#linger.begin(this.#buffer.count + this.#proposals.commands)
-  }
-
-  /** Whether every command that was taken is applied. */
-  get #isCaughtUp(): boolean {
-    return this.#buffer.size === 0 && this.#raft.applied === this.#raft.lastIndex
-  }
-
-  /**
-   * Lets a command wait at once, if running it now would only find that it has to. That saves a log entry. The push
-   * that serves it is one, and proves that this replica still leads. If its time is over before, the command runs then.
-   * One that asks for a hint always waits at once, and never runs.
-   *
-   * @returns false: it has to run
-   */
-  #letWait(requester: Requester<R>, tag: number, argv: Argv): boolean {
-    const { blocking } = this.#machine
-    const asker = blocking?.asksHint(argv) ?? null
-    const wait = asker !== null || this.#isCaughtUp ? (blocking?.waits(argv) ?? null) : null
-    if (wait === null) return false
-    const waiter = this.#waiters.add(requester, tag, wait, { argv: argv.copy(), producer: null })
-    if (waiter === null) return true
-    if (asker !== null) this.#hints?.arrived(waiter, asker === 'local')
-    else waiter.isUntried = true
-    return true
   }
 
   /**
@@ -364,6 +345,7 @@ export class OpenRequests<R> {
     } else if (this.#buffer.count > 0) this.#wait()
     this.#proposeSealed()
     const hasUnproposed = leads && this.#buffer.size > 0
+    if (!hasUnproposed) this.#untried?.proposed()
     if (this.#reads.mayBegin(hasUnproposed)) {
       if (leads) this.#raft.readIndex(this.#reads.begin(this.#raft.lastIndex, hasUnproposed))
       else if (!this.#buffer.isOrphaned) this.#reads.failAll('moved')
@@ -423,6 +405,7 @@ export class OpenRequests<R> {
   /** The batch of the entry that is applied next; null: nobody here waits for it. */
   take(index: Index, term: Term): SealedBatch<R> | null {
     this.pops?.begin(index, term)
+    if (this.#untried !== null) this.#untried.appliedTerm = term
     const batch = this.#proposals.take(index, term)
     if (this.#options.isTraced && batch !== null) reached(batch, 'apply')
     return batch

@@ -160,7 +160,7 @@ export interface BlockingCommands<R> {
   /** Whether commands of `queue` are also answered when their key is gone. */
   endsWithKey(queue: string): boolean
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */
-  waits(argv: Argv): Wait | null
+  waits(argv: Argv, clock: { now(): Ms }): Wait | null
   /** What `argv` adds to keys if it is not refused. */
   feeds(argv: Argv): readonly Feed[]
   /** The commands that put back what `argv` took, by its reply, for a client that had left. */
@@ -198,6 +198,8 @@ export interface Requester<R> {
   readonly closed: boolean
   /** Whether its reads must run in the order in which they came. */
   readonly ordered?: boolean
+  /** Its requests without an answer, with the one that it makes now. */
+  readonly unanswered?: number
   /** @param tag the requester's own number for the request */
   answer(tag: number, reply: R): void
   fail(tag: number, why: FailureReason): void

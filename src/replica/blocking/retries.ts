@@ -3,8 +3,8 @@
 // A read is run again as soon as a change is applied. A write is proposed again, in one of two ways:
 //
 // 1. Together with the command that feeds it (`follow`). BLPOP is proposed right after the RPUSH, in the same entry,
-//    so that no other command can take the element between the two. The same holds for the first XREADGROUP that
-//    waits when an XADD comes.
+//    so that no other command can take the element between the two. The same holds for the first XREADGROUP of
+//    each group when an XADD comes.
 // 2. After the change is applied (`run`), if the first way did not serve it. Only as many are proposed at a time as
 //    can be served.
 //
@@ -21,7 +21,7 @@ import type { WaitQueue } from './wait-queue.ts'
 import type { Waiter, Waiters } from './waiters.ts'
 
 /** Queues on one key that are asked for a waiter when it is fed: a stream may have any number of groups. */
-const QUEUES_ASKED_MAX = 8
+const QUEUES_ASKED_MAX = 128
 
 export class Retries<R> {
   readonly #waiters: Waiters<R>
@@ -154,30 +154,34 @@ export class Retries<R> {
     if (blocking === null || this.#waiters.count === 0) return
     const feeds = [...blocking.feeds(argv)]
     for (const feed of feeds)
-      for (let left = feed.count; left > 0 && !this.#buffer.isFull; left -= 1) {
-        const waiter = this.#firstFedBy(feed)
-        if (!waiter?.write) break
-        this.#propose(waiter, waiter.write)
-        this.#hasFollowed = true
-        for (const next of blocking.feeds(waiter.write.argv)) feeds.push(next)
-      }
+      for (const queue of this.#fedBy(feed))
+        for (let left = feed.count; left > 0 && !this.#buffer.isFull; left -= 1) {
+          const waiter = queue.firstIdle()
+          if (!waiter?.write) break
+          this.#propose(waiter, waiter.write)
+          this.#hasFollowed = true
+          for (const next of blocking.feeds(waiter.write.argv)) feeds.push(next)
+        }
   }
 
   /** It also passes the feed on to queues that take hints. */
-  #firstFedBy({ key, queue: name }: Feed): Waiter<R> | null {
-    if (!this.#isServed(key)) return null
+  #fedBy({ key, queue: name }: Feed): readonly WaitQueue<Waiter<R>>[] {
+    if (!this.#isServed(key)) return []
     const { queues } = this.#waiters
-    if (typeof name === 'string') return queues.find(key, name)?.firstIdle() ?? null
+    if (typeof name === 'string') {
+      const queue = queues.find(key, name)
+      return queue === null ? [] : [queue]
+    }
+    const fed: WaitQueue<Waiter<R>>[] = []
     let left = QUEUES_ASKED_MAX
-    let first: Waiter<R> | null = null
     for (const queue of queues.on(key)) {
       if (left === 0) break
       left -= 1
-      if (queue.name === null || !name(queue.name)) continue
+      if (queue.name === null || queue.inFlight === queue.count || !name(queue.name)) continue
       if (this.#hints?.covers(queue)) this.#hints.fed(queue)
-      else first ??= queue.firstIdle()
+      else fed.push(queue)
     }
-    return first
+    return fed
   }
 }
 

@@ -48,7 +48,7 @@ export class Waiter<R> implements Requester<R> {
   queues: readonly WaitQueue<Waiter<R>>[] = NO_QUEUES
   /** The wait timed out while its proposal was in flight: what applying answers next is final. */
   expired = false
-  /** The command has not run yet (`OpenRequests.propose`). At its timeout it runs, and may still find something. */
+  /** The command has not run yet (untried-waits.ts). */
   isUntried = false
   /** Ends the wait by its timeout. */
   timer: Timer | null = null
@@ -127,6 +127,7 @@ export class Waiters<R> {
   readonly #clock: Clock
   readonly #byRequester = new Map<Requester<R>, Set<Waiter<R>>>()
   readonly #serveDue: (waiter: Waiter<R>) => void
+  readonly #timeOutUntried: (waiter: Waiter<R>) => void
   /** Waiters in `#byRequester`. */
   #count = 0
   /** Arrival of the newest waiter; 0: there was none. */
@@ -141,7 +142,8 @@ export class Waiters<R> {
   #deposedWhy: FailureReason = 'unblocked'
 
   /** @param serveDue is called when the time has come that may serve a write; it may be in flight already */
-  constructor(clock: Clock, serveDue: (waiter: Waiter<R>) => void) {
+  constructor(clock: Clock, serveDue: (waiter: Waiter<R>) => void, timeOutUntried = serveDue) {
+    this.#timeOutUntried = timeOutUntried
     this.#clock = clock
     this.#serveDue = serveDue
   }
@@ -207,10 +209,8 @@ export class Waiters<R> {
     waiter.timer = this.#clock.after(Math.min(timeout, TIMER_MS_MAX), () => {
       const left = waiter.endsAt - this.#clock.monotonic()
       if (left > ROUNDING_MS) this.#arm(waiter, Math.ceil(left))
-      else {
-        if (waiter.isUntried) this.#serveDue(waiter)
-        this.#expire(waiter)
-      }
+      else if (waiter.isUntried && !waiter.inFlight) this.#timeOutUntried(waiter)
+      else this.expire(waiter)
     })
   }
 
@@ -248,7 +248,7 @@ export class Waiters<R> {
   unblock(requester: Requester<R>, tag: number): boolean {
     const waiter = this.find(requester, tag)
     if (waiter === undefined) return false
-    this.#expire(waiter)
+    this.expire(waiter)
     return true
   }
 
@@ -314,7 +314,8 @@ export class Waiters<R> {
     this.depose(waiter)
   }
 
-  #expire(waiter: Waiter<R>): void {
+  /** The time of `waiter` is over. If it is in flight, its outcome counts. */
+  expire(waiter: Waiter<R>): void {
     waiter.expired = true
     if (!waiter.inFlight) this.#end(waiter, 'timeout')
   }

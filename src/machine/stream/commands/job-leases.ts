@@ -23,7 +23,7 @@ const badRenewal = fail(
 )
 
 /** An estimate that reads no block, so that all replicas agree on it. It is 0 only if there is none. */
-function unreadCountOf({ stream, group }: FoundGroup): number {
+export function unreadCountOf({ stream, group }: FoundGroup): number {
   if (stream.length === 0 || compareIds(stream.topId(), group.lastId) <= 0) return 0
   const lag = Number(stream.entriesAdded) - Number(group.entriesRead ?? 0)
   return Math.max(1, Math.min(lag, stream.length))

@@ -108,18 +108,24 @@ function pendingRows(group: Group, consumer: Consumer, count: number, room: Repl
   return rows
 }
 
-function consumerFull(group: Group, consumer: Consumer, count: number, room: ReplyRoom): Reply {
+function seenTimeOf(consumer: Consumer, { kept }: ApplyContext): number {
+  return kept ? consumer.seenTime : consumer.heardAt
+}
+
+function consumerFull(group: Group, consumer: Consumer, count: number, at: ApplyContext): Reply {
+  const { room } = at
   room.item(FIELDS_BYTES)
   return mapOf({
     name: nameReply(consumer.name),
-    'seen-time': integer(consumer.seenTime),
+    'seen-time': integer(seenTimeOf(consumer, at)),
     'active-time': integer(consumer.activeTime),
     'pel-count': integer(consumer.pendingCount),
     pending: array(pendingRows(group, consumer, count, room)),
   })
 }
 
-function groupFull(lagOf: Lag, name: string, group: Group, count: number, room: ReplyRoom): Reply {
+function groupFull(lagOf: Lag, name: string, group: Group, count: number, at: ApplyContext): Reply {
+  const { room } = at
   room.item(FIELDS_BYTES)
   const { pending } = group
   const rows: Reply[] = []
@@ -145,7 +151,7 @@ function groupFull(lagOf: Lag, name: string, group: Group, count: number, room: 
     'nacked-count': integer(group.releasedCount),
     pending: array(rows),
     consumers: array(
-      group.consumersByName().map(consumer => consumerFull(group, consumer, count, room)),
+      group.consumersByName().map(consumer => consumerFull(group, consumer, count, at)),
     ),
   })
 }
@@ -167,7 +173,7 @@ function queryStream(state: Keyspace, args: StreamArgs, at: ApplyContext): Reply
     ...streamFields(stream, at.now),
     entries: array(entries(stream, full, false, at.room)),
     groups: array(
-      [...stream.groups].map(([name, group]) => groupFull(lagOf, name, group, full, at.room)),
+      [...stream.groups].map(([name, group]) => groupFull(lagOf, name, group, full, at)),
     ),
   })
 }
@@ -203,12 +209,12 @@ function queryConsumers(state: Keyspace, args: ConsumersArgs, at: ApplyContext):
   const group = stream.groups.get(args.group)
   if (group === undefined) return noSuchGroup(args.key, args.group)
   if (!at.room.item(group.consumerCount * FIELDS_BYTES)) return NULL
-  const items = group.consumersByName().map(({ name, pendingCount, seenTime, activeTime }) =>
+  const items = group.consumersByName().map(consumer =>
     mapOf({
-      name: nameReply(name),
-      pending: integer(pendingCount),
-      idle: integer(Math.max(0, at.now - seenTime)),
-      inactive: integer(activeTime < 0 ? -1 : Math.max(0, at.now - activeTime)),
+      name: nameReply(consumer.name),
+      pending: integer(consumer.pendingCount),
+      idle: integer(Math.max(0, at.now - seenTimeOf(consumer, at))),
+      inactive: integer(consumer.activeTime < 0 ? -1 : Math.max(0, at.now - consumer.activeTime)),
     }),
   )
   return array(items)

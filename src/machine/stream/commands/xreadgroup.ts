@@ -8,6 +8,7 @@
 import { Argv } from '../../../base/argv.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../base/level.ts'
 import { optionAt } from '../../../base/read-options.ts'
+import type { Ms } from '../../../base/types.ts'
 import { Wait } from '../../../base/wait.ts'
 import { groupQueue, peekQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -29,13 +30,14 @@ import { goesAlone } from '../delivery/last-attempt.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
 import { forecastGroupRead } from '../extents/forecasts.ts'
-import type { Group } from '../groups/group.ts'
+import type { Consumer, Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
+import { idleReader } from './idle-reader.ts'
 import { deliverableOf, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
@@ -237,11 +239,23 @@ function peekWait({ keys, timeout, group }: XreadgroupArgs): Wait | null {
   return timeout === null ? null : new Wait(keys.slice(), timeout, peekQueue(group))
 }
 
-/** PEEK makes no consumer, so it waits for its turn without a log entry. */
-function waits(state: Keyspace, args: XreadgroupArgs): Wait | null {
-  if (!args.peeks || args.keys.length > 1 || args.after[0] !== 'new') return null
-  const stream = state.inspect(args.keys[0] as string)
-  return stream?.type === 'stream' && stream.groups.has(args.group) ? peekWait(args) : null
+function waits(state: Keyspace, args: XreadgroupArgs, now: Ms): Wait | null {
+  const { keys, timeout } = args
+  if (timeout === null) return null
+  const consumers: Consumer[] = []
+  for (const [i, key] of keys.entries()) {
+    const stream = state.inspect(key)
+    if (args.after[i] !== 'new' || stream?.type !== 'stream') return null
+    const group = stream.groups.get(args.group)
+    if (group === undefined) return null
+    // PEEK makes no consumer, and waits for its turn even if there are entries.
+    if (args.peeks) return keys.length === 1 ? peekWait(args) : null
+    const consumer = idleReader({ stream, group }, args, now)
+    if (consumer === null) return null
+    consumers.push(consumer)
+  }
+  for (const consumer of consumers) consumer.askedAt = now
+  return new Wait(keys.slice(), timeout, groupQueue(args.group))
 }
 
 /** The reply to a PEEK that has waited. @param count infinite if the group is gone, which the next read tells */

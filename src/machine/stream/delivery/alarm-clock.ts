@@ -180,9 +180,9 @@ function silentConsumers(group: Group, management: Management, pass: Pass): stri
   const names: string[] = []
   if (consumerTtl === 0 || management.forgetsAt > now) return names
   let next = now + consumerTtl
-  for (const { name, seenTime, pendingCount } of group.consumers()) {
+  for (const { name, heardAt, pendingCount } of group.consumers()) {
     if (pass.forgotten >= FORGOTTEN_BYTES_MAX) return names
-    const silentAt = seenTime + consumerTtl
+    const silentAt = heardAt + consumerTtl
     if (silentAt > now) next = Math.min(next, silentAt)
     else if (pendingCount > 0) next = Math.min(next, now + LOST_MS)
     else {

@@ -39,6 +39,8 @@ export class Consumer {
   readonly number: number
   /** Time of its last command. */
   seenTime: Ms
+  /** When it last began to wait here without a log entry; -1: not lately. Not part of the state. */
+  askedAt: Ms = -1
   /** When it last got an entry; -1: never. */
   activeTime: Ms = -1
   /** Number of its pending entries. Only the group changes it. */
@@ -56,6 +58,11 @@ export class Consumer {
     this.name = name
     this.number = number
     this.seenTime = seenTime
+  }
+
+  /** Time of its last command as this replica knows it, which others may not. */
+  get heardAt(): Ms {
+    return Math.max(this.seenTime, this.askedAt)
   }
 
   noteAck(deliveredAt: Ms, now: Ms): void {
@@ -286,6 +293,7 @@ export class Group implements Referring {
     const consumer = this.#consumers.get(name)
     if (consumer === undefined) return this.createConsumer(name, now)
     consumer.seenTime = now
+    consumer.askedAt = -1
     return consumer
   }
 

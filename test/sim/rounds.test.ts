@@ -1,0 +1,113 @@
+// What a delivered message costs in log entries and envelopes, and what must hold for a read that waits without an entry.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ElasticScenario } from './elastic-scenario.ts'
+import { RedisClient } from './redis-client.ts'
+import { KEY } from './scenario.ts'
+
+const read = (group = 'g', consumer = 'c', block = 0) =>
+  `XREADGROUP GROUP ${group} ${consumer} BLOCK ${block} STREAMS ${KEY} >`
+
+function begin(name: string, settings = '') {
+  const story = new ElasticScenario(name)
+  story.pass(3_000)
+  const leader = story.leader()
+  const connect = (node = leader) => new RedisClient(story, node)
+  const admin = connect()
+  assert.equal(admin.ask(`XGROUP CREATE ${KEY} g $ MKSTREAM`), 'OK')
+  if (settings) assert.equal(admin.ask(`XGROUP CFGSET ${KEY} g ${settings}`), 'OK')
+  assert.equal(admin.ask(`XGROUP CREATECONSUMER ${KEY} g c`), 1)
+  story.pass(50)
+  const { raft } = story.replica(leader, story.ownerOf(KEY))
+  const entriesOf = work => {
+    const before = raft.lastIndex
+    work()
+    return raft.lastIndex - before
+  }
+  return { story, leader, connect, admin, entriesOf }
+}
+
+for (const settings of ['', 'LEASE 30000 CONSUMERTTL 60000'])
+  test(`a message that is delivered and acknowledged takes two entries, and a spare follower few (${settings})`, () => {
+    const { story, connect, admin, entriesOf } = begin('two entries', settings)
+    const consumer = connect()
+    let envelopes = 0
+    story.cluster.network.filters.push((_from, _to, envelope) => {
+      if (envelope.messages.length > 0) envelopes += 1
+      return envelope
+    })
+    const entries = entriesOf(() => {
+      for (let i = 0; i < 100; i += 1) {
+        consumer.send(read())
+        story.pass(4)
+        const id = admin.ask(`XADD ${KEY} * f v`)
+        assert.ok(consumer.hear().flat(9).includes(id))
+        assert.equal(consumer.ask(`XACK ${KEY} g ${id}`), 1)
+      }
+    })
+    assert.equal(entries, 200)
+    // An append and its answer for each entry, and a quarter more.
+    assert.ok(envelopes < 500, `${envelopes} envelopes`)
+  })
+
+test('one entry delivers a message to fifty groups', () => {
+  const { story, connect, admin, entriesOf } = begin('fifty groups')
+  const readers = Array.from({ length: 50 }, (_, i) => {
+    admin.ask(`XGROUP CREATE ${KEY} g${i} $`)
+    return connect().send(read(`g${i}`))
+  })
+  story.pass(50)
+  const entries = entriesOf(() => {
+    const id = admin.ask(`XADD ${KEY} * f v`)
+    for (const reader of readers) assert.ok(reader.hear().flat(9).includes(id))
+  })
+  assert.equal(entries, 1)
+})
+
+test('a wait that times out writes nothing, and the idle time counts from its beginning', () => {
+  const { story, connect, admin, entriesOf } = begin('idle time')
+  story.pass(600)
+  const entries = entriesOf(() => {
+    assert.equal(connect().ask(read('g', 'c', 200)), null)
+    assert.equal(connect().ask(`BLPOP {${KEY}}list 0.1`), null)
+  })
+  assert.equal(entries, 0)
+  const idleIn = ([fields]) => fields[fields.indexOf('idle') + 1]
+  const idle = idleIn(admin.ask(`XINFO CONSUMERS ${KEY} g`))
+  assert.ok(idle >= 299 && idle < 330, `${idle} ms`)
+  // Every replica runs a script, so it must not see what only the leader knows.
+  const script = "return redis.call('XINFO', 'CONSUMERS', KEYS[1], 'g')"
+  assert.ok(idleIn(admin.ask(['EVAL', script, '1', KEY])) >= 900)
+  for (let i = 0; i < 20; i += 1) connect().ask(read('g', 'c', 200))
+  assert.ok(idleIn(admin.ask(['EVAL', script, '1', KEY])) < 1_250)
+})
+
+test('CONSUMERTTL counts from a wait that wrote nothing', () => {
+  const { story, connect, admin, entriesOf } = begin('consumer ttl', 'CONSUMERTTL 3000')
+  story.pass(850)
+  assert.equal(
+    entriesOf(() => connect().ask(read('g', 'c', 1))),
+    0,
+  )
+  story.pass(2_950)
+  assert.equal(admin.ask(`XINFO CONSUMERS ${KEY} g`).length, 1)
+  story.pass(1_500)
+  assert.equal(admin.ask(`XINFO CONSUMERS ${KEY} g`).length, 0)
+})
+
+test('a leader that is cut off does not claim that there was nothing', () => {
+  for (const command of [read('g', 'c', 20), `BLPOP {${KEY}}list 0.02`]) {
+    const { story, leader, connect } = begin('cut off')
+    story.cluster.network.filters.push((from, to, envelope) =>
+      from === leader || to === leader ? null : envelope,
+    )
+    assert.match(String(connect().ask(command)), /^-/)
+  }
+})
+
+test('a read sees the writes before it in its pipeline', () => {
+  const { admin } = begin('own writes')
+  admin.pipeline(`XGROUP DELCONSUMER ${KEY} g c`, read('g', 'c', 10))
+  assert.equal(admin.ask(`XINFO CONSUMERS ${KEY} g`).length, 1)
+})
