@@ -95,9 +95,11 @@ export function nameHash(argv: Argv, i: number): number {
   return hash
 }
 
+type Named = { readonly upper: string; readonly spec: CommandSpec }
+
 /** Specs by name, in a hash table. */
 class Names {
-  readonly #byHash = new Map<number, { readonly upper: string; readonly spec: CommandSpec }[]>()
+  readonly #byHash = new Map<number, Named[]>()
 
   add(name: string, spec: CommandSpec): void {
     let hash = name.length
@@ -108,10 +110,10 @@ class Names {
     this.#byHash.set(hash, rows)
   }
 
-  find(argv: Argv, i: number): CommandSpec | null {
+  find(argv: Argv, i: number): Named | null {
     const rows = this.#byHash.get(nameHash(argv, i))
     if (rows === undefined) return null
-    for (const row of rows) if (argv.is(i, row.upper)) return row.spec
+    for (const row of rows) if (argv.is(i, row.upper)) return row
     return null
   }
 }
@@ -121,8 +123,7 @@ export class CommandTable {
   readonly specs: ReadonlyMap<string, CommandSpec>
   readonly #names = new Names()
   readonly #subcommands = new Map<CommandSpec, Names>()
-  #last: CommandSpec | null = null
-  #lastUpper = ''
+  #last: Named | null = null
 
   constructor(specs: readonly CommandSpec[]) {
     const sorted = [...specs].sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -144,18 +145,12 @@ export class CommandTable {
    * @param argv must have at least one word
    */
   find(argv: Argv): CommandSpec | ErrorReply {
-    let spec: CommandSpec | null
-    if (this.#last !== null && argv.is(0, this.#lastUpper)) {
-      // The same command often comes many times in a row.
-      spec = this.#last
-    } else {
-      spec = this.#names.find(argv, 0)
-      if (spec === null) return unknownCommand(argv)
-      this.#last = spec
-      this.#lastUpper = spec.name.toUpperCase()
-    }
+    // The same command often comes many times in a row.
+    if (this.#last === null || !argv.is(0, this.#last.upper)) this.#last = this.#names.find(argv, 0)
+    if (this.#last === null) return unknownCommand(argv)
+    let { spec } = this.#last
     if (spec.subcommands !== undefined && argv.count > 1) {
-      const sub = this.#subcommands.get(spec)?.find(argv, 1) ?? null
+      const sub = this.#subcommands.get(spec)?.find(argv, 1)?.spec ?? null
       if (sub === null) return unknownSubcommand(spec, argv)
       spec = sub
     }
