@@ -126,13 +126,9 @@ test('so do commands that come together with the waiter that they feed', () => {
 
 test('so does a waiter that is tried again', () => {
   const rig = new Rig()
-  for (const group of ['a', 'b']) {
-    rig.write(rig.leader, 'XGROUP', 'CREATE', 'stream', group, '$', 'MKSTREAM')
-    rig.write(rig.leader, 'XREADGROUP', 'GROUP', group, 'c', 'BLOCK', '0', 'STREAMS', 'stream', '>')
-  }
-  rig.pass(0.5)
-  rig.acknowledge()
-  rig.write(rig.leader, 'XADD', 'stream', '*', 'f', 'v')
+  rig.write(rig.leader, 'BLPOP', 'list', '0')
+  rig.write(rig.leader, 'RPUSH', 'other', 'a')
+  rig.write(rig.leader, 'RENAME', 'other', 'list')
   rig.pass(0.5)
   const fed = rig.leader.raft.lastIndex
   rig.incr(5)
@@ -159,10 +155,18 @@ test('so does an element that is put back for a client that is gone', () => {
   assert.equal(rig.entries, entries + 1)
 })
 
-test('so does a waiter whose time is over', () => {
+test('so does a waiter whose time to claim has come', () => {
   const rig = new Rig()
-  rig.write(rig.leader, 'BLPOP', 'list', '0.01')
-  rig.pass(9)
+  for (const command of [
+    'XADD stream * f v',
+    'XGROUP CREATE stream g 0',
+    'XREADGROUP GROUP g a STREAMS stream >',
+    'XREADGROUP GROUP g b CLAIM 10 BLOCK 0 STREAMS stream >',
+  ])
+    rig.write(rig.leader, ...command.split(' '))
+  rig.pass(0.5)
+  rig.acknowledge()
+  rig.pass(8)
   rig.incr(5)
   const { entries } = rig
   rig.pass(5)

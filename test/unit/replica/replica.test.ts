@@ -200,7 +200,7 @@ test('a pop that finds nothing waits without a log entry, unless a write is on i
   assert.deepEqual(rig.client.heard.slice(3), ['4=["m","b"]', '5=1', '6=["l","c"]'])
 })
 
-test('a pop that waited without a log entry runs before it answers that there was nothing', () => {
+test('a pop that waited without a log entry asks a majority before it answers that there was nothing', () => {
   const rig = new ReplicaRig(THREE)
   rig.lead(2)
   const { raft } = rig.replica
@@ -209,9 +209,10 @@ test('a pop that waited without a log entry runs before it answers that there wa
   rig.write('BLPOP', 'l', '0.05')
   rig.pass(60)
   rig.settle()
-  assert.equal(raft.lastIndex, first + 1)
+  assert.equal(raft.lastIndex, first)
   assert.deepEqual(rig.client.heard, [], 'another node may lead, and have elements')
-  rig.ack(2)
+  const { context } = rig.sent.findLast(({ type }) => type === 'heartbeat')
+  rig.receive('heartbeat-response', 2, { term: raft.term, context })
   rig.settle()
   assert.deepEqual(rig.client.heard, ['1!timeout', '2!timeout'])
 })
