@@ -147,7 +147,9 @@ export class Blocks implements Run {
   push(block: Block): void {
     const last = this.last()
     if (last !== null) this.#seal(last, 1)
-    this.#blocks.push(block)
+    // `push` would make room for 17 blocks, and many streams never have a second one.
+    if (this.#blocks.length === 0) this.#blocks = [block]
+    else this.#blocks.push(block)
   }
 
   set(i: number, block: Block): void {

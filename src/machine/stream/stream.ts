@@ -110,7 +110,8 @@ export class Stream implements Value {
   /** Others may read them, and move blocks between memory and extents. */
   runs = new Runs()
   #length = 0
-  readonly #cursor = new BlockCursor()
+  /** Null until the first read. */
+  #cursor: BlockCursor | null = null
 
   /** Takes over `runs`. */
   static of(
@@ -247,6 +248,11 @@ export class Stream implements Value {
     return Buffer.allocUnsafeSlow(isLong && capacity <= BLOCK_BYTES_MAX ? SLAB_BYTES : capacity)
   }
 
+  #ownCursor(): BlockCursor {
+    this.#cursor ??= new BlockCursor()
+    return this.#cursor
+  }
+
   /** The cursor on the entry `id`, or null. `found` then says where that is. */
   #seek(id: StreamId): BlockCursor | null {
     const r = this.runs.find(id)
@@ -259,7 +265,7 @@ export class Stream implements Value {
     if (isBefore(id.ms, id.seq, block.firstMs, block.firstSeq)) return null
     found.run = r
     found.block = i
-    const cursor = isStored ? storedCursor : this.#cursor
+    const cursor = isStored ? storedCursor : this.#ownCursor()
     // Lookups are often in rising order, so continue at the last entry if possible.
     if (!cursor.resume(block, id.ms, id.seq)) cursor.open(block)
     else if (cursor.ms === id.ms && cursor.seq === id.seq) return cursor
@@ -306,7 +312,7 @@ export class Stream implements Value {
   after(id: StreamId, visit: (entry: BlockCursor) => boolean): void {
     const { ms, seq } = id
     this.runs.from(nextId(id) ?? id, (block, run) => {
-      const cursor = run instanceof StoredRun ? new BlockCursor() : this.#cursor
+      const cursor = run instanceof StoredRun ? new BlockCursor() : this.#ownCursor()
       if (!cursor.resume(block, ms, seq)) cursor.open(block)
       while (cursor.next())
         if (isBefore(ms, seq, cursor.ms, cursor.seq) && !visit(cursor)) return false
@@ -375,8 +381,8 @@ export class Stream implements Value {
     if (minId === null && this.#length <= max) return 0
     const removed = new Trimming(this.runs, { max, minId, approximate, limit }).run()
     this.#length -= removed
-    const first = removed === 0 ? undefined : this.#cursor.block?.first
-    if (first && (this.#length === 0 || compareIds(first, this.firstId()) < 0)) this.#cursor.close()
+    const first = removed === 0 ? undefined : this.#cursor?.block?.first
+    if (first && (this.#length === 0 || compareIds(first, this.firstId()) < 0)) this.#cursor?.close()
     return removed
   }
 
@@ -391,7 +397,7 @@ export class Stream implements Value {
     const trimming = new Trimming(this.runs, { max, minId, approximate, limit })
     const removed = trimming.runByReferences(this.groups, policy)
     this.#length -= removed
-    if (removed > 0) this.#cursor.close()
+    if (removed > 0) this.#cursor?.close()
     return removed
   }
 

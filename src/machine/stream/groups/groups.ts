@@ -17,6 +17,8 @@ export interface GroupGuard {
 }
 
 const NONE: readonly never[] = []
+/** Shared by all streams without groups, and never written. */
+const NO_GROUPS = new Map<string, Group>()
 
 /** Until a command has named the node's. */
 const LITTLE_MEMORY = { spareBytes: 4 * 1024 * 1024 }
@@ -25,12 +27,12 @@ export class Groups {
   /** What the index of references may take on this node. Not part of the state. */
   memory: { readonly spareBytes: number } = LITTLE_MEMORY
   /** By name, in byte order if `#isInOrder`. */
-  #byName = new Map<string, Group>()
+  #byName = NO_GROUPS
   #highest = ''
   #isInOrder = true
   #references: References | null = null
   #managed: readonly (readonly [string, Group])[] = NONE
-  readonly #guards = new Set<GroupGuard>()
+  #guards: readonly GroupGuard[] = NONE
 
   get size(): number {
     return this.#byName.size
@@ -56,7 +58,7 @@ export class Groups {
   /** The group of that name (latin1), which the caller may change. */
   get(name: string): Group | undefined {
     const group = this.#byName.get(name)
-    if (group !== undefined && this.#guards.size > 0) this.#notifyGuards(group)
+    if (group !== undefined && this.#guards.length > 0) this.#notifyGuards(group)
     return group
   }
 
@@ -66,12 +68,12 @@ export class Groups {
 
   /** Until `unguard`, calls `guard` before a group can change. @returns all groups, in any order */
   guard(guard: GroupGuard): [string, Group][] {
-    if (this.size > 0) this.#guards.add(guard)
+    if (this.size > 0) this.#guards = [...this.#guards, guard]
     return [...this.#byName]
   }
 
   unguard(guard: GroupGuard): void {
-    this.#guards.delete(guard)
+    if (this.#guards.length > 0) this.#guards = this.#guards.filter(other => other !== guard)
   }
 
   is(name: string, group: Group): boolean {
@@ -87,6 +89,7 @@ export class Groups {
     // Code units of latin1 text are its bytes.
     if (name > this.#highest) this.#highest = name
     else this.#isInOrder = false
+    if (this.#byName === NO_GROUPS) this.#byName = new Map()
     this.#byName.set(name, group)
     this.#references?.join(group)
     if (group.management !== null) this.#list(name, group)
@@ -94,7 +97,7 @@ export class Groups {
 
   /** Puts `groups` in the place of all. Some may be here already. */
   replace(groups: readonly (readonly [string, Group])[]): void {
-    this.#byName = new Map()
+    this.#byName = NO_GROUPS
     this.#highest = ''
     this.#isInOrder = true
     this.#references = null
