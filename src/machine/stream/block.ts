@@ -36,7 +36,8 @@ export class Block {
   count: number
   readonly firstMs: Half
   readonly firstSeq: Half
-  lastMs: Half
+  /** V8 changes a number in place only if the field has never been undefined. */
+  lastMs: Half = 0
   lastSeq: Half
 
   constructor(

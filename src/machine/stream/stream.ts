@@ -83,8 +83,9 @@ export type StreamFacts = {
 
 export class Stream implements Value {
   readonly type = 'stream'
-  /** The highest ID ever added. Only XSETID sets it back. */
-  lastId: StreamId = MIN_ID
+  /** The halves of `lastId`. With many streams, an object for each append would live long enough to be copied twice. */
+  #lastMs: Half = 0
+  #lastSeq: Half = 0
   /**
    * How often XSETID, an undo or a merge has gone back on this node: only then can a removed ID be there again.
    * Not part of the state.
@@ -128,6 +129,16 @@ export class Stream implements Value {
     for (const [name, group] of groups) stream.groups.add(name, group)
     stream.idempotence = idempotence
     return stream
+  }
+
+  /** The highest ID ever added. Only XSETID sets it back. */
+  get lastId(): StreamId {
+    return { ms: this.#lastMs, seq: this.#lastSeq }
+  }
+
+  set lastId({ ms, seq }: StreamId) {
+    this.#lastMs = ms
+    this.#lastSeq = seq
   }
 
   get length(): number {
