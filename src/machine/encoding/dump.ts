@@ -99,7 +99,7 @@ function writeSet(writer: Writer, set: MemberSet): void {
 
 function writeStream(writer: Writer, stream: Stream, end: number): void {
   const cut = stream.cut(EXTENTS_LEVEL)
-  cut.inline()
+  cut.inline?.()
   try {
     for (let last = false; !last && writer.length <= end; ) {
       const at = writer.length
@@ -108,7 +108,7 @@ function writeStream(writer: Writer, stream: Stream, end: number): void {
       writer.patchU32(at, writer.length - at - PART_HEAD_BYTES)
     }
   } finally {
-    cut.close()
+    cut.close?.()
   }
 }
 

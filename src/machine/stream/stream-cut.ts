@@ -38,10 +38,13 @@ export const PART_RUNS = 6
 export const PART_LINEAGE = 7
 export const PART_QUEUE = 8
 
-type Cuttable = {
+type Head = {
   readonly lastId: StreamId
   readonly maxDeletedId: StreamId
   readonly entriesAdded: Half
+}
+
+type Cuttable = Head & {
   readonly idempotence: { cut(): Cut } | null
   readonly delivery: { cut(): Cut } | null
   readonly queue: { cut(): Cut } | null
@@ -56,6 +59,15 @@ function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
     writer.u8(kind)
     isLast = cut.write(writer, bytesMax)
   }
+}
+
+function writeHead(writer: Writer, head: Head, blocks: number, groups: number): void {
+  writer.u8(PART_HEAD)
+  writeId(writer, head.lastId)
+  writeId(writer, head.maxDeletedId)
+  writer.varint(head.entriesAdded)
+  writer.varint(blocks)
+  writer.varint(groups)
 }
 
 function writeBlock(writer: Writer, block: Block): void {
@@ -91,6 +103,41 @@ export function* partsOfRuns(runs: readonly Run[]): SnapshotParts {
     yield* partsOf(PART_RUNS, stored, (writer, each) => each.write(writer))
     yield* partsOf(PART_BLOCKS, (run as Blocks).blocks(), writeBlock)
     stored = []
+  }
+}
+
+/** The cut of a stream that has nothing but blocks in memory. A shard may have very many, so it takes few objects. */
+export class BlocksCut implements Cut {
+  /** Null once written. */
+  #head: Head | null
+  /** NO_LINEAGE once written. */
+  #lineage: Lineage
+  readonly #blocks: readonly Block[]
+  #next = 0
+
+  /** @param blocks must not change any more */
+  constructor(stream: Cuttable, blocks: readonly Block[], level: Level) {
+    const { lastId, maxDeletedId, entriesAdded, lineage } = stream
+    this.#head = { lastId, maxDeletedId, entriesAdded }
+    this.#lineage = level >= JOIN_LEVEL ? lineage : NO_LINEAGE
+    this.#blocks = blocks
+  }
+
+  write(writer: Writer, bytesMax: number): boolean {
+    const blocks = this.#blocks
+    if (this.#head !== null) {
+      writeHead(writer, this.#head, blocks.length, 0)
+      this.#head = null
+    } else if (this.#lineage !== NO_LINEAGE) {
+      writer.u8(PART_LINEAGE)
+      writeLineage(writer, this.#lineage)
+      this.#lineage = NO_LINEAGE
+    } else {
+      const end = writer.length + bytesMax
+      writer.u8(PART_BLOCKS)
+      this.#next = writeItems(writer, blocks, this.#next, end, block => writeBlock(writer, block))
+    }
+    return this.#lineage === NO_LINEAGE && this.#next === blocks.length
   }
 }
 
@@ -141,12 +188,8 @@ export class StreamCut implements Cut, GroupGuard {
     const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)
     const { writer } = yield
-    writer.u8(PART_HEAD)
-    writeId(writer, lastId)
-    writeId(writer, maxDeletedId)
-    writer.varint(entriesAdded)
-    writer.varint(this.#runs.reduce((sum, { count }) => sum + count, 0))
-    writer.varint(groups.length)
+    const blocks = this.#runs.reduce((sum, { count }) => sum + count, 0)
+    writeHead(writer, { lastId, maxDeletedId, entriesAdded }, blocks, groups.length)
     if (lineage !== NO_LINEAGE && level >= JOIN_LEVEL) {
       const { writer } = yield
       writer.u8(PART_LINEAGE)

@@ -9,6 +9,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { LEVELS, type Level } from '../../base/level.ts'
+import type { Cut } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
 import type { RateMeter } from '../queue-monitor/rate-meter.ts'
 import type { Reply } from '../replies/reply.ts'
@@ -39,7 +40,7 @@ import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
 import { type Lineage, NO_LINEAGE } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
-import { StreamCut } from './stream-cut.ts'
+import { BlocksCut, StreamCut } from './stream-cut.ts'
 import { compareIds, type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
 import { Trimming } from './trimming.ts'
 
@@ -490,7 +491,9 @@ export class Stream implements Value {
   }
 
   /** The stream as of now, to be written while it changes. @param level of its reader, which gets no newer parts */
-  cut(level: Level = LEVELS.max): StreamCut {
+  cut(level: Level = LEVELS.max): Cut {
+    const hasMore = this.groups.size > 0 || (this.idempotence ?? this.delivery ?? this.queue) !== null
+    if (!hasMore && this.runs.size === 1) return new BlocksCut(this, this.runs.tail.blocks(), level)
     return new StreamCut(this, this.runs.frozen(), level)
   }
 }
