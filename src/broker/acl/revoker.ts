@@ -77,7 +77,7 @@ export class AclRevoker {
   }
 
   #judgeWaits(session: Session): void {
-    for (const [position, ender] of [...session.waits]) {
+    for (const [position, ender] of session.waits.entries()) {
       const waiting = ender?.waitOf?.(session, position) ?? null
       const spec = session.waiting.get(position)
       if (ender === null || waiting === null || spec === undefined) continue

@@ -70,7 +70,7 @@ const setInfo: RunCommand<ClientCommandContext> = (_context, session, argv) => {
 /** Ends what `session` waits for. @returns whether it waited */
 function endWaits(session: Session, withError: boolean): boolean {
   let ended = false
-  for (const [position, ender] of [...session.waits]) {
+  for (const [position, ender] of session.waits.entries()) {
     if (ender === null) continue
     if (withError) session.unblockErrors.set(position, unblockedByClient)
     if (ender.unblock(session, position)) ended = true

@@ -5,6 +5,7 @@
 
 import type { Database } from '../../base/database.ts'
 import type { ListenerName } from '../../base/listener.ts'
+import { SmallMap } from '../../base/small-map.ts'
 import type { Ms } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
@@ -154,15 +155,15 @@ export class Session implements Requester<Reply>, Subscriber {
    * Positions of commands that block an ordered session until they are answered, with what can end their wait. Null:
    * nothing can, because the shards or the broker are at work and will answer.
    */
-  readonly waits = new Map<number, WaitEnder | null>()
+  readonly waits = new SmallMap<number, WaitEnder | null>()
   /** By position in `waits`: the command to count if its wait ends without a reply of a shard. */
-  readonly waiting = new Map<number, CommandInfo>()
+  readonly waiting = new SmallMap<number, CommandInfo>()
   /** The positions in `waits` whose commands found no data and wait for it. */
-  readonly blocked = new Set<number>()
+  readonly blocked = new SmallMap<number, true>()
   /** The user's rights changed while commands were in flight. One that begins to wait is checked again. */
   isJudgedLate = false
   /** Positions whose wait was ended with an error, such as by CLIENT UNBLOCK. */
-  readonly unblockErrors = new Map<number, ErrorReply>()
+  readonly unblockErrors = new SmallMap<number, ErrorReply>()
   /** A command that may not run yet. The session is paused until it may. */
   held: HeldCommand | null = null
   /** Until when the held command waits for its shard to have a leader. Monotonic. */
@@ -218,7 +219,7 @@ export class Session implements Requester<Reply>, Subscriber {
   #use(sign: 1 | -1): void {
     const { usage } = this.account
     if (this.options.server === 'resp' && !this.isSurplus) usage.connections += sign
-    for (const ender of this.waits.values()) if (ender !== null) usage.waits += sign
+    for (const [, ender] of this.waits.entries()) if (ender !== null) usage.waits += sign
   }
 
   setSurplus(isSurplus: boolean): void {
@@ -254,8 +255,7 @@ export class Session implements Requester<Reply>, Subscriber {
 
   /** Whether a command may wait for another client, perhaps forever. */
   get waitsForOthers(): boolean {
-    for (const ender of this.waits.values()) if (ender !== null) return true
-    return false
+    return this.waits.some(ender => ender !== null)
   }
 
   /** Counts `bytes` until the command at `position` is answered. The client may be cut off for it. */
@@ -399,7 +399,7 @@ export class Session implements Requester<Reply>, Subscriber {
 
   /** For replicas: the command at `position` found no data and waits. */
   blocks(position: number): void {
-    this.blocked.add(position)
+    this.blocked.set(position, true)
     this.reaches(position, 'wait')
     if (this.isJudgedLate) this.#owner.waitsLate(this)
   }

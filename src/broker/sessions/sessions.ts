@@ -192,7 +192,8 @@ export class Sessions implements SessionOwner {
     session.dropTransaction()
     if (session.subscriptions !== null) pubsub?.subscriptions.leave(session.subscriptions)
     this.#gate.inFlight -= session.unanswered
-    for (const replica of new Set(session.waits.values())) replica?.forget(session)
+    const enders = new Set(session.waits.entries().map(([, ender]) => ender))
+    for (const ender of enders) ender?.forget(session)
     session.waits.clear()
     session.waiting.clear()
     session.blocked.clear()

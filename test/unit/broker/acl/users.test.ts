@@ -381,7 +381,7 @@ test('an error that ended one wait does not answer another', () => {
   say(ann, 'AUTH ann x')
   ann.send('BLPOP', 'jobs', '5')
   // The element is on its way when the right is lost.
-  const [position = 0] = ann.session.waits.keys()
+  const [[position]] = ann.session.waits.entries()
   ann.session.unblockErrors.set(position, { kind: 'error', text: 'NOPERM' })
   say(admin, 'RPUSH jobs 1')
   assert.equal(ann.heard.at(-1), 'array')
