@@ -6,7 +6,6 @@
 // long.
 
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
 import type { ListenerName } from '../../base/listener.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
@@ -17,6 +16,7 @@ import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../broker/sessions/session-options.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
+import { readDirectly, writeDirectly } from './direct-io.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
 import { Permits } from './permits.ts'
 import { encodePublication } from './publications.ts'
@@ -72,7 +72,6 @@ const now = (): number => performance.now()
 
 export class RespConnection implements SessionClient {
   readonly #socket: Socket
-  readonly #isEncrypted: boolean
   readonly #server: ConnectionHost
   readonly #session: Session
   readonly #decoder: Decoder
@@ -115,7 +114,6 @@ export class RespConnection implements SessionClient {
 
   constructor(socket: Socket, server: ConnectionHost) {
     this.#socket = socket
-    this.#isEncrypted = socket instanceof TLSSocket
     this.#server = server
     const written = (): void => this.#written()
     const partsWritten = (): void => this.#partsWritten()
@@ -138,7 +136,7 @@ export class RespConnection implements SessionClient {
       if (this.#inputEnded) this.#markDirty()
     })
     socket.setNoDelay(true)
-    socket.on('data', chunk => this.#try(() => this.#onData(chunk)))
+    readDirectly(socket, chunk => this.#try(() => this.#onData(chunk)))
     socket.on('end', () => this.#try(() => this.#onEnd()))
     socket.on('error', error => {
       this.#reason = error.message
@@ -279,15 +277,11 @@ export class RespConnection implements SessionClient {
     if (full.parts.length > 0) {
       this.#parts = full.takeParts().reverse()
       this.#writeParts()
-    } else if (this.#isEncrypted) {
-      // These bytes are taken a little later, and an empty write would cost a system call.
-      this.#socket.write(full.last(), this.#onWritten)
-    } else {
-      this.#socket.write(full.last())
-      // The system nearly always takes all bytes at once. Then a callback would only cost time.
-      if (this.#socket.writableLength === 0) this.#written()
-      else this.#socket.write(NOTHING, this.#onWritten)
+      return
     }
+    const taken = writeDirectly(this.#socket, full.buffer, full.length)
+    if (taken === full.length) this.#written()
+    else this.#socket.write(full.last().subarray(taken), this.#onWritten)
   }
 
   /** Gives the socket a limited number of bytes at once. This shows whether a slow client reads at all. */

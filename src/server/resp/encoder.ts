@@ -115,6 +115,11 @@ export class Encoder {
     return parts
   }
 
+  /** Begins with the bytes of `last`. */
+  get buffer(): Buffer {
+    return this.#bytes
+  }
+
   /** The end of the encoded bytes. The view is valid until the next `encode`. */
   last(): Buffer {
     return this.#bytes.subarray(0, this.#filled)
