@@ -27,6 +27,17 @@ const KEY_BYTES_KEPT = 64
  */
 const keys = new Array<string>(KEYS_KEPT).fill('')
 
+const hashWith = (hash: number, byte: number): number => (Math.imul(hash, 31) + byte) | 0
+const placeOf = (hash: number): number => (hash ^ (hash >>> 15)) & (KEYS_KEPT - 1)
+
+/** Lets `Argv.key` return this very string for a while, instead of making an equal one. */
+export function cacheKey(key: string): void {
+  if (key.length > KEY_BYTES_KEPT) return
+  let hash = key.length
+  for (let k = 0; k < key.length; k += 1) hash = hashWith(hash, key.charCodeAt(k))
+  keys[placeOf(hash)] = key
+}
+
 export class Argv {
   /** What the offsets point into. */
   buffer: Buffer = EMPTY
@@ -130,8 +141,8 @@ export class Argv {
     if (length > KEY_BYTES_KEPT) return this.buffer.latin1Slice(from, to)
     const bytes = this.buffer
     let hash = length
-    for (let k = from; k < to; k += 1) hash = (Math.imul(hash, 31) + (bytes[k] as number)) | 0
-    const place = (hash ^ (hash >>> 15)) & (KEYS_KEPT - 1)
+    for (let k = from; k < to; k += 1) hash = hashWith(hash, bytes[k] as number)
+    const place = placeOf(hash)
     const kept = keys[place] as string
     if (kept.length === length) {
       let k = 0

@@ -63,6 +63,7 @@ import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/electi
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
 import { StalledCommand, type Steps } from './stream/extents/stalled-command.ts'
+import { prefetchStreams } from './stream/prefetch.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 
 const notAWrite = fail('ERR the command does not change anything')
@@ -119,6 +120,8 @@ export class EntryApplier implements TransactionSteps {
   mustPause = false
   /** Number of the current command within the entry, from 0. */
   #position = 0
+  /** The commands before this number need no `prefetchStreams`. */
+  #prefetched = 0
   /** Most bytes that one command of the entry may remove from the state and return. */
   #takenBytesMax = 0
   /** Where in the payload the last command ends. */
@@ -196,6 +199,7 @@ export class EntryApplier implements TransactionSteps {
     this.#observer = outcomes === null ? null : this.#env.observer
     this.#observer?.entry()
     this.#position = 0
+    this.#prefetched = 0
     this.mustPause = false
     this.scripts.beginEntry()
     this.#end = PAYLOAD_HEADER_BYTES
@@ -250,6 +254,7 @@ export class EntryApplier implements TransactionSteps {
       const from = this.#end
       let outcome: Outcome | null = null
       if (this.#transaction === null) {
+        this.#prefetch(entry)
         if (this.#checks) outcome = this.#refuse(payload, from)
         outcome ??=
           payload[from] === PRODUCER_MARK
@@ -283,6 +288,14 @@ export class EntryApplier implements TransactionSteps {
     for (const { stored } of this.#keyspace.databases) sum += stored
     this.runner.digest = (this.runner.digest ^ Math.imul(sum, SPREAD)) >>> 0
     return true
+  }
+
+  #prefetch({ payload, count }: Entry): void {
+    const position = this.#position
+    if (position < this.#prefetched) return
+    // The next commands are probably in the database of the last one.
+    const { keyspace } = this.runner
+    this.#prefetched = position + prefetchStreams(keyspace, payload, this.#end, count - position)
   }
 
   /** @returns whether it has ended */

@@ -5,7 +5,7 @@
 // keys, one such step moves 400,000 cells.
 
 import { assert } from '../../base/assert.ts'
-import { halfSipOfText } from '../encoding/half-sip.ts'
+import { halfSip, halfSipOfText } from '../encoding/half-sip.ts'
 import { type Location, NOWHERE } from './key-record.ts'
 import { keySettings } from './key-settings.ts'
 
@@ -54,15 +54,20 @@ export class KeyIndex {
     return halfSipOfText(this.#secret0, this.#secret1, key)
   }
 
-  /** The location of `key`, which has `hash`, or NOWHERE. */
-  find(hash: number, key: string): Location {
+  hashOfBytes(bytes: Buffer, from: number, to: number): number {
+    return halfSip(this.#secret0, this.#secret1, bytes, from, to) | 0
+  }
+
+  /** The location of `key`, which has `hash`, or NOWHERE. @param key null: any with that hash */
+  find(hash: number, key: string | null): Location {
     const cells = this.#parts[hash >>> PART_SHIFT] as Int32Array | null
     if (cells === null) return NOWHERE
     const mask = cells.length - 1
     for (let at = (hash << 1) & mask; ; at = (at + WORDS) & mask) {
       const location = (cells[at + 1] as number) - 1
       if (location === NOWHERE) return NOWHERE
-      if (cells[at] === hash && this.#names.hasKeyAt(location, key)) return location
+      if (cells[at] === hash && (key === null || this.#names.hasKeyAt(location, key)))
+        return location
     }
   }
 

@@ -12,6 +12,7 @@ import type { Index, Ms, Slot } from '../../base/types.ts'
 import { ExpiringHash } from '../hash/expiring-hash.ts'
 import { NO_PLACE } from '../heap.ts'
 import { Alarms } from '../stream/delivery/alarms.ts'
+import { Stream } from '../stream/stream.ts'
 import { BusyKeys } from './busy-keys.ts'
 import { Expiries, type Expiring } from './expiries.ts'
 import { KeyIndex } from './key-index.ts'
@@ -97,6 +98,21 @@ export class KeyStore implements Expiring<Location> {
     return location === NOWHERE ? null : this.read(location)
   }
 
+  /** Of the key whose name is in `bytes`, for `likelyRecords`. */
+  hashOf(bytes: Buffer, from: number, to: number): number {
+    return this.#index.hashOfBytes(bytes, from, to)
+  }
+
+  /** The open keys with these hashes. Names are not compared, and it does not count as a use. */
+  likelyRecords(hashes: readonly number[]): KeyRecord[] {
+    const records: KeyRecord[] = []
+    for (const location of hashes.map(hash => this.#index.find(hash, null))) {
+      const record = location === NOWHERE ? null : this.openAt(location)
+      if (record !== null) records.push(record)
+    }
+    return records
+  }
+
   #find(key: string): KeyRecord | null {
     const hash = this.#index.hashOf(key)
     const location = this.#index.find(hash, key)
@@ -108,6 +124,11 @@ export class KeyStore implements Expiring<Location> {
     this.#missing = null
     const page = this.order.pageOf(location)
     const record = page.record(placeOf(location)) ?? page.open(placeOf(location), key)
+    if (this.size > keySettings.recentMax && record.value instanceof Stream) {
+      // `pack` would fetch it into the CPU's cache again, only to find that it cannot be packed.
+      this.#last = record
+      return record
+    }
     const isAgain = record.recent !== NO_PLACE || record.busy !== NO_PLACE
     if (isAgain && this.#repeated.size < REPEATED_MAX) this.#repeated.set(key, record)
     record.isUsed = true

@@ -394,7 +394,8 @@ export class Stream implements Value {
     const removed = new Trimming(this.runs, { max, minId, approximate, limit }).run()
     this.#length -= removed
     const first = removed === 0 ? undefined : this.#cursor?.block?.first
-    if (first && (this.#length === 0 || compareIds(first, this.firstId()) < 0)) this.#cursor?.close()
+    if (first && (this.#length === 0 || compareIds(first, this.firstId()) < 0))
+      this.#cursor?.close()
     return removed
   }
 
@@ -492,7 +493,8 @@ export class Stream implements Value {
 
   /** The stream as of now, to be written while it changes. @param level of its reader, which gets no newer parts */
   cut(level: Level = LEVELS.max): Cut {
-    const hasMore = this.groups.size > 0 || (this.idempotence ?? this.delivery ?? this.queue) !== null
+    const hasMore =
+      this.groups.size > 0 || (this.idempotence ?? this.delivery ?? this.queue) !== null
     if (!hasMore && this.runs.size === 1) return new BlocksCut(this, this.runs.tail.blocks(), level)
     return new StreamCut(this, this.runs.frozen(), level)
   }

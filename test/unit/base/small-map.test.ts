@@ -17,8 +17,16 @@ test('it equals a Map after every short sequence of changes', () => {
         else each.delete(choice >> 1)
       }
     }
-    const view = each => JSON.stringify([each.size, [...each.entries()], KEYS.map(key => [each.has(key), each.get(key)])])
+    const view = each =>
+      JSON.stringify([
+        each.size,
+        [...each.entries()],
+        KEYS.map(key => [each.has(key), each.get(key)]),
+      ])
     assert.equal(view(small), view(map))
-    assert.equal(small.some(step => step === 2), [...map.values()].includes(2))
+    assert.equal(
+      small.some(step => step === 2),
+      [...map.values()].includes(2),
+    )
   }
 })
