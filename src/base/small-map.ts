@@ -44,7 +44,8 @@ export class SmallMap<K, V> {
 
   some(holds: (value: V) => boolean): boolean {
     if (this.#key !== undefined && holds(this.#value as V)) return true
-    return this.#rest?.values().some(holds) === true
+    if (this.#rest !== null) for (const value of this.#rest.values()) if (holds(value)) return true
+    return false
   }
 
   /** A copy of the entries, the oldest first. */

@@ -237,7 +237,7 @@ export class Stream implements Value {
 
   /** Lets go of the buffers of blocks that have moved into an extent. */
   releaseClosed(): void {
-    this.#cursor.close()
+    this.#cursor?.close()
     if (this.#usesSlabs) return
     const { tail } = this.runs
     for (let i = tail.head; i < tail.end; i += 1)
