@@ -486,7 +486,7 @@ export class Node {
       isDiskFull: () => this.storage.full,
       pausedShards: () => shardsWhere(({ requests }) => requests.isPaused),
       warnings: {
-        'memory-full': () => [this.#memory.cause ?? []].flat(),
+        'memory-full': () => [this.#fullCause ?? []].flat(),
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
         applying: () => this.#slowApplies.sentences,
@@ -540,12 +540,18 @@ export class Node {
     })
   }
 
+  get #fullCause(): string | null {
+    const { cause } = this.#memory
+    const { reachedLimit } = this.extents.closers
+    return cause === null || reachedLimit === null ? cause : `${cause}, and ${reachedLimit}`
+  }
+
   #makeOomReplies(): OomReplies {
     const self = this.facts.id
     return new OomReplies({
       self,
       fullNode: shard => (this.#memory.isFull(null) ? self : this.#memory.fullPeer(shard)),
-      ownCause: () => this.#memory.cause,
+      ownCause: () => this.#fullCause,
       statusOf: node => this.#members.reports.statusOf(node),
       smallness: node => this.#smallNodes.advice(node),
     })

@@ -173,7 +173,7 @@ test('at the limit of files a write is refused at once, and a drain frees them a
   story.pass(3_000)
   assert.ok(story.files() >= 100 && story.files() <= 110, `${story.files()} files`)
   const since = story.scheduler.now
-  assert.match(story.fill(keys(1), 1) ?? '', /OOM/)
+  assert.match(story.fill(keys(1), 1) ?? '', /OOM.*limit of 100 small files/)
   assert.ok(story.scheduler.now - since < 1_000)
   story.expectAll()
   for (const key of keys(10)) story.say(key, 'XTRIM', key, 'MAXLEN', '0')

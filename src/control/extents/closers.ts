@@ -44,9 +44,12 @@ export class Closers {
     this.#closers.delete(shard)
   }
 
-  /** The limit of small files of `node`, if it is reached; else 0. */
-  reachedFilesMax(node: NodeId): number {
-    return this.#pressures.get(node)?.reachedFilesMax ?? 0
+  /** Why small streams stay in this node's memory, for OOM replies; null: they need not. */
+  get reachedLimit(): string | null {
+    for (const [node, { reachedFilesMax }] of this.#pressures)
+      if (reachedFilesMax > 0)
+        return `small streams cannot move to disk, because n${node} has reached its limit of ${reachedFilesMax} small files (docs/reference/many-streams.md)`
+    return null
   }
 
   lacksFiles(shard: ShardId): boolean {

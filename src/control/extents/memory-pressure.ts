@@ -12,6 +12,8 @@ import { ROOMY_SHARE, TAILS_WHEN_FULL, TARGET_SHARE, TailBudget } from './tail-b
 /** Parts of the data limit that this node has yet to close: from the first writers are slowed, at the second most. */
 const LAG_MIN = 1 / 128
 const LAG_MAX = 1 / 24
+/** Tails that are closed together share an entry of the log and a directory sync. */
+const BATCH_BYTES = 1024 * 1024
 /** Usually so many leaders write to a node. */
 const LEADERS = 3
 /** Writers may fill the room that is left in this time. */
@@ -48,16 +50,17 @@ export class MemoryPressure {
     const tails = sumOf(sizes, each => sumOf(each.values(), bytes => bytes)) / bytesMax
     const excess = tails - this.#budget.update(now, usedShare, tails, isFull)
     const dues = largestOf(sizes, excess * bytesMax)
-    let lag = 0
-    for (const [i, { demand, isLeader }] of closers.entries()) {
+    const lag =
+      sumOf(closers.entries(), ([i, { isLeader }]) => (isLeader ? (dues[i] as number) : 0)) /
+      bytesMax
+    const isDue = isFull || lag >= Math.min(LAG_MIN / 2, BATCH_BYTES / bytesMax)
+    for (const [i, { demand }] of isDue ? closers.entries() : [])
       demand.bytes = Math.max(demand.bytes, dues[i] as number)
-      if (isLeader) lag += (dues[i] as number) / bytesMax
-    }
     const unused = (TARGET_SHARE - this.#budget.other - tails) / LEADERS
     const room = Math.max(LAG_MAX - lag, unused, ROOM_MIN)
     this.#bytesPerMs = lag < LAG_MIN ? Infinity : (room * bytesMax) / FILL_MS
     const serials = sumOf(closers, ({ table }) => table.serial)
-    if (tails > TAILS_WHEN_FULL && (excess <= 0 || serials !== this.#serials))
+    if (tails > TAILS_WHEN_FULL && (!isDue || serials !== this.#serials))
       this.#hopeUntil = now + PATIENCE_MS
     this.#serials = serials
   }

@@ -18,7 +18,6 @@ import { decodeMessage, type ExtentMessage, encodeMessage, PART_BYTES } from './
 import type { ExtentOptions, ExtentPorts } from './ports.ts'
 import { ReplicaExtents, type SharedParts } from './replica-extents.ts'
 import { type Listed, Scrubber } from './scrubber.ts'
-import { TAILS_WHEN_FULL, TARGET_SHARE } from './tail-budget.ts'
 
 const MiB = 1024 * 1024
 /** The cache takes this part of `maxmemory`, within the bounds, and the lower bound once memory is nearly full. */
@@ -40,9 +39,11 @@ const HUNG_MS: Ms = 500
 /** So many replicas hardly ever lose the same block. */
 const SAFE_COPIES = 3
 const REVIEW_MS: Ms = 2_000
-/** Near the data limit, garbage is collected when this part of it has moved to disk, but not more often. */
-const COLLECTED_SHARE = 1 / 16
+/** On a full node, garbage is collected when this part of the data limit has moved to disk, but not more often. */
+const COLLECTED_SHARE = 1 / 256
 const COLLECT_MS: Ms = 500
+/** It is also collected when half of the extents are gone, and at least so many. */
+const COLLECTED_EXTENTS_MIN = 256
 
 type Hosted = {
   readonly extents: ReplicaExtents
@@ -76,6 +77,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   #collectAt: Ms = 0
   /** The writer's `writtenBytes` at the last collection. */
   #collectedBytes = 0
+  /** The most extents since then. */
+  #mostExtents = 0
 
   constructor(ports: ExtentPorts, options: ExtentOptions) {
     const { metrics } = ports
@@ -215,8 +218,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.closers.reconcile(now)
     this.repairs.reconcile()
     this.#scrubber.reconcile(now, count)
-    if (now >= this.#collectAt && this.writer.writtenBytes > this.#collectedBytes)
-      this.#collect(now)
+    if (now >= this.#collectAt) this.#collect(now, count)
     if (now >= this.#reviewAt) this.#review(now)
   }
 
@@ -325,14 +327,17 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     return this.closers.isPacing && !this.writer.hasAnyOf(shard)
   }
 
-  /** Closed blocks are old objects. They count as used until a full collection, which the engine is slow to begin. */
-  #collect(now: Ms): void {
+  /** Closed blocks and swept extents count as used until a full collection, which the engine is slow to begin. */
+  #collect(now: Ms, count: number): void {
     const { memoryOf, self, process } = this.#ports
-    const { bytesMax, usedShare, isFull } = memoryOf(self)
+    this.#mostExtents = Math.max(this.#mostExtents, count)
+    if (this.#mostExtents === 0) return
+    const { bytesMax, isFull } = memoryOf(self)
     const written = this.writer.writtenBytes - this.#collectedBytes
-    const least = bytesMax * (isFull ? TAILS_WHEN_FULL / 4 : COLLECTED_SHARE)
-    if (written < least || !(isFull || usedShare > TARGET_SHARE)) return
+    const isDrained = this.#mostExtents - count >= Math.max(count, COLLECTED_EXTENTS_MIN)
+    if (!isDrained && !(isFull && written >= bytesMax * COLLECTED_SHARE)) return
     this.#collectedBytes += written
+    this.#mostExtents = count
     this.#collectAt = now + COLLECT_MS
     process.collectSoon(() => {})
   }
