@@ -28,6 +28,7 @@ export const BACKLOG_STEPS = [
   'kill',
   'copy',
   'move',
+  'export',
   'backup',
   'drain',
   'restore',

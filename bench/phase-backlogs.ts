@@ -73,6 +73,13 @@ class Trial {
       if (steps.has('copy')) await this.#copy(site)
       if (steps.has('move'))
         await this.#tool(site, 'move of a third', ['ctl', 'move-slots', MOVED_SLOTS, '--to', '2'])
+      if (steps.has('export'))
+        await this.#tool(site, 'export', [
+          'export',
+          '--lossy',
+          '--out',
+          join(site.cluster.directory, 'all.rdb'),
+        ])
       if (steps.has('backup') || steps.has('restore'))
         await this.#tool(site, 'backup', ['backup', 'now', this.#store])
       if (steps.has('drain')) await this.#drain(site)

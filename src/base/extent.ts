@@ -11,6 +11,11 @@ export type ExtentName = {
 
 /** A name is part of a path, so one from a peer or a directory is checked against this. */
 export const EXTENT_NAME = /^[0-9a-f]{16}-[0-9a-f]{8}$/
+/** For `slotcast recover`, in place of the names of all lost extents. */
+export const ALL_EXTENTS = 'all'
+
+/** The reads of commands may wait for those of a batch. */
+const BATCH_FILES_MAX = 32
 
 /** What a command needs of extents and is not in memory yet. It stays there until `release`. */
 export abstract class PendingFetch {
@@ -38,10 +43,10 @@ export interface BatchScreen<R> {
 
 export type HeldExtents = { readonly extents: readonly ExtentName[]; release(): void }
 
-/** The read of a whole file. */
-export type FileRead = {
-  /** The checked file; a text: why it cannot be read; null: it is being read or repaired. */
-  poll(): Buffer | string | null
+/** The read of whole files. */
+export type FilesRead = {
+  /** The checked files; a text: why one cannot be read; null: they are being read or repaired. */
+  poll(): readonly Buffer[] | string | null
   close(): void
 }
 
@@ -69,6 +74,22 @@ export interface ExtentKeeper {
   holdRecorded(): HeldExtents
   /** The entries that have met damage will not be replayed, so a start need not wait for the repair. */
   clearSuspects(): void
+}
+
+/** Cuts `extents` into batches that are copied together. Only a single file has more than `bytesMax`. */
+export function batchesOf<T extends ExtentName>(extents: Iterable<T>, bytesMax: number): T[][] {
+  const batches: T[][] = []
+  let bytes = 0
+  for (const extent of extents) {
+    const last = batches.at(-1)
+    bytes += extent.size
+    if (last !== undefined && last.length < BATCH_FILES_MAX && bytes <= bytesMax) last.push(extent)
+    else {
+      batches.push([extent])
+      bytes = extent.size
+    }
+  }
+  return batches
 }
 
 export function sizeOfAll(extents: Iterable<ExtentName>): number {

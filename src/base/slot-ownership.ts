@@ -32,6 +32,8 @@ export type Importing = {
   readonly fills: number
   readonly bytes: number
   readonly phase: ImportPhase
+  /** Those that have arrived, in order. One has an image until its file is durable on this node. */
+  readonly extents: readonly { readonly image: Buffer | null }[]
 }
 
 /** Replicated state. The object stays the same when a snapshot is restored. */

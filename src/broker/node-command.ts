@@ -4,6 +4,7 @@
 // with the fields of `NodeCommand` in commands/<family>.ts. Commands that read or change a shard belong to the machine.
 
 import type { Argv } from '../base/argv.ts'
+import type { ShardId } from '../base/types.ts'
 import type { CommandInfo } from '../machine/command.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { AclChannels } from './acl/acl-commands.ts'
@@ -46,6 +47,8 @@ export interface NodeCommand<Context = BrokerContext> extends CommandInfo {
   /** Absent for containers, EXEC and WATCH, and for subcommands of the machine, which have `query`. */
   readonly run?: RunCommand<Context>
   readonly subcommands?: ReadonlyMap<string, NodeCommand<Context>>
+  /** The shard to which it adds data, so that it is slowed down like other writers; null: it adds none. */
+  readonly addsTo?: (argv: Argv) => ShardId | null
   /** A RESP2 client may call it while it has subscriptions. */
   readonly whileSubscribed?: boolean
   /** The keys are sharded channels, so the leader of their slot runs the command. */

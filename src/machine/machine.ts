@@ -229,7 +229,7 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** Those of them that are not whole here. */
   damagedExtents(): readonly Extent[] {
     const { damaged } = this.extents
-    return damaged.size === 0 ? [] : [...this.namedExtentSet()].filter(each => damaged.has(each))
+    return damaged.size === 0 ? [] : [...extentSetOf(this.#ownership, this.load.state, damaged)]
   }
 
   /** Those of them with entries that are damaged on all replicas. */

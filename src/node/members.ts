@@ -96,7 +96,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   const reader = new BackupReader({
     ...common,
     wantSnapshot: shard => taker.want(shard),
-    readExtent: readWhole,
+    readExtents: readWhole,
     spend: bytes => sender.spend(bytes, clock.monotonic()),
   })
   const snapshots = new Snapshots(taker, sender, receiver, repairs, pins, replicas)

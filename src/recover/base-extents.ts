@@ -1,6 +1,7 @@
 // The extents of the snapshots with which a recovered cluster begins. Those of later entries come from the log again.
 
 import { OperationalError } from '../base/errors.ts'
+import { ALL_EXTENTS } from '../base/extent.ts'
 import { EXTENTS_LEVEL } from '../base/level.ts'
 import { META_SHARD, type ShardId } from '../base/types.ts'
 import type { Machine } from '../machine/machine.ts'
@@ -11,6 +12,9 @@ import type { Storage } from '../storage/storage.ts'
 import { bestFileOf, checkExtents, type LostExtent, lostText, machineOf } from './extent-copies.ts'
 import type { StoppedDirectory } from './stopped-directory.ts'
 import type { RecoverySurvey, ShardFinding } from './survey.ts'
+
+/** More names would not fit into a command line, or into the notice that the new cluster keeps. */
+export const NAMED_MAX = 20
 
 export class BaseExtents {
   /** Those without a sound copy. */
@@ -46,14 +50,17 @@ export class BaseExtents {
     return bestFileOf(facts, this.#storages)
   }
 
-  /** @throws OperationalError CONFIG unless `forgotten` names exactly the lost ones */
+  /** @throws OperationalError CONFIG unless `forgotten` names exactly the lost ones, or all */
   refuseUnless(forgotten: readonly string[]): void {
-    const needless = forgotten.find(name => this.lost.every(lost => lost.name !== name))
+    const given = new Set(forgotten)
+    const isAll = given.delete(ALL_EXTENTS)
+    const names = namesOf(this.lost)
+    const needless = [...given].find(name => !names.has(name))
     if (needless !== undefined) {
       const text = `--forget-extent ${needless}: it has an intact copy, or no snapshot needs it. Leave it out`
       throw new OperationalError('CONFIG', text)
     }
-    const left = this.lost.filter(({ name }) => !forgotten.includes(name))
+    const left = this.lost.filter(({ name }) => !isAll && !given.has(name))
     if (left.length === 0) return
     const lines = left.map(lost => `  shard ${lost.shard}: ${lostText(lost)}`)
     const text = [
@@ -66,7 +73,10 @@ export class BaseExtents {
 
   /** The flags that give up all lost extents. */
   get flags(): string {
-    return [...new Set(this.lost.map(({ name }) => `--forget-extent ${name}`))].join(' ')
+    const names = [...namesOf(this.lost)]
+    return (names.length > NAMED_MAX ? [ALL_EXTENTS] : names)
+      .map(name => `--forget-extent ${name}`)
+      .join(' ')
   }
 
   /** Whether the snapshot of `shard` must be written anew, from `stateOf`. */
@@ -78,22 +88,26 @@ export class BaseExtents {
   async stateOf({ shard, base }: ShardFinding): Promise<Machine> {
     if (!base?.snapshot) return emptyMachine()
     const machine = await machineOf(base.directory.storage, shard, base.snapshot)
-    for (const { name } of this.#lostIn(shard))
-      for (const keyspace of machine.databases)
-        for (const [key, stream] of [...storedStreams(keyspace)]) {
-          stream.forgetExtent(name)
-          keyspace.table.longStreams.note(key, stream)
-        }
+    const names = namesOf(this.#lostIn(shard))
+    for (const keyspace of machine.databases)
+      for (const [key, stream] of [...storedStreams(keyspace)]) {
+        stream.forgetExtents(names)
+        keyspace.table.longStreams.note(key, stream)
+      }
     return machine
   }
 
   /** Those that the new snapshot of `shard` names. A key that is arriving keeps a lost one, with its sound blocks. */
   keptIn(shard: ShardId): readonly ExtentFacts[] {
-    const dropped = new Set(this.#lostIn(shard).map(({ name }) => name))
+    const dropped = namesOf(this.#lostIn(shard))
     return (this.#named.get(shard) ?? []).filter(facts => !dropped.has(nameOf(facts)))
   }
 
   #lostIn(shard: ShardId): readonly LostExtent[] {
     return this.lost.filter(lost => lost.shard === shard && lost.entries.length > 0)
   }
+}
+
+export function namesOf(extents: readonly LostExtent[]): Set<string> {
+  return new Set(extents.map(({ name }) => name))
 }

@@ -1,7 +1,7 @@
 // `slotcast recover`: its arguments and flags.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { EXTENT_NAME } from '../base/extent.ts'
+import { ALL_EXTENTS, EXTENT_NAME } from '../base/extent.ts'
 import { pathOfFlag } from '../config/command-line.ts'
 import type { ApplyFlags } from './recover.ts'
 import type { SkippedEntry } from './survey.ts'
@@ -17,8 +17,10 @@ function parseEntry(text: string): SkippedEntry {
 }
 
 function addExtent(text: string, earlier: readonly string[] = []): string[] {
-  if (!EXTENT_NAME.test(text.trim()))
-    throw new InvalidArgumentError('It must be the name of an extent, as `recover plan` shows it.')
+  if (text !== ALL_EXTENTS && !EXTENT_NAME.test(text.trim()))
+    throw new InvalidArgumentError(
+      'It must be the name of an extent, as `recover plan` shows it, or `all`.',
+    )
   return [...earlier, text.trim()]
 }
 
@@ -58,7 +60,7 @@ export function addRecoverCommand(program: Command): void {
     .option('--skip <shard/index>', 'skip a log entry that no node can apply', parseEntry)
     .option(
       '--forget-extent <name>',
-      'drop the entries of an extent that has no intact copy; may be repeated',
+      'drop the entries of an extent that has no intact copy; may be repeated, or be `all`',
       addExtent,
     )
     .option(

@@ -2,7 +2,7 @@
 
 import { META_SHARD, type ShardId } from '../base/types.ts'
 import { runningLoad } from '../topology/load-rules.ts'
-import type { BaseExtents } from './base-extents.ts'
+import { type BaseExtents, NAMED_MAX } from './base-extents.ts'
 import { type LostExtent, lostText } from './extent-copies.ts'
 import type { RecoverySurvey, ShardCopy, ShardFinding, SkippedEntry } from './survey.ts'
 
@@ -15,7 +15,10 @@ export function lossesOf(
   const losses = shards
     .filter(({ isServed }) => !isServed)
     .map(finding => `${nameOf(finding.shard)}: ${lossOf(finding)}`)
-  for (const lost of extents.lost) losses.push(`${nameOf(lost.shard)}: ${lostText(lost)} is lost`)
+  for (const lost of extents.lost.slice(0, NAMED_MAX))
+    losses.push(`${nameOf(lost.shard)}: ${lostText(lost)} is lost`)
+  if (extents.lost.length > NAMED_MAX)
+    losses.push(`${extents.lost.length} extents are lost in all, which recovery.txt names`)
   const load = runningLoad(meta.map)
   if (load !== undefined)
     losses.push(

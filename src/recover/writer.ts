@@ -6,6 +6,7 @@
 // The voters in the map become the founders of each shard, so its configuration changes become empty entries.
 
 import { OperationalError } from '../base/errors.ts'
+import { batchesOf } from '../base/extent.ts'
 import { ELASTIC_LEVEL } from '../base/level.ts'
 import { Metrics } from '../base/metrics.ts'
 import { moveCommand } from '../base/move-steps.ts'
@@ -16,13 +17,14 @@ import { flawsOf } from '../machine/stream/extents/extent-file.ts'
 import type { Entry, SnapshotMeta } from '../raft/message.ts'
 import { plainConf } from '../replica/log-view.ts'
 import type { DiskDone, DiskFile } from '../storage/disk.ts'
+import { WRITE_BYTES } from '../storage/extent-store.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
 import { type ShardWrite, Storage } from '../storage/storage.ts'
 import { systemProcesses, systemRandom } from '../system/ports.ts'
 import { rosterOfMap } from '../topology/map-roster.ts'
 import type { MetaMachine, SlotOwners } from '../topology/meta-machine.ts'
 import type { Recovery } from '../topology/slot-map.ts'
-import type { BaseExtents } from './base-extents.ts'
+import { type BaseExtents, namesOf } from './base-extents.ts'
 import { entriesOf, stateOf } from './log-reader.ts'
 import { slotOwnersOf } from './slot-claims.ts'
 import type { RecoverySurvey, ShardFinding, SkippedEntry } from './survey.ts'
@@ -100,6 +102,9 @@ export async function writeDirectories(
   }
 }
 
+/** A file takes whole pages of the disk. */
+const PAGE_BYTES = 4096
+
 /** Upper estimate of the disk space that `writeDirectories` needs. */
 export function bytesNeeded(
   shards: readonly ShardFinding[],
@@ -110,7 +115,7 @@ export function bytesNeeded(
   for (const { shard, voters, copies, base } of shards) {
     const from = (base?.snapshot?.index ?? 0) + 1
     const state = base?.snapshot ? base.directory.storage.snapshots.size(shard, base.snapshot) : 0
-    const stored = extents.keptIn(shard).reduce((sum, { size }) => sum + size, 0)
+    const stored = extents.keptIn(shard).reduce((sum, { size }) => sum + size + PAGE_BYTES, 0)
     bytes += voters.length * (state + stored + (copies[0]?.log.stored.dataBytes(from) ?? 0))
   }
   return bytes
@@ -177,13 +182,18 @@ async function copyShard(
 }
 
 async function copyExtents(target: Storage, shard: ShardId, extents: BaseExtents): Promise<void> {
-  for (const facts of extents.keptIn(shard)) {
-    const name = nameOf(facts)
-    const file = extents.fileOf(facts)
-    const isSound = file !== null && flawsOf(facts, file).length === 0
-    if (!isSound && extents.lost.every(lost => lost.name !== name))
-      throw new OperationalError('DISK', `extent ${name} cannot be read any more: run this again`)
-    if (file !== null) await until(done => target.extents.write(shard, name, file, done))
+  const lost = namesOf(extents.lost)
+  const kept = extents.keptIn(shard).map(facts => ({ ...facts, name: nameOf(facts) }))
+  for (const batch of batchesOf(kept, WRITE_BYTES)) {
+    const files = batch.flatMap(facts => {
+      const { name } = facts
+      const bytes = extents.fileOf(facts)
+      const isSound = bytes !== null && flawsOf(facts, bytes).length === 0
+      if (!isSound && !lost.has(name))
+        throw new OperationalError('DISK', `extent ${name} cannot be read any more: run this again`)
+      return bytes === null ? [] : [{ shard, name, bytes }]
+    })
+    if (files.length > 0) await until(done => target.extents.writeAll(files, done))
   }
 }
 

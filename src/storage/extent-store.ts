@@ -83,11 +83,6 @@ export class ExtentStore {
     return this.#files.get(shard) ?? NO_FILES
   }
 
-  /** See `writeAll`. */
-  write(shard: ShardId, name: string, bytes: Buffer, done: DiskDone): void {
-    this.writeAll([{ shard, name, bytes }], done)
-  }
-
   /**
    * Writes or replaces files, durably. One call at a time.
    *

@@ -148,6 +148,31 @@ test('the blocks of an open key are closed while more arrive, through a snapshot
   expectSwept(cluster, story.running)
 })
 
+test('a load of small streams that outruns the disk is slowed down, and never refused', () => {
+  const origin = new LoadingShard()
+  origin.lines(...new Array(20).fill(`XADD s * v ${'.'.repeat(10_000)}`))
+  const { parts } = origin.stored('s')
+  const memory = { bytesMax: 2 ** 21, otherBytes: 2 ** 19, countsEntries: true }
+  const storage = { ...PLAIN_KNOBS.storage, extentBytes: 2 ** 16 }
+  const story = new LoadScenario('paced load', { storage, memories: [memory, memory, memory] })
+  const { process } = story.cluster.machine(story.leaderOf(SOURCE))
+  const store = story.node(story.leaderOf(SOURCE)).storage.extents
+  const writeAll = store.writeAll.bind(store)
+  store.writeAll = (files, done) => process?.after(40 * files.length, () => writeAll(files, done))
+  story.tell('SLOTCAST', 'LOAD', 'BEGIN', 'story')
+  story.pass(1_000)
+  for (let number = 1; number <= 20; number += 1) {
+    const frames = framesOf(each => {
+      each.key(0, Buffer.from(MOVING + number), 'stream', 0, 'fail')
+      for (const part of parts) each.part(part)
+      each.endKey()
+    })
+    const reply = story.tell('SLOTCAST', 'LOAD', 'PUT', '1', '1', `${SOURCE}`, `${number}`, frames)
+    assert.deepEqual(reply, [number, 0])
+    story.pass(20)
+  }
+})
+
 test('no load begins during a move, and one for a cluster with keys aborts itself and removes none', () => {
   const story = new LoadScenario('refused load')
   story.pad(2)

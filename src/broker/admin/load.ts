@@ -74,6 +74,12 @@ export const runLoad: RunCommand<LoadContext> = (context, session, argv, positio
   return onAnyNode(change)(context, session, argv, position)
 }
 
+/** Null: it is no PUT, or one that only removes keys. */
+export function shardOfPut(argv: Argv): ShardId | null {
+  const adds = argv.count > FIRST_PIECE && argv.is(2, 'PUT') && addsData(argv.bytes(FIRST_PIECE))
+  return adds ? numberAt(argv, 5) : null
+}
+
 function mayLoad(
   { aclCommands }: LoadContext,
   { account: { user } }: Session,

@@ -12,7 +12,7 @@ import {
 } from '../admin/changes.ts'
 import { diagnose } from '../admin/diagnose.ts'
 import { showHealth } from '../admin/health.ts'
-import { type LoadContext, runLoad } from '../admin/load.ts'
+import { type LoadContext, runLoad, shardOfPut } from '../admin/load.ts'
 import { onAnyNode, onlyInCluster, onlyWithSlots } from '../admin/operation.ts'
 import {
   canStop,
@@ -68,7 +68,7 @@ const SUBCOMMANDS: Behaviours<Context> = {
   // A standalone node has a level too.
   upgrade: { auditedFrom: 3, run: onAnyNode(setUpgrade) },
   // Several PUTs are in flight at a time.
-  load: { barrier: false, run: runLoad },
+  load: { barrier: false, run: runLoad, addsTo: shardOfPut },
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */

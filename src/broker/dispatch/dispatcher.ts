@@ -280,6 +280,8 @@ export class Dispatcher {
   /** A command that this node answers itself. Sharded channels are served by the leader of their slot. */
   #toNode(request: Request, command: NodeCommand): Reply | null {
     const { session, argv, position } = request
+    const shard = command.addsTo?.(argv) ?? null
+    if (shard !== null && this.#pacer.holds(request, shard, argv.end - argv.start)) return null
     this.#audit(request)
     if (request.command.sharded) {
       const slot = this.#router.slotOf(request.command, argv)

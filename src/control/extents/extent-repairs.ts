@@ -2,6 +2,7 @@
 // first. One that no peer has is tried again, less and less often.
 
 import type { Timer } from '../../base/clock.ts'
+import { sizeOfAll } from '../../base/extent.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
 import { Download, type DownloadResult } from './download.ts'
@@ -9,6 +10,8 @@ import type { ExtentMessage } from './message.ts'
 import type { ExtentPorts } from './ports.ts'
 
 const DOWNLOADS_MAX = 2
+/** A small file takes a round trip whatever its size. A peer reads so many parts at a time. */
+const SMALL_DOWNLOADS_MAX = 16
 const RETRY_MS: Ms = 1_000
 const RETRY_MS_MAX: Ms = 60_000
 
@@ -26,14 +29,19 @@ export class ExtentRepairs {
   readonly #ports: ExtentPorts
   /** Whether the writer can take more. */
   readonly #hasRoom: () => boolean
+  readonly #bytesMax: number
   readonly #wanted = new Map<Extent, Wanted>()
   /** Those of `#wanted` whose turn has come: for commands, and the others. */
   readonly #urgent = new Set<Extent>()
   readonly #due = new Set<Extent>()
+  /** A new iterator would pass the places of all that were deleted before. It is never read at the end. */
+  readonly #nextDue = this.#due.values()
   readonly #downloads = new Map<Extent, Download>()
 
-  constructor(ports: ExtentPorts, hasRoom: () => boolean) {
+  /** @param bytesMax of the downloads under way, from which no small one is added */
+  constructor(ports: ExtentPorts, bytesMax: number, hasRoom: () => boolean) {
     this.#ports = ports
+    this.#bytesMax = bytesMax
     this.#hasRoom = hasRoom
   }
 
@@ -75,11 +83,18 @@ export class ExtentRepairs {
 
   /** Runs at the end of every turn. */
   reconcile(): void {
-    while (this.#due.size > 0 && this.#downloads.size < DOWNLOADS_MAX) {
+    // A download ends at once if no peer is up, so the number in one turn needs a bound of its own.
+    for (let left = SMALL_DOWNLOADS_MAX; left > 0; left -= 1) {
+      if (this.#due.size === 0 || this.#isBusy) return
       const [urgent] = this.#urgent
       if (urgent === undefined && !this.#hasRoom()) return
-      this.#begin(urgent ?? (this.#due.values().next().value as Extent))
+      this.#begin(urgent ?? (this.#nextDue.next().value as Extent))
     }
+  }
+
+  get #isBusy(): boolean {
+    const areSmall = sizeOfAll(this.#downloads.keys()) < this.#bytesMax
+    return this.#downloads.size >= (areSmall ? SMALL_DOWNLOADS_MAX : DOWNLOADS_MAX)
   }
 
   #begin(extent: Extent): void {

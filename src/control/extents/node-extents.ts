@@ -28,6 +28,10 @@ const NEARLY_FULL_SHARE = 0.9
 /** Unwritten extents from which a leader closes no more, and from which a follower stops applying. */
 const UNWRITTEN_TO_CLOSE = 4
 const UNWRITTEN_TO_APPLY = 8
+/** Fewer, so that a long copy does not keep the leaders here from closing. */
+const UNWRITTEN_TO_DOWNLOAD = 2
+/** A slot move sends small files together, up to this part of a full one. */
+const BATCH_SHARE = 1 / 8
 /** While writers wait here, followers stop earlier. Else leaders with faster disks would leave this node's no turn. */
 const UNWRITTEN_TO_YIELD = 6
 /** For a node that closes none itself. */
@@ -92,7 +96,11 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     })
     this.writer = new ExtentWriter(ports)
     this.closers = new Closers(ports, options.extentBytes, shard => this.#mayClose(shard))
-    this.repairs = new ExtentRepairs(ports, () => !this.#hasUnwritten(UNWRITTEN_TO_CLOSE))
+    this.repairs = new ExtentRepairs(
+      ports,
+      this.#fullBytes / 2,
+      () => !this.#hasUnwritten(UNWRITTEN_TO_DOWNLOAD),
+    )
     const counters = {
       received: metrics.counter('snapshot_extents_received_total', 'Extents copied for snapshots.'),
       repaired: metrics.counter('extents_repaired_total', 'Damaged or missing extents made whole.'),
@@ -114,6 +122,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   prepare(machine: Machine, shard: ShardId): void {
     const extents = new ReplicaExtents(this.#ports, this.#parts, shard, machine)
     machine.extents.cache = this.cache
+    machine.extents.batchBytes = this.#fullBytes * BATCH_SHARE
     machine.extents.files = extents
     machine.keeper = extents
     machine.screen.monotonic = () => this.#ports.clock.monotonic()

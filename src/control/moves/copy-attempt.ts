@@ -19,6 +19,10 @@ const QUIET_DOUBLES_MS: Ms = 1_000
 const FENCE_MS: Ms = 500
 const FENCE_COMMITS = 20
 const PROGRESS_MS: Ms = 250
+/** While so many arrived extents wait for the disk, no more are pulled. Newly closed ones queue behind them. */
+const UNWRITTEN_MAX = 48
+/** That pause ends, because only the next fill shows that a disk is full. */
+const PAUSE_MS_MAX: Ms = 1_000
 
 export class CopyAttempt {
   /** Why it cannot go on; null: it can. */
@@ -41,6 +45,7 @@ export class CopyAttempt {
   #heardAt: Ms
   #progressAt: Ms
   #pulledAt: Ms = 0
+  #toldAt: Ms = 0
   #copiedAt: Ms | null = null
   #fence: { readonly firstAt: Ms; readonly lastAt: Ms } | null = null
   #full: { readonly what: string; readonly since: Ms } | null = null
@@ -130,9 +135,11 @@ export class CopyAttempt {
   }
 
   #pull(now: Ms): void {
-    const { sent, received, applied, told } = this.#fills
+    const { sent, received, told } = this.#fills
+    const applied = this.#awaitsDisk(now) ? told : this.#fills.applied
     const isDue = now - this.#pulledAt >= REPEAT_MS
     if (applied === told && !isDue) return
+    if (applied !== told) this.#toldAt = now
     this.#fills.told = applied
     this.#pulledAt = now
     // A status comes after its fills. The next one shows whether they were lost again.
@@ -149,6 +156,11 @@ export class CopyAttempt {
       applied,
       again,
     })
+  }
+
+  #awaitsDisk(now: Ms): boolean {
+    if (this.#bytes.backlog >= 0 || now - this.#toldAt >= PAUSE_MS_MAX) return false
+    return Boolean(this.#shard.machine.ownership.importing?.extents.at(-UNWRITTEN_MAX)?.image)
   }
 
   #askForFence(now: Ms): void {

@@ -4,7 +4,7 @@
 // during one round go in the next, until a round finds none.
 
 import { Writer } from '../../base/bytes.ts'
-import { sizeOfAll } from '../../base/extent.ts'
+import { batchesOf, sizeOfAll } from '../../base/extent.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Slot } from '../../base/types.ts'
 import { beginFrame, endFrame } from '../encoding/frames.ts'
@@ -12,6 +12,7 @@ import type { Keyspace } from '../keys/keyspace.ts'
 import { type Extent, writeFacts } from '../stream/extents/extent.ts'
 import { Fetch } from '../stream/extents/fetch.ts'
 import { storedStreams } from '../stream/extents/named.ts'
+import { wholeFiles } from '../stream/extents/whole-file.ts'
 import { FRAME } from './fill-format.ts'
 
 /** More than a frame has beside the file. */
@@ -28,8 +29,8 @@ export class ExtentCopy {
   readonly #keyspace: Keyspace
   readonly #slots: ReadonlySet<Slot>
   readonly #sent = new Set<string>()
-  /** The rest of this round, the next one last. */
-  #left: Extent[] = []
+  /** The rest of this round, the next batch last. */
+  #left: Extent[][] = []
   #release = (): void => {}
   readonly #fetch: Fetch
 
@@ -59,8 +60,9 @@ export class ExtentCopy {
       for (const { extent } of this.#slots.has(slotOfKey(key)) ? runs.stored() : [])
         if (!this.#sent.has(extent.name)) left.add(extent)
     this.close()
-    this.#left = [...left].reverse()
-    this.#release = this.#keyspace.shared.extents.hold(this.#left)
+    const table = this.#keyspace.shared.extents
+    this.#left = batchesOf(left, table.batchBytes).reverse()
+    this.#release = table.hold([...left])
     const bytes = sizeOfAll(left)
     // A round that is larger counts for more, or a hundred of them could take days.
     if (this.rounds > 1 && bytes >= this.#roundBytes)
@@ -70,22 +72,20 @@ export class ExtentCopy {
     return left.size > 0
   }
 
-  /** The next frame of the round; null: its file is being read. */
+  /** The next frames of the round; null: their files are being read. */
   next(): Buffer | null {
-    const extent = this.#left.at(-1)
-    if (extent === undefined || !this.#fetch.isReady) return null
-    this.#fetch.begin()
-    const table = this.#keyspace.shared.extents
-    const file = table.attempt(this.#fetch, () => table.file(extent))
-    if (file === undefined) return null
-    this.#fetch.release()
+    const batch = this.#left.at(-1)
+    const files = batch && wholeFiles(batch, this.#fetch)
+    if (!files) return null
     this.#left.pop()
-    this.#sent.add(extent.name)
-    const writer = new Writer(HEAD_BYTES + file.length)
-    const from = beginFrame(writer, FRAME.EXTENT)
-    writeFacts(writer, extent)
-    writer.raw(file)
-    endFrame(writer, from)
+    const writer = new Writer(batch.length * HEAD_BYTES + sizeOfAll(batch))
+    for (const [i, extent] of batch.entries()) {
+      this.#sent.add(extent.name)
+      const from = beginFrame(writer, FRAME.EXTENT)
+      writeFacts(writer, extent)
+      writer.raw(files[i] as Buffer)
+      endFrame(writer, from)
+    }
     return writer.view(0, writer.length)
   }
 

@@ -463,13 +463,13 @@ export class Stream implements Value {
     this.setBacks += 1
   }
 
-  /** Drops the entries in the extent `name` without reading them, as if they were deleted. For `slotcast recover`. */
-  forgetExtent(name: string): void {
-    const lost = this.runs.stored().filter(({ extent }) => extent.name === name)
+  /** Drops the entries in these extents without reading them, as if they were deleted. For `slotcast recover`. */
+  forgetExtents(names: ReadonlySet<string>): void {
+    const lost = new Set<Run>(this.runs.stored().filter(({ extent }) => names.has(extent.name)))
     for (const { limit } of lost)
       if (compareIds(limit, this.maxDeletedId) > 0) this.maxDeletedId = limit
     for (let r = this.runs.size - 2; r >= 0; r -= 1)
-      if (lost.some(run => run === this.runs.at(r))) this.runs.drop(r)
+      if (lost.has(this.runs.at(r))) this.runs.drop(r)
     this.#take(this.runs)
   }
 

@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import { COMPACTED, NO_SNAPSHOT, NOT_LEADER } from '../../base/error-texts.ts'
-import type { ExtentName, FileRead } from '../../base/extent.ts'
+import type { ExtentName, FilesRead } from '../../base/extent.ts'
 import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
 import type { Entry, SnapshotMeta } from '../../raft/message.ts'
 import { asDiskError } from '../../storage/disk.ts'
@@ -48,7 +48,7 @@ type ReaderPorts = {
   readonly storage: Storage
   readonly replicas: ReadonlyMap<ShardId, Replica<unknown>>
   readonly wantSnapshot: (shard: ShardId) => void
-  readonly readExtent: (extent: ExtentName) => FileRead
+  readonly readExtents: (extents: readonly ExtentName[]) => FilesRead
   /** Takes bytes from the rate that copies share. @returns false: they must wait */
   readonly spend: (bytes: number) => boolean
 }
@@ -161,7 +161,7 @@ export class BackupReader {
     }
     if (offset >= file.size) {
       if (!this.#ports.replicas.has(shard)) return `ERR shard ${shard} has left this node`
-      const bytes = extents.poll(offset - file.size, READ_BYTES)
+      const bytes = extents.poll(offset - file.size)
       if (bytes === null) return againAfter(EXTENT_PAUSE_MS)
       // After TRYAGAIN the agent would ask this node for ever.
       if (typeof bytes === 'string') return `ERR ${bytes.replace(/^TRYAGAIN /, '')}`
@@ -186,11 +186,11 @@ export class BackupReader {
     const [oldest] = this.#files
     if (this.#files.size >= FILES_MAX && oldest?.[1].reads === 0) this.#close(oldest[0], oldest[1])
     try {
-      const { storage, readExtent } = this.#ports
+      const { storage, readExtents } = this.#ports
       const file = this.#files.size < FILES_MAX ? storage.snapshots.open(shard, meta) : null
       if (file === null) return BUSY
       const held = machine.keeper?.holdRecorded() ?? null
-      const extents = new BaseExtents(held, readExtent)
+      const extents = new BaseExtents(held, readExtents, READ_BYTES)
       return { file, extents, timer: null, reads: 0 }
     } catch (error) {
       return `ERR ${asDiskError(error).message}`

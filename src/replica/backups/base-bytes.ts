@@ -2,7 +2,13 @@
 //
 //   base := snapshot, (name of an extent, u32 bytes of its file, the file) x n          (little-endian)
 
-import type { ExtentName, FileRead, HeldExtents } from '../../base/extent.ts'
+import {
+  batchesOf,
+  type ExtentName,
+  type FilesRead,
+  type HeldExtents,
+  sizeOfAll,
+} from '../../base/extent.ts'
 
 /** A name has a fixed length (base/extent.ts). */
 const NAME_BYTES = 25
@@ -18,40 +24,60 @@ function headOf({ name, size }: ExtentName): Buffer {
   return head
 }
 
-/** The part of a base after its snapshot. It has one file in memory at a time. */
+type Batch = { readonly extents: readonly ExtentName[]; readonly from: number; readonly to: number }
+
+/** The part of a base after its snapshot. It has one large file or one batch of small ones in memory at a time. */
 export class BaseExtents {
   readonly size: number
   readonly #held: HeldExtents | null
-  readonly #read: (extent: ExtentName) => FileRead
-  /** Where each extent ends. */
-  readonly #ends: number[] = []
-  #current: { readonly extent: ExtentName; readonly read: FileRead } | null = null
+  readonly #read: (extents: readonly ExtentName[]) => FilesRead
+  readonly #bytesMax: number
+  readonly #batches: Batch[] = []
+  #current: { readonly number: number; readonly read: FilesRead } | null = null
 
-  constructor(held: HeldExtents | null, read: (extent: ExtentName) => FileRead) {
+  /** @param bytesMax of the files in one answer of `poll` */
+  constructor(
+    held: HeldExtents | null,
+    read: (extents: readonly ExtentName[]) => FilesRead,
+    bytesMax: number,
+  ) {
     this.#held = held
     this.#read = read
-    let end = 0
-    for (const { size } of held?.extents ?? []) {
-      end += EXTENT_HEAD_BYTES + size
-      this.#ends.push(end)
+    this.#bytesMax = bytesMax
+    this.size = 0
+    for (const extents of batchesOf(held?.extents ?? [], bytesMax)) {
+      const from = this.size
+      this.size += extents.length * EXTENT_HEAD_BYTES + sizeOfAll(extents)
+      this.#batches.push({ extents, from, to: this.size })
     }
-    this.size = end
   }
 
   /** Some checked bytes from `offset` on; a text: why they cannot be read; null: ask again soon. */
-  poll(offset: number, bytesMax: number): Buffer | string | null {
-    const i = this.#ends.findIndex(end => end > offset)
-    const extent = this.#held?.extents[i] as ExtentName
-    if (this.#current?.extent !== extent) {
+  poll(offset: number): Buffer | string | null {
+    const number = this.#numberAt(offset)
+    const { extents, from } = this.#batches[number] as Batch
+    if (this.#current?.number !== number) {
       this.#current?.read.close()
-      this.#current = { extent, read: this.#read(extent) }
+      this.#current = { number, read: this.#read(extents) }
     }
-    const file = this.#current.read.poll()
-    if (file === null || typeof file === 'string') return file
-    const at = offset - (this.#ends[i - 1] ?? 0)
-    const head = headOf(extent).subarray(at)
-    const from = Math.max(0, at - EXTENT_HEAD_BYTES)
-    return Buffer.concat([head, file.subarray(from, Math.min(extent.size, from + bytesMax))])
+    const files = this.#current.read.poll()
+    if (files === null || typeof files === 'string') return files
+    const parts: Buffer[] = []
+    let skipped = offset - from
+    for (const [i, extent] of extents.entries())
+      for (const part of [headOf(extent), (files[i] as Buffer).subarray(0, extent.size)]) {
+        parts.push(part.subarray(skipped, skipped + this.#bytesMax))
+        skipped = Math.max(0, skipped - part.length)
+      }
+    return Buffer.concat(parts)
+  }
+
+  /** An agent reads in order, so the search begins at the current batch. */
+  #numberAt(offset: number): number {
+    let number = this.#current?.number ?? 0
+    while (offset < (this.#batches[number] as Batch).from) number -= 1
+    while (offset >= (this.#batches[number] as Batch).to) number += 1
+    return number
   }
 
   close(): void {

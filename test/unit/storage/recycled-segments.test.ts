@@ -241,7 +241,11 @@ function churn(rig: Rig, from: number, rounds: number): void {
 /** A log beside an extent, whose segments have all been used before. */
 function reusedLog(seed: number): Rig {
   const rig = new Rig({ segmentBytes: 32_768 }, seed)
-  rig.open().extents.write(1, 'name', Buffer.from('extent'), error => assert.equal(error, null))
+  rig
+    .open()
+    .extents.writeAll([{ shard: 1, name: 'name', bytes: Buffer.from('extent') }], error =>
+      assert.equal(error, null),
+    )
   rig.loop.run()
   churn(rig, 1, 80)
   return rig

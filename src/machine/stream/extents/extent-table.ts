@@ -62,6 +62,8 @@ export class ExtentTable implements ExtentOwner {
   /** Null: the images stay in memory. */
   files: ExtentFiles | null = null
   cache = new ExtentCache({ capacity: () => 0 })
+  /** A slot move sends files together up to this size. */
+  batchBytes = 0
   /** All that the state names or has named since the last sweep, and those of snapshots that arrive. */
   readonly known = new Map<string, Extent>()
   /** How many of them are small. */

@@ -24,11 +24,17 @@ export function extentsOf(owned: Owned, load: Loading): Extent[] {
   return [...extentSetOf(owned, load)].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-export function extentSetOf({ keyspace, importing }: Owned, load: Loading): Set<Extent> {
+/** @param among only these count. To build the set of all takes most of the time */
+export function extentSetOf(
+  { keyspace, importing }: Owned,
+  load: Loading,
+  among?: ReadonlySet<Extent>,
+): Set<Extent> {
   const extents = new Set(importing?.extents)
   for (const { extent } of load.open?.runs?.stored() ?? []) extents.add(extent)
+  for (const extent of extents) if (among?.has(extent) === false) extents.delete(extent)
   for (const database of keyspace.databases)
     for (const [, { runs }] of storedStreams(database))
-      for (const { extent } of runs.stored()) extents.add(extent)
+      for (const { extent } of runs.stored()) if (among?.has(extent) !== false) extents.add(extent)
   return extents
 }

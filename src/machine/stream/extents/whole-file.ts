@@ -1,28 +1,37 @@
-// Reads the checked file of an extent without blocking the node, for a backup.
+// Reads the checked files of extents without blocking the node, for a backup or a slot move.
 
-import type { ExtentName, FileRead } from '../../../base/extent.ts'
+import type { ExtentName, FilesRead } from '../../../base/extent.ts'
 import type { Extent } from './extent.ts'
 import { type ExtentTable, Unreadable } from './extent-table.ts'
 import { Fetch } from './fetch.ts'
 
-/** @param held one of those that `ExtentKeeper.holdRecorded` has returned */
-export function readWhole(held: ExtentName): FileRead {
-  const extent = held as Extent
-  const table = extent.owner as ExtentTable
-  const fetch = new Fetch(table.cache, false)
-  let file: Buffer | undefined
+/** Asks for all of them at once. @returns null: ask again soon. @throws Unreadable, unless `fetch` is urgent */
+export function wholeFiles(extents: readonly Extent[], fetch: Fetch): Buffer[] | null {
+  if (!fetch.isReady) return null
+  fetch.begin()
+  const files = extents.map(extent => {
+    const table = extent.owner as ExtentTable
+    return table.attempt(fetch, () => table.file(extent))
+  })
+  if (fetch.isLacking) return null
+  fetch.release()
+  return files as Buffer[]
+}
+
+/** @param held one or more of those that `ExtentKeeper.holdRecorded` has returned */
+export function readWhole(held: readonly ExtentName[]): FilesRead {
+  const extents = held as readonly [Extent, ...Extent[]]
+  const fetch = new Fetch((extents[0].owner as ExtentTable).cache, false)
+  let files: Buffer[] | null = null
   return {
     poll() {
-      if (file !== undefined || !fetch.isReady) return file ?? null
-      fetch.begin()
       try {
-        file = table.attempt(fetch, () => table.file(extent))
+        files ??= wholeFiles(extents, fetch)
+        return files
       } catch (error) {
         if (!(error instanceof Unreadable)) throw error
         return error.reply.text
       }
-      if (file !== undefined) fetch.release()
-      return file ?? null
     },
     close: () => fetch.release(),
   }
