@@ -21,6 +21,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners, a restore joins streams',
   'jobs have states, results and time limits, and queues keep their settings',
   'queues have partitions',
+  'delayed entries move from memory to disk',
 ]
 
 /** The only level of builds that name none. */
@@ -65,6 +66,8 @@ export const LATE_ORDER_LEVEL: Level = 10
 export const JOBS_LEVEL: Level = 11
 /** From this level on queues may have partitions (machine/stream/jobs/partition-list.ts). */
 export const PARTITIONS_LEVEL: Level = 12
+/** From this level on delayed entries move into extents (docs/internals/delayed-entries.md). */
+export const STORED_DELAYS_LEVEL: Level = 13
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

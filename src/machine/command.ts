@@ -27,6 +27,7 @@ import type { ErrorReply, Reply } from './replies/reply.ts'
 import type { ReplyRoom } from './replies/reply-room.ts'
 import type { DeliveryCounters } from './stream/delivery/counters.ts'
 import type { Calendar } from './stream/delivery/recurrence.ts'
+import type { Removals } from './stream/extents/removals.ts'
 
 export type CommandFlag =
   | 'write'
@@ -104,6 +105,8 @@ export type ApplyContext = {
 /** What a forecast knows of the circumstances. */
 export type Forecasting = Pick<ApplyContext, 'now' | 'asked'> & {
   readonly taking: Pick<ReplyRoom, 'left'>
+  /** By stream, for the commands of a batch that are all judged by the state before it. */
+  readonly removals?: Map<object, Removals>
 }
 
 /** What a command adds to a key, for commands that wait there. */

@@ -22,6 +22,7 @@ import { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
 import { CommandRunner } from './command-runner.ts'
+import { machineTable } from './commands/table.ts'
 import { EntryApplier } from './entry-applier.ts'
 import { ShardCut } from './export/shard-cut.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
@@ -70,6 +71,7 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** For the replica (replica/ports.ts). */
   keeper: ExtentKeeper | null = null
   lacksDisk: () => boolean = () => false
+  bytesPerMs: () => number = () => Infinity
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
@@ -250,6 +252,12 @@ export class Machine implements MachineEnv, AlarmEnv {
     if (spec.mayRead?.(keyspace, argv, args) === false) return
     const at = { now: Math.floor(clock.now()), asked: true, taking: { left: this.replyBytesMax() } }
     this.screen.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
+  }
+
+  /** The same for a command that the leader has made. */
+  prefetchOwn(command: Argv, now: Ms): void {
+    if (this.extents.mayDefer)
+      this.prefetch(machineTable.find(command) as CommandSpec, command, command, { now: () => now })
   }
 
   /** See `StateMachine.tryRead`. */

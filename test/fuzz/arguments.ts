@@ -322,6 +322,13 @@ const OWN_WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'slotcast.block-entries': fc.constantFrom<ArgvBuilder>(['0'], ['1'], ['3'], ['100']),
   'slotcast.bury': some(any),
   'slotcast.due': words(stream, few, maybe('FULL')),
+  'slotcast.arrive': words(
+    fc.constantFrom('{s}:later', 's'),
+    few,
+    fc.constantFrom('FULL', 'ALL'),
+    id,
+    fc.constantFrom('move', 'copy', '5'),
+  ),
   'slotcast.forget': words(stream, group, some(consumer)),
   'slotcast.plan': words(fc.constantFrom('{s}:later', 's'), id, fc.constantFrom('-1', '1200')),
 }

@@ -38,7 +38,10 @@ export type GrantNodes = {
 }
 
 function copies(argv: Argv): boolean {
-  return argv.count > 0 && (argv.is(0, 'XNACK') || argv.is(0, 'SLOTCAST.DUE'))
+  return (
+    argv.count > 0 &&
+    (argv.is(0, 'XNACK') || argv.is(0, 'SLOTCAST.DUE') || argv.is(0, 'SLOTCAST.ARRIVE'))
+  )
 }
 
 export class MemoryGrants {

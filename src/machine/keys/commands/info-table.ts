@@ -107,6 +107,8 @@ slotcast.rewrite 3 1.0.0 write, key 1 RW UPDATE, traits isSlowWrite
   Moves the entries that are left in an extent back into memory.
 slotcast.due -3 1.0.0 write, key 1 RW UPDATE
   Does the tasks of a stream that are due.
+slotcast.arrive -4 1.0.0 write, key 1 RW UPDATE
+  Lets delayed entries arrive from disk.
 slotcast.forget -4 1.0.0 write, key 1 RW DELETE
   Deletes consumers that have been silent for long.
 slotcast.plan 4 1.0.0 write, key 1 RW UPDATE

@@ -1,6 +1,7 @@
 // The commands that a leader proposes when the alarm of a stream fires (delivery/alarm-clock.ts).
 //
 //   slotcast.due    key tasks [FULL]      ends leases and entries, and trims. FULL: recurring entries wait
+//   slotcast.arrive key tasks FULL|ALL [id how]...   the same, but ends only these entries (`Arrival`)
 //   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none
 //   slotcast.forget key group name ...    deletes consumers that have been silent for CONSUMERTTL
 //
@@ -8,27 +9,31 @@
 // cannot change.
 
 import { Argv } from '../../../base/argv.ts'
+import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
-import type { CommandSpec } from '../../command.ts'
+import { type CommandSpec, type Forecasting, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import { OK } from '../../replies/reply.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
-import { endEntries, plan } from '../delivery/due-entries.ts'
+import { type Arrival, endEntries, endNamed, plan } from '../delivery/due-entries.ts'
 import { type Managed, managedOf } from '../delivery/failing.ts'
 import { endLeases } from '../delivery/lease-expiry.ts'
 import { readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import { alarmAt, trimAndReschedule } from '../delivery/reschedule.ts'
 import { type DeliveryStep, stepOn, TaskBudget } from '../delivery/step.ts'
-import { forecastDue } from '../extents/forecasts.ts'
+import { foreseeArrivals, foreseeDue } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
+import { parseBetween } from './delivery-options.ts'
 
 const DUE = 'slotcast.due'
+const ARRIVE = 'slotcast.arrive'
 const PLAN = 'slotcast.plan'
 const FORGET = 'slotcast.forget'
 
@@ -36,6 +41,33 @@ const bytesOf = (name: string): Buffer => Buffer.from(name, 'latin1')
 
 export function dueCommand(key: string, tasks: number, isFull: boolean): Argv {
   return Argv.from([DUE, bytesOf(key), String(tasks), ...(isFull ? ['FULL'] : [])])
+}
+
+export function arriveCommand(
+  key: string,
+  tasks: number,
+  isFull: boolean,
+  arrivals: readonly Arrival[],
+): Argv {
+  const named = arrivals.flatMap(({ id, how }) => [formatId(id), String(how)])
+  return Argv.from([ARRIVE, bytesOf(key), String(tasks), isFull ? 'FULL' : 'ALL', ...named])
+}
+
+function arrivalsOf(argv: Argv): Arrival[] {
+  const arrivals: Arrival[] = []
+  for (let i = 4; i + 1 < argv.count; i += 2) {
+    const [id, word] = [parseId(argv, i), argv.latin1(i + 1)]
+    const how =
+      word === 'move' || word === 'copy'
+        ? word
+        : parseBetween(argv, i + 1, 'the wait', 1, limits.durationMsMax)
+    if (id !== null && !isError(how)) arrivals.push({ id, how })
+  }
+  return arrivals
+}
+
+function tasksOf(argv: Argv): number {
+  return Number(parseInteger(argv, 2) ?? 0)
 }
 
 export function planCommand(key: string, id: StreamId, at: Ms | null): Argv {
@@ -46,11 +78,18 @@ export function forgetCommand(key: string, group: string, consumers: readonly st
   return Argv.from([FORGET, ...[key, group, ...consumers].map(bytesOf)])
 }
 
+function forecast(state: Keyspace, argv: Argv, at: Forecasting): void {
+  const [name, key] = [argv.latin1(0), argv.key(1)]
+  const tasks = name === DUE || name === ARRIVE ? tasksOf(argv) : 0
+  if (name === ARRIVE) foreseeArrivals(state, key, arrivalsOf(argv), at)
+  foreseeDue(state, key, { leases: tasks, ends: name === DUE ? tasks : 0 }, at.now)
+}
+
 /** A command on the stream in word 1. Afterwards the stream's readers run again, and its alarm is exact. */
 function alarmCommand(name: string, run: (step: DeliveryStep, argv: Argv) => void): CommandSpec {
   return command(name, {
     parse: asIs,
-    forecast: forecastDue,
+    forecast,
     apply(state, argv, at) {
       const key = argv.latin1(1)
       const stream = state.stream(key)
@@ -65,11 +104,13 @@ function alarmCommand(name: string, run: (step: DeliveryStep, argv: Argv) => voi
 }
 
 function runDue(unbounded: DeliveryStep, argv: Argv): void {
-  const step = { ...unbounded, budget: new TaskBudget(Number(parseInteger(argv, 2) ?? 0)) }
+  const step = { ...unbounded, budget: new TaskBudget(tasksOf(argv)) }
   const { groups } = step.stream
   for (const [name] of groups.managed)
     endLeases(step, managedOf(name, groups.get(name) as Group) as Managed, 'alarm')
-  endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
+  if (argv.is(0, 'SLOTCAST.ARRIVE'))
+    endNamed(step, argv.is(3, 'FULL') ? 'no-growth' : 'all', arrivalsOf(argv))
+  else endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
   trimAndReschedule(step)
 }
 
@@ -98,6 +139,7 @@ function runForget({ state, key, stream, at }: DeliveryStep, argv: Argv): void {
 
 export const alarmCommands: readonly CommandSpec[] = [
   alarmCommand(DUE, runDue),
+  alarmCommand(ARRIVE, runDue),
   alarmCommand(PLAN, runPlan),
   alarmCommand(FORGET, runForget),
 ]

@@ -4,11 +4,12 @@ import { Argv } from '../../../base/argv.ts'
 import { DELIVERY_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
-import { type ApplyContext, isError } from '../../command.ts'
+import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId } from '../../replies/reply.ts'
+import { laterKeyOf } from '../delivery/companions.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
-import type { Delayed } from '../delivery/delaying.ts'
+import { type Delayed, scheduleIn } from '../delivery/delaying.ts'
 import { fieldsOf } from '../delivery/notes.ts'
 import {
   type Calendar,
@@ -20,6 +21,7 @@ import {
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
+import { foreseeCancel, storedAt } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -89,6 +91,19 @@ export class XaddDelivery {
 
   get isDelayed(): boolean {
     return this.#when !== null
+  }
+
+  get recurs(): boolean {
+    return this.#every !== null
+  }
+
+  /** Asks for the recurring entry of the stream at `key` that the command replaces. */
+  foreseeNamesake(state: Keyspace, key: string, at: Forecasting): void {
+    if (this.#every === null) return
+    const laterKey = laterKeyOf(key) ?? ''
+    const later = storedAt(state, laterKey)
+    const id = later && scheduleIn(later, key, this.#every.name)
+    if (id !== null) foreseeCancel(state, laterKey, id, at)
   }
 
   get level(): Level {

@@ -356,10 +356,11 @@ export const xadd = command('xadd', {
       : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
   mayRead: (state, argv, { trim, delivery }) =>
     trim.strategy !== 'none' ||
-    (delivery !== null && delivery.acks.length > 0) ||
+    (delivery !== null && (delivery.acks.length > 0 || delivery.recurs)) ||
     storedAt(state, argv.key(1))?.delivery?.hasLimit === true,
   forecast(state, argv, at, { trim, delivery }) {
     for (const { keyAt, id } of delivery?.acks ?? []) foreseeAck(state, argv.key(keyAt), id, at.now)
+    delivery?.foreseeNamesake(state, argv.key(1), at)
     const stream = storedAt(state, argv.key(1))
     if (stream === null) return
     trim.foresee(stream, state.shared.blockEntries, 1)

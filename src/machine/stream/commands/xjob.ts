@@ -23,7 +23,7 @@ import {
 import { laterKeyOf } from '../delivery/companions.ts'
 import { scheduleIn } from '../delivery/delaying.ts'
 import { NO_LIMIT } from '../delivery/stream-delivery.ts'
-import { foreseeDeletion } from '../extents/forecasts.ts'
+import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
 import { GROUPS_MAX, JOB_STATES, WORKERS } from '../jobs/format.ts'
@@ -153,7 +153,7 @@ function reading<A extends { readonly key: string }>(
   })
 }
 
-function forecast(state: Keyspace, _argv: Argv, { now }: Forecasting, named: Named): void {
+function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): void {
   const { key } = named
   const job = selectorOf(state, named)
   const found =
@@ -161,8 +161,10 @@ function forecast(state: Keyspace, _argv: Argv, { now }: Forecasting, named: Nam
   if (found === null) return
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined
-  foreseeDeletion(state, keyAt(key, group ?? null, found.place) ?? '', found.entryId, now)
-  foreseeDeletion(state, key, null, now)
+  const own = keyAt(key, group ?? null, found.place) ?? ''
+  if (found.place === 'later') foreseeCancel(state, own, found.entryId, at)
+  else foreseeDeletion(state, own, found.entryId, at.now)
+  foreseeDeletion(state, key, null, at.now)
 }
 
 function writing(name: string, act: typeof retryJob): CommandSpec {

@@ -8,6 +8,8 @@ import { limits } from '../../../base/limits.ts'
 import type { Ms, Term } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
+import { rewriteCommand } from '../extents/closing.ts'
+import { StoredRun } from '../extents/stored-run.ts'
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -16,6 +18,7 @@ import type { Management } from './management.ts'
 import { numberOf, readNotes } from './notes.ts'
 import { type Calendar, TIME_MAX } from './recurrence.ts'
 import { alarmAt, taskAt } from './reschedule.ts'
+import { type ArrivalEnv, type DueStream, StoredArrivals } from './stored-arrivals.ts'
 
 /** Streams that one pass looks at. A managed group counts as one more. */
 const LOOKS_MAX = 500
@@ -36,21 +39,20 @@ const MOVING_MS: Ms = 100
 const FORGET_EVERY_MS: Ms = 100
 
 /** What the leader needs of its machine. */
-export interface AlarmEnv {
+export interface AlarmEnv extends ArrivalEnv {
   /** Database 0. */
   readonly keyspace: Keyspace
   readonly election: Election
   /** null: recurring entries with cron rules end after their next occurrence. */
   readonly calendar: Calendar | null
-  /** Whether memory or disk is full. Then recurring entries wait. */
-  readonly isFull: () => boolean
   readonly nextAlarm: Ms
+  prefetchOwn(command: Argv, now: Ms): void
 }
 
 /** What one pass has found, and may still do. */
 type Pass = {
   readonly now: Ms
-  readonly due: { readonly keyspace: Keyspace; readonly key: string }[]
+  readonly due: DueStream[]
   readonly commands: Argv[]
   /** One of the streams has no backlog. */
   isPunctual: boolean
@@ -61,9 +63,11 @@ type Pass = {
 
 export class AlarmClock {
   readonly #machine: AlarmEnv
+  readonly #stored: StoredArrivals
 
   constructor(machine: AlarmEnv) {
     this.#machine = machine
+    this.#stored = new StoredArrivals(machine)
   }
 
   /** Unix ms of the earliest alarm; Infinity: none is set. */
@@ -105,11 +109,17 @@ export class AlarmClock {
     const added = databases.reduce((sum, { alarms }) => sum + alarms.takeAdded(), 0)
     const wanted = added + (pass.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
     const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / pass.due.length) || 1
-    const { isFull } = this.#machine
-    const due = pass.due.map(({ keyspace, key }) =>
-      commandIn(keyspace, dueCommand(key, tasks, isFull())),
-    )
-    return [...due, ...pass.commands]
+    this.#stored.beginStep(now)
+    const commands = [...pass.due.flatMap(due => this.#commandsFor(due, tasks)), ...pass.commands]
+    for (const command of commands) this.#machine.prefetchOwn(command, now)
+    return commands
+  }
+
+  #commandsFor(due: DueStream, tasks: number): Argv[] {
+    const commands = this.#stored.covers(due)
+      ? this.#stored.commandsFor(due, tasks)
+      : [dueCommand(due.key, tasks, this.#machine.isFull())]
+    return commands.map(command => commandIn(due.keyspace, command))
   }
 
   #fire(keyspace: Keyspace, key: string, pass: Pass): void {
@@ -133,7 +143,7 @@ export class AlarmClock {
     // If only an extent can tell, the command finds out.
     const dueAt = stream.orElse(() => taskAt(stream, now, election.at), now)
     if (dueAt <= now) {
-      pass.due.push({ keyspace, key })
+      pass.due.push({ keyspace, key, stream })
       pass.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
       // The next pass does the work that this one had no room for.
@@ -147,10 +157,15 @@ export class AlarmClock {
   #plan(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {
     const ids = stream.delivery?.ends.unplanned(PLANS_MAX - pass.plans) ?? []
     pass.plans += ids.length
-    for (const id of ids)
-      pass.commands.push(
-        commandIn(keyspace, planCommand(key, id, this.#nextOf(stream, id, pass.now))),
-      )
+    for (const id of ids) {
+      const run = stream.runs.at(stream.runs.find(id))
+      // Only a load leaves a recurring entry in an extent. The next pass finds it in memory.
+      const command =
+        run instanceof StoredRun
+          ? rewriteCommand(key, run.extent.name)
+          : planCommand(key, id, this.#nextOf(stream, id, pass.now))
+      pass.commands.push(commandIn(keyspace, command))
+    }
   }
 
   /** The next occurrence of a cron entry, or null. It comes after the last one, also if this clock is behind. */

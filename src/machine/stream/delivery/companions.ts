@@ -25,6 +25,13 @@ export function laterKeyOf(key: string): string | null {
   return companionOf(key, 'later')
 }
 
+/** The keys whose delayed entries wait in `laterKey`. `q` and `{q}` have the same companion. */
+export function targetKeysOf(laterKey: string): string[] {
+  if (!laterKey.endsWith(':later')) return []
+  const tagged = laterKey.slice(0, -':later'.length)
+  return [tagged.slice(1, -1), tagged].filter(key => laterKeyOf(key) === laterKey)
+}
+
 /** The dead-letter stream of the group `name`; null: it has none. */
 export function deadLetterKeyOf(key: string, name: string, group: Group): string | null {
   const named = group.management?.settings.deadLetter ?? ''

@@ -33,6 +33,12 @@ const NOTES_BYTES = 64
 /** Which ends a command handles. With `no-growth` recurring entries wait, because memory or disk is full. */
 export type EndScope = 'expiries' | 'no-growth' | 'all'
 
+/**
+ * What a leader has decided for an entry whose end has come. `copy`: its removal would read a lost block, so it stays
+ * behind with a TTL. A time: its own block is lost, and it waits so much longer.
+ */
+export type Arrival = { readonly id: StreamId; readonly how: 'move' | 'copy' | Ms }
+
 export function deliveryOf(stream: Stream): StreamDelivery {
   stream.delivery ??= new StreamDelivery()
   return stream.delivery
@@ -57,13 +63,35 @@ export function endEntries(step: DeliveryStep, reach: EndScope): void {
     const end = delivery.ends.first()
     if (end === null || end.at > at.now) return
     if (end.kind === 'arrives' && reach === 'expiries') return
-    const entry = stream.get(end.id)
-    if (entry === null) delivery.ends.remove(end.id)
-    else if (end.kind !== 'arrives') expire(step, end, entry, delivery.retention.deadLetter)
-    else if (reach === 'no-growth' && delivery.ends.isRecurring(end.id))
-      setEnd(stream, end.id, at.now + REFUSED_RETRY_MS, 'arrives')
-    else arrive(step, end, entry)
+    endEntry(step, end, reach)
   }
+}
+
+/** The same for the ends of `arrivals` alone. */
+export function endNamed(step: DeliveryStep, reach: EndScope, arrivals: readonly Arrival[]): void {
+  const { stream, at, budget } = step
+  for (const { id, how } of arrivals) {
+    if (budget.isSpent) return
+    const end = stream.delivery?.ends.of(id) ?? null
+    if (end === null || end.at > at.now) continue
+    if (typeof how === 'number') {
+      setEnd(stream, id, at.now + how, end.kind)
+      if (at.counters !== null) at.counters.refused += 1
+    } else if (how === 'move' || end.kind === 'arrives') endEntry(step, end, reach, how === 'copy')
+    else setEnd(stream, id, at.now + REFUSED_RETRY_MS, end.kind)
+    budget.spend()
+  }
+}
+
+function endEntry(step: DeliveryStep, end: End, reach: EndScope, stays = false): void {
+  const { stream, at } = step
+  const { ends, retention } = deliveryOf(stream)
+  const entry = stream.get(end.id)
+  if (entry === null) ends.remove(end.id)
+  else if (end.kind !== 'arrives') expire(step, end, entry, retention.deadLetter)
+  else if (reach === 'no-growth' && ends.isRecurring(end.id))
+    setEnd(stream, end.id, at.now + REFUSED_RETRY_MS, 'arrives')
+  else arrive(step, end, entry, stays)
 }
 
 /** `targetOf`, if memory has room for `bytes`. @param mayWait whether it waits while memory is short */
@@ -131,7 +159,7 @@ function isWaiting(stream: Stream, last: string): boolean {
   return compareIds(id, group.lastId) > 0 || group.refersTo(id)
 }
 
-function arrive(step: DeliveryStep, end: End, entry: StreamEntry): void {
+function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false): void {
   const { key, stream, at } = step
   const { ends } = deliveryOf(stream)
   const noted = readNotes(entry)
@@ -162,6 +190,7 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry): void {
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
   trimAndReschedule(target)
   if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : id)
+  else if (stays) ends.set(end.id, at.now + REFUSED_RETRY_MS, 'expires')
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')
 }

@@ -9,6 +9,7 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import { keysOf } from '../../keys-of.ts'
 import { runScript } from '../../scripts/commands/scripts.ts'
 import { keyCountOf, WORD } from '../../scripts/script-run.ts'
+import { laterKeyOf } from '../delivery/companions.ts'
 import type { Stream } from '../stream.ts'
 
 const argv = new Argv()
@@ -34,14 +35,16 @@ export function readsUnforeseen(spec: CommandSpec): boolean {
   return spec.group === 'stream' || spec.name === 'dump'
 }
 
-/** The streams among the keys of a command. */
+/** The streams among the keys of a command, and those of their delayed entries if it may change them. */
 export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
   const words =
     spec === runScript
       ? Array.from({ length: keyCountOf(command) }, (_, i) => WORD.KEYS + i)
       : keysOf(spec, command)
-  return words.flatMap(word => {
-    const value = keyspace.inspect(command.key(word))
+  const keys = words.map(word => command.key(word))
+  const mayDelay = spec === runScript || spec.name === 'xadd' || spec.name.startsWith('xjob|')
+  return keys.concat(mayDelay ? keys.flatMap(key => laterKeyOf(key) ?? []) : []).flatMap(key => {
+    const value = keyspace.inspect(key)
     return value?.type === 'stream' ? value : []
   })
 }

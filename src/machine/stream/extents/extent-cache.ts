@@ -12,6 +12,8 @@ import { ExtentIndex, flawsOf, INDEX, indexOffset } from './extent-file.ts'
 export const SPAN_BYTES = 128 * 1024
 /** In place of a span's number: the whole file, for a copy. It is not kept after its use. */
 export const FILE = -2
+/** In place of a span's number: block i alone, for a reader that skips about. It also maps that number back to i. */
+export const alone = (i: number): number => FILE - 1 - i
 /** Approximate memory of a block's objects. */
 const BLOCK_OVERHEAD_BYTES = 256
 const HINTS_MAX = 256
@@ -20,7 +22,7 @@ const REACHED_MAX = 16
 /** Part of the cache that may be on its way for commands that have not asked yet. */
 const HINTED_SHARE = 1 / 4
 
-/** The index of an extent, one of its spans, or its whole file. */
+/** The index of an extent, one of its spans or blocks, or its whole file. */
 export class Piece {
   readonly extent: Extent
   readonly number: number
@@ -41,9 +43,12 @@ export class Piece {
     this.extent = extent
     this.number = number
     this.index = index
-    const border = (span: number) => index?.offsetAt(index.blockFrom(span * spanBytes))
-    this.offset = border(number) ?? (number === INDEX ? indexOffset(extent) : 0)
-    this.length = (border(number + 1) ?? extent.size) - this.offset
+    const border = (after: number) =>
+      index?.offsetAt(
+        number < FILE ? alone(number) + after : index.blockFrom((number + after) * spanBytes),
+      )
+    this.offset = border(0) ?? (number === INDEX ? indexOffset(extent) : 0)
+    this.length = (border(1) ?? extent.size) - this.offset
   }
 
   get isAwaited(): boolean {
@@ -123,6 +128,11 @@ export class ExtentCache {
       pieces.set(number, piece)
     } else if (this.#idle.delete(piece)) this.#idle.add(piece)
     return piece
+  }
+
+  /** Whether the piece is loaded. */
+  has(extent: Extent, number: number): boolean {
+    return this.#pieces.get(extent)?.get(number)?.state === 'loaded'
   }
 
   pin(piece: Piece): void {

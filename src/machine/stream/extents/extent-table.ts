@@ -9,7 +9,7 @@ import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Block } from '../block.ts'
 import { formatId } from '../stream-id.ts'
 import { Extent, type ExtentFacts, type ExtentOwner, type IdRange, nameOf } from './extent.ts'
-import { ExtentCache, FILE, type Piece } from './extent-cache.ts'
+import { alone, ExtentCache, FILE, type Piece } from './extent-cache.ts'
 import { type ExtentIndex, INDEX } from './extent-file.ts'
 import { Fetch } from './fetch.ts'
 import { SMALL_FILE_BYTES } from './resident.ts'
@@ -198,7 +198,7 @@ export class ExtentTable implements ExtentOwner {
   }
 
   block(extent: Extent, index: ExtentIndex, i: number): Block {
-    const { blocks } = this.#read(extent, this.spanOf(index, i), index, i)
+    const { blocks } = this.#read(extent, this.#pieceOf(extent, index, i), index, i)
     return blocks.get(i) ?? this.#fail(extent, [index.first(i), index.last(i)])
   }
 
@@ -217,6 +217,16 @@ export class ExtentTable implements ExtentOwner {
 
   foreseeBlock(extent: Extent, index: ExtentIndex, i: number, isHint: boolean): void {
     this.#foresee(extent, this.spanOf(index, i), index, i, isHint)
+  }
+
+  /** Asks for block i without the rest of its span. */
+  foreseeAlone(extent: Extent, index: ExtentIndex, i: number): void {
+    const span = this.spanOf(index, i)
+    this.#foresee(extent, this.cache.has(extent, span) ? span : alone(i), index, i, false)
+  }
+
+  #pieceOf(extent: Extent, index: ExtentIndex, i: number): number {
+    return this.cache.has(extent, alone(i)) ? alone(i) : this.spanOf(index, i)
   }
 
   spanOf(index: ExtentIndex, i: number): number {

@@ -3,12 +3,14 @@
 // A forecast changes nothing and decides nothing. If it misses a block, the command reads it at once, which costs time.
 
 import type { Argv } from '../../../base/argv.ts'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Forecasting } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { ReadArgs } from '../commands/read-options.ts'
-import { deadLetterKeyOf } from '../delivery/companions.ts'
+import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
+import type { Arrival } from '../delivery/due-entries.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
@@ -16,6 +18,7 @@ import { WORKERS } from '../jobs/format.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { foreseeAlone, Removals } from './removals.ts'
 
 /** Single entries that one forecast looks up in a list. */
 const IDS_MAX = 10_000
@@ -41,6 +44,35 @@ function foreseeRemoval(stream: Stream, id: StreamId): void {
   else foreseeEntry(stream, id)
 }
 
+function removalsOf(stream: Stream, { removals = new Map() }: Forecasting): Removals {
+  return getOrMake(removals, stream, () => new Removals(stream.runs))
+}
+
+/** For entries that leave the stream of delayed entries at `key`. */
+export function foreseeArrivals(
+  state: Keyspace,
+  key: string,
+  arrivals: readonly Arrival[],
+  at: Forecasting,
+): void {
+  const stream = storedAt(state, key)
+  if (stream === null) return
+  const removals = removalsOf(stream, at)
+  for (const { id, how } of arrivals) {
+    if (typeof how === 'number') continue
+    if (how === 'copy' || stream.delivery?.ends.isRecurring(id)) foreseeAlone(stream.runs, id)
+    else removals.add(id)
+  }
+}
+
+/** For a delayed or recurring entry that a client removes, replaces or lets arrive. */
+export function foreseeCancel(state: Keyspace, key: string, id: StreamId, at: Forecasting): void {
+  const stream = storedAt(state, key)
+  if (stream === null) return
+  removalsOf(stream, at).add(id)
+  foreseeStandingTrim(stream, at.now)
+}
+
 /** Where a command's list of IDs begins. */
 function firstIdWord(argv: Argv): number {
   if (argv.is(0, 'XDEL')) return 2
@@ -52,19 +84,22 @@ function firstIdWord(argv: Argv): number {
 }
 
 /** For a command on the stream in word 1 that reads the entries that it names. */
-export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+export function forecastIds(state: Keyspace, argv: Argv, at: Forecasting): void {
   const stream = storedAt(state, argv.key(1))
   if (stream === null) return
   const first = firstIdWord(argv)
+  const scattered = targetKeysOf(argv.key(1)).length > 0 ? removalsOf(stream, at) : null
   let isInList = false
   for (let i = 2; i < Math.min(argv.count, IDS_MAX); i += 1) {
     // Outside the list, counts and times would pass for IDs too.
     const id: StreamId | null =
       isInList || i === first || argv.bytes(i).includes('-') ? parseId(argv, i) : null
     isInList = id !== null && i >= first
-    if (id !== null) foreseeRemoval(stream, id)
+    if (id === null) continue
+    if (scattered === null) foreseeRemoval(stream, id)
+    else scattered.add(id)
   }
-  foreseeStandingTrim(stream, now)
+  foreseeStandingTrim(stream, at.now)
 }
 
 /** An acknowledgement reads its entry only to remove it, or to find the record of a job. */
@@ -99,26 +134,30 @@ export function foreseeRows(stream: Stream, rows: Rows, from: StreamId, count: n
 }
 
 /** The entries whose leases have ended. */
-function foreseeLeases(stream: Stream, group: Group, now: Ms): void {
+function foreseeLeases(stream: Stream, group: Group, now: Ms, tasks: number): void {
   const lease = group.management?.settings.lease ?? 0
   if (lease === 0) return
-  for (const { id } of group.order.leases(0, now - lease, limits.deliveryTasksMax))
-    foreseeEntry(stream, id)
+  for (const { id } of group.order.leases(0, now - lease, tasks)) foreseeEntry(stream, id)
 }
 
 /** The tasks of the stream itself. */
-function foreseeTasks(stream: Stream, now: Ms): void {
-  for (const id of stream.delivery?.ends.until(now, limits.deliveryTasksMax) ?? [])
-    foreseeEntry(stream, id)
+function foreseeTasks(stream: Stream, now: Ms, tasks: number): void {
+  for (const id of stream.delivery?.ends.until(now, tasks) ?? []) foreseeEntry(stream, id)
   foreseeStandingTrim(stream, now)
 }
 
-/** For `slotcast.due`. */
-export function forecastDue(state: Keyspace, argv: Argv, { now }: Forecasting): void {
-  const stream = storedAt(state, argv.key(1))
+/** For the commands of alarms. @param most how many of each they may end */
+export function foreseeDue(
+  state: Keyspace,
+  key: string,
+  most: { readonly leases: number; readonly ends: number },
+  now: Ms,
+): void {
+  for (const target of targetKeysOf(key)) foreseeDeletion(state, target, null, now)
+  const stream = storedAt(state, key)
   if (stream === null) return
-  for (const [, group] of stream.groups.managed) foreseeLeases(stream, group, now)
-  foreseeTasks(stream, now)
+  for (const [, group] of stream.groups.managed) foreseeLeases(stream, group, now, most.leases)
+  foreseeTasks(stream, now, most.ends)
 }
 
 /** For a change of groups or settings, after which a standing trim may begin again at the front. */
@@ -179,15 +218,20 @@ function foreseeKnown(
   now: Ms,
 ): void {
   if (minIdle !== null) foreseeRows(stream, group.pending, MIN_ID, count)
-  foreseeTasks(stream, now)
+  // Readers leave arrivals to the alarm.
+  const arrives = stream.delivery?.ends.first()?.kind === 'arrives'
+  foreseeTasks(stream, now, arrives ? 0 : limits.deliveryTasksMax)
   if (group.management === null) return
-  foreseeLeases(stream, group, now)
+  foreseeLeases(stream, group, now, limits.deliveryTasksMax)
   const { lanes } = group.management
   const most = Math.min(count, IDS_MAX)
   const foresee = noAck ? foreseeRemoval : foreseeEntry
   if (minIdle !== null)
     for (const { id } of group.order.leases(0, now - minIdle, most)) foresee(stream, id)
-  for (const id of group.order.ready(now, most)) foresee(stream, id)
+  // Backoffs end in any order.
+  for (const id of group.order.ready(now, most))
+    if (noAck) foreseeRemoval(stream, id)
+    else foreseeAlone(stream.runs, id)
   for (const id of lanes?.ready(most) ?? []) foresee(stream, id)
   // Each delivery settles its entry, which frees the next one of its lane.
   if (noAck) for (const id of lanes?.unblocked(most, IDS_MAX) ?? []) foresee(stream, id)

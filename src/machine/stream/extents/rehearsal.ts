@@ -32,6 +32,7 @@ import { readsUnforeseen, storedStreamsOf, streamsOf, visitCommands } from './ba
 import { rewriteExtent } from './closing.ts'
 import { Unreadable } from './extent-table.ts'
 import { Fetch } from './fetch.ts'
+import type { Removals } from './removals.ts'
 
 /** Of all scripts of a batch. The node does nothing else meanwhile. */
 const WORK_MAX = 4 * FIRST_TRY_WORK
@@ -39,7 +40,7 @@ const WORK_MAX = 4 * FIRST_TRY_WORK
 const REBUILT_BYTES_MAX = 1024 * 1024
 /** A stream whose tasks were refused tries them again after this time. */
 const TASKS_AGAIN_MS: Ms = 1_000
-const DUE = 'slotcast.due'
+const TASKS = ['slotcast.due', 'slotcast.arrive']
 /** Ends a rehearsal that has to wait for the disk. */
 const LACKING = Symbol('lacking')
 
@@ -68,6 +69,8 @@ export class Rehearsal {
   #work = 0
   /** Entries that the reads which were not run would have taken, by group and keys. */
   readonly #taken = new Map<string, number>()
+  /** What the commands that were not run would have removed. */
+  readonly #removals = new Map<object, Removals>()
 
   constructor(shard: Rehearsed, batch: ScreenedBatch, findings: Findings) {
     const { ownership, applier, env } = shard
@@ -174,10 +177,11 @@ export class Rehearsal {
     if (isError(args)) return
     const { keyspace } = this.#runner
     const mayWrite = this.#mayWrite(spec, argv)
+    const at = mayWrite ? this.#at : { ...this.#at, removals: this.#removals }
     if (!mayWrite && spec.name === 'xreadgroup')
       this.#loadAfterOthers(spec, argv, args as ReadArgs<unknown>)
     else if (spec.forecast !== undefined)
-      this.#load(() => spec.forecast?.(keyspace, argv, this.#at, args))
+      this.#load(() => spec.forecast?.(keyspace, argv, at, args))
     // The leader's other commands change more than keys, and nothing that a later one reads.
     const isOwn =
       spec.name.startsWith('slotcast.') && (spec.forecast === undefined || spec === rewriteExtent)
@@ -232,7 +236,7 @@ export class Rehearsal {
     for (const position of this.#findings.refusals.keys())
       visitCommands(payload, starts[position] as number, (spec, argv) => {
         const { alarms } = this.#runner.keyspace.database(argv.database)
-        if (spec.name === DUE) alarms.set(argv.key(1), this.#at.now + TASKS_AGAIN_MS)
+        if (TASKS.includes(spec.name)) alarms.set(argv.key(1), this.#at.now + TASKS_AGAIN_MS)
       })
   }
 }

@@ -114,7 +114,7 @@ export class StoredRun implements Run {
 
   endsBefore(i: number, id: StreamId): boolean {
     if (compareIds(this.#index.last(i), id) < 0) return true
-    return this.#isEdited(i) && compareIds(this.at(i).last, id) < 0
+    return this.isEdited(i) && compareIds(this.at(i).last, id) < 0
   }
 
   next(i: number): number {
@@ -145,7 +145,7 @@ export class StoredRun implements Run {
     if (recent?.run === this && recent.i === i) return recent.block
     const index = this.#index
     const whole = this.table.block(this.extent, index, i)
-    if (!this.#isEdited(i)) return whole
+    if (!this.isEdited(i)) return whole
     const spans: number[] = []
     const cursor = new BlockCursor()
     cursor.open(whole)
@@ -251,14 +251,14 @@ export class StoredRun implements Run {
   #findFirst(): void {
     const { head, count } = this
     if (count > 0 && this.#index.find(this.first.ms, this.first.seq) < head)
-      this.first = this.#isEdited(head) ? this.at(head).first : this.#index.first(head)
+      this.first = this.isEdited(head) ? this.at(head).first : this.#index.first(head)
   }
 
-  #isEdited(i: number): boolean {
+  isEdited(i: number): boolean {
     return (this.#deletions?.entries[i] ?? 0) > 0
   }
 
   #isGone(i: number): boolean {
-    return this.#isEdited(i) && this.countAt(i) === 0
+    return this.isEdited(i) && this.countAt(i) === 0
   }
 }

@@ -51,6 +51,8 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
   #refusals: Map<number, ErrorReply> | null = null
   /** A write that was taken since the last batch needs a block that is not in memory. */
   #isCold = false
+  /** It was taken while the batch before it waited. */
+  #isNextCold = false
   /** A command that is not applied yet changes what later ones read, so their forecasts say nothing. */
   #isUnsettled = false
 
@@ -61,7 +63,9 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
 
   /** Begins to load what `forecast` asks for. */
   prefetch(forecast: () => void): void {
-    if (this.#table.orElse<unknown>(forecast, null) === null) this.#isCold = true
+    if (this.#table.orElse<unknown>(forecast, null) !== null) return
+    this.#isCold = true
+    this.#isNextCold = this.#fetch !== null
   }
 
   isWaiting(isCaughtUp: boolean): boolean {
@@ -105,7 +109,8 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
     this.#fetch?.release()
     this.#fetch = null
     this.#refusals = null
-    this.#isCold = false
+    this.#isCold = this.#isNextCold
+    this.#isNextCold = false
   }
 
   /** Asks for what the commands would read of the present state. @returns whether they may read more than that */
