@@ -11,6 +11,7 @@ import { addSize, type Size } from '../../load/room.ts'
 import { isDeadAt, type KeyRecord } from '../../machine/keys/key-record.ts'
 import { packer } from '../../machine/keys/packed-value.ts'
 import type { Value } from '../../machine/keys/value.ts'
+import { mayClose } from '../../machine/stream/delivery/closable.ts'
 import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { mostBytesToDisk } from '../../machine/stream/extents/resident.ts'
@@ -124,7 +125,11 @@ export async function forecastsOf(
     if (record.value instanceof Stream && (fate === 'restored' || fate === 'merged'))
       forecast.lostStreams += 1
     note(forecast.obstacles, misfit(key, target))
-    addSize(forecast.sizes, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
+    addSize(
+      forecast.sizes,
+      name === record.key ? record.slot : slotOfKey(name),
+      sizeOf(key, target, terms),
+    )
     if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
   }
   return forecasts
@@ -197,15 +202,19 @@ export function wholeBytesOf(value: Value, samples: number): number {
 }
 
 /** A shard keeps a value twice while it arrives, but for the entries of a stream. */
-function sizeOf({ name, record: { value } }: Placed, terms: ForecastTerms): Size {
+function sizeOf(
+  { name, record: { value } }: Placed,
+  { level }: Target,
+  terms: ForecastTerms,
+): Size {
   if (packer.take(value))
     return { bytes: PACKED_KEY_BYTES + name.length + packer.size, passing: 0, stored: 0 }
   const whole = name.length + wholeBytesOf(value, Number.POSITIVE_INFINITY)
   if (!(value instanceof Stream))
     return { bytes: whole, passing: terms.isRebuilt(value) ? 0 : whole, stored: 0 }
   const { tail } = value.runs
-  // Delayed entries stay in memory, and so does the last block.
-  const stays = value.length === 0 || value.delivery?.ends.first()?.kind === 'arrives'
+  const stays = value.length === 0 || !mayClose(value, level)
+  // The last block stays in memory.
   const sealed = value.bytes - tail.bytes + tail.sealedBytes
   const stored = stays ? 0 : mostBytesToDisk(sealed, terms.extentBytes)
   const entries = wholeBytesOf(Stream.of(value, value.runs, [], null), Number.POSITIVE_INFINITY)

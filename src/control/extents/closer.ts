@@ -3,16 +3,22 @@
 // The rule is this node's own and may change at any time, because replicas only follow the log.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Level } from '../../base/level.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
-import { hasDelayed } from '../../machine/stream/delivery/closable.ts'
+import {
+  hasDelayed,
+  mayClose,
+  type Stretch,
+  stretchesOf,
+} from '../../machine/stream/delivery/closable.ts'
 import {
   closableBytes,
   closeCommand,
+  hasSettled,
   rewriteCommand,
-  settledRun,
 } from '../../machine/stream/extents/closing.ts'
 import type { ExtentTable } from '../../machine/stream/extents/extent-table.ts'
 import { leastTailBytes, SMALL_PARTS } from '../../machine/stream/extents/resident.ts'
@@ -40,6 +46,8 @@ const PASS_MS: Ms = 500
 /** An extent is rewritten when less than this part of its entries is left, and none has gone for a while. */
 const SPARSE_SHARE = 1 / 4
 const SPARSE_REST_MS: Ms = 2_000
+/** Delayed entries arrive faster from memory, so while it is plentiful a stream keeps so many extents' worth. */
+const DELAYED_EXTENTS_MAX = 64
 
 type Found = { readonly keyspace: Keyspace; readonly key: string }
 type Closing = (id: string, bytes: number) => Argv
@@ -68,8 +76,9 @@ export class Closer {
   /** Monotonic. */
   #passAt: Ms = 0
   #pass: Iterator<Found> | null = null
-  /** The slots that were visible at the last survey. */
+  /** The slots that were visible at the last survey, and the cluster's level. */
   #visible: unknown = null
+  #level: Level = 0
   /** Since when sparse extents have had their number of entries. */
   readonly #rests = new WeakMap<StoredRun, { readonly length: number; readonly since: Ms }>()
 
@@ -93,20 +102,23 @@ export class Closer {
   survey(): boolean {
     const { databases, load } = this.#shard.machine
     const visible = databases[0]?.states.visible
+    const level = this.#shard.machine.clusterLevel()
     let left = MEASURES_MAX
     for (const keyspace of databases) {
       const { all, changed, tails, unchecked } = keyspace.table.longStreams
-      if (visible !== this.#visible) for (const key of all) changed.add(key)
+      if (visible !== this.#visible || level !== this.#level)
+        for (const key of all) changed.add(key)
       for (const key of changed) {
         if (left === 0) break
         left -= 1
         changed.delete(key)
-        const runs = closableAt({ keyspace, key })?.runs
-        tails.set(key, runs === undefined ? 0 : closableBytes(runs, this.#leastBytes))
-        if (runs !== undefined && runs.size > 1) unchecked.add(key)
+        const stream = closableAt({ keyspace, key }, level)
+        tails.set(key, stream === null ? 0 : closableBytes(stream, this.#leastBytes))
+        if (stream !== null && stream.runs.size > 1) unchecked.add(key)
       }
     }
     this.#visible = visible
+    this.#level = level
     if (!this.isLeader) this.#pass = null
     return left < MEASURES_MAX || this.#pass !== null || load.state.open !== null
   }
@@ -128,7 +140,7 @@ export class Closer {
     this.#budget = { bytes: this.#extentBytes * ROUND_EXTENTS_MAX, looks: LOOKS_MAX }
     const arriving = load.state.open?.runs ?? null
     if (arriving !== null)
-      this.#closeFull(arriving, (id, number) =>
+      this.#closeFull(arriving, null, (id, number) =>
         loadCommand({ kind: 'close', load: load.state.id, number, pieces: [Buffer.from(id)] }),
       )
     for (const found of this.#largest()) this.#closeTail(found, now)
@@ -158,7 +170,7 @@ export class Closer {
   #visit(found: Found): Stream | null {
     this.#budget.looks -= 1
     return this.#shard.replica.requests.slots.serves(slotOfKey(found.key))
-      ? closableAt(found)
+      ? closableAt(found, this.#level)
       : null
   }
 
@@ -169,16 +181,19 @@ export class Closer {
     const isDue = this.demand.bytes > 0
     const isRoomy = !isDue && !this.demand.isShort
     if (isRoomy && this.#bursts.spares(stream, now, memoryOf(self).bytesMax)) return
-    if (this.#closeFull(stream.runs, closing(found)) || !isDue) return
-    const bytes = Math.min(closableBytes(stream.runs, this.#leastBytes), this.#extentBytes)
+    const fits = stream.storedBytes === 0 && stream.bytes < this.#extentBytes * DELAYED_EXTENTS_MAX
+    if (isRoomy && fits && hasDelayed(stream)) return
+    if (this.#closeFull(stream.runs, stretchesOf(stream), closing(found)) || !isDue) return
+    const bytes = Math.min(closableBytes(stream, this.#leastBytes), this.#extentBytes)
     if (bytes > 0) this.#close(closing(found), bytes)
   }
 
   /** @returns whether there is anything to close without need */
-  #closeFull(runs: Runs, commandOf: Closing): boolean {
+  #closeFull(runs: Runs, stretches: readonly Stretch[] | null, commandOf: Closing): boolean {
     const full = this.#extentBytes
-    const inTail = Math.max(0, Math.floor((runs.tail.sealedBytes - this.#keptBytes) / full))
-    const count = inTail + Number(settledRun(runs, full) >= 0)
+    const sealed = stretches === null ? runs.tail.sealedBytes : (stretches.at(-1)?.bytes ?? 0)
+    const inTail = Math.max(0, Math.floor((sealed - this.#keptBytes) / full))
+    const count = inTail + Number(hasSettled(runs, full, stretches))
     for (let left = count; left > 0 && this.#budget.bytes > 0; left -= 1)
       this.#close(commandOf, full)
     return count > 0
@@ -204,20 +219,24 @@ export class Closer {
 
   /** Rewrites sparse extents, and closes what that has left. @returns whether nothing is to do until it changes */
   #check(found: Found, now: Ms): boolean {
-    const runs = this.#visit(found)?.runs
-    if (runs === undefined) return closableAt(found) === null
+    const stream = this.#visit(found)
+    if (stream === null) return closableAt(found, this.#level) === null
+    const { runs } = stream
     const small = this.#extentBytes / SMALL_PARTS
-    let isDone = settledRun(runs, this.#extentBytes) < 0
+    let isDone = !hasSettled(runs, this.#extentBytes, stretchesOf(stream))
     if (!isDone) this.#close(closing(found), this.#extentBytes)
     this.#budget.looks -= runs.size / EXTENTS_PER_LOOK
     for (const run of runs.stored()) {
       if (run.length >= run.extent.entries * SPARSE_SHARE) continue
-      // Each of many slow queues has one, and their rests would fill the memory.
-      if (run === runs.at(0) && run.extent.size < small) continue
+      // Each of many slow queues has one, or with delays many, and their rests would fill the memory.
+      if (run.extent.size < small && (run === runs.at(0) || hasDelayed(stream))) continue
       isDone = false
       if (!this.#hasRested(run, now) || this.#budget.bytes <= 0) continue
-      this.#propose(inDatabase(found, rewriteCommand(found.key, run.extent.name)))
-      this.#budget.bytes -= run.bytes + small
+      const command = inDatabase(found, rewriteCommand(found.key, run.extent.name))
+      // So a lost block is found before the command is in the log.
+      this.#shard.machine.prefetchOwn(command, this.#ports.clock.now())
+      this.#propose(command)
+      this.#budget.bytes -= Math.max(run.extent.size, small)
     }
     return isDone
   }
@@ -241,12 +260,12 @@ export class Closer {
   }
 }
 
-function closableAt({ keyspace, key }: Found): Stream | null {
+function closableAt({ keyspace, key }: Found, level: Level): Stream | null {
   const record = keyspace.recordOf(key)
   // The hidden keys of a move must stay as their source has them.
   if (record === null || keyspace.states.hides(record.slot)) return null
   const { value } = record
-  return value instanceof Stream && !hasDelayed(value) ? value : null
+  return value instanceof Stream && mayClose(value, level) ? value : null
 }
 
 function inDatabase({ keyspace }: Found, argv: Argv): Argv {

@@ -127,6 +127,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     machine.keeper = extents
     machine.screen.monotonic = () => this.#ports.clock.monotonic()
     machine.screen.hasFewCopies = () => this.#hasFewCopies(shard)
+    machine.bytesPerMs = () => this.closers.bytesPerMs(shard)
     machine.lacksDisk = () => machine.extents.known.size > 0 && this.#hasFullVoter(shard)
     this.#byTable.set(machine.extents, extents)
   }

@@ -186,24 +186,28 @@ export class Runs {
     this.change(r, run => this.tail.push(compacted((run as StoredRun).pop())))
   }
 
-  /** Moves the oldest blocks of run r, which is in memory, into a new extent of about `bytes`. */
-  close(r: number, table: ExtentTable, id: string, bytes: number): void {
+  /** Moves blocks of run r, which is in memory, from number `start` on into a new extent of about `bytes`. */
+  close(r: number, table: ExtentTable, id: string, bytes: number, start = this.at(r).head): void {
     const run = this.at(r) as Blocks
     const blocks: Block[] = []
     const sums = { length: 0, bytes: 0 }
     const end = run === this.tail ? run.end - 1 : run.end
-    for (let i = run.head; i < end && sums.bytes < bytes; i += 1) {
+    for (let i = start; i < end && sums.bytes < bytes; i += 1) {
       blocks.push(run.at(i))
       sums.length += run.at(i).count
       sums.bytes += bytesOf(run.at(i))
     }
     const { facts, file } = encodeFile(blocks)
     const count = blocks.length
-    const ends = { first: run.first, limit: (blocks.at(-1) as Block).last }
+    const ends = { first: run.at(start).first, limit: (blocks.at(-1) as Block).last }
     const fields = { head: 0, end: count, count, ...sums, ...ends }
-    this.#splice(r, 0, [new StoredRun(table, table.adopt({ id, ...facts }, file), fields, null)])
-    this.change(r + 1, () => {
-      for (let left = count; left > 0; left -= 1) run.drop()
+    const stored = new StoredRun(table, table.adopt({ id, ...facts }, file), fields, null)
+    // They are copied, or each would keep its whole slab in memory.
+    const kept = Array.from({ length: start - run.head }, (_, k) => compacted(run.at(run.head + k)))
+    const front = kept.length === 0 ? [stored] : [new Blocks(kept), stored]
+    this.#splice(r, 0, front)
+    this.change(r + front.length, () => {
+      for (let left = kept.length + count; left > 0; left -= 1) run.drop()
     })
   }
 

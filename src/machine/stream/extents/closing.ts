@@ -7,12 +7,14 @@
 // client can see, so it may come late or twice. Logs contain these names, so they cannot change.
 
 import { Argv } from '../../../base/argv.ts'
+import { STORED_DELAYS_LEVEL } from '../../../base/level.ts'
 import type { CommandSpec } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { OK, type Reply } from '../../replies/reply.ts'
 import { Blocks } from '../blocks.ts'
+import { type Stretch, stretchesOf } from '../delivery/closable.ts'
 import type { Runs } from '../runs.ts'
 import type { Stream } from '../stream.ts'
 import type { ExtentTable } from './extent-table.ts'
@@ -33,7 +35,7 @@ export function rewriteCommand(key: string, name: string): Argv {
 }
 
 /** The first run in memory that is not the tail and is worth an extent; -1: there is none. */
-export function settledRun(runs: Runs, bytes: number): number {
+function settledRun(runs: Runs, bytes: number): number {
   const least = bytes * SETTLED_SHARE
   if (runs.bytes - runs.storedBytes - runs.tail.bytes < least) return -1
   for (let r = 0; r < runs.size - 1; r += 1)
@@ -41,10 +43,30 @@ export function settledRun(runs: Runs, bytes: number): number {
   return -1
 }
 
+function isWorth({ bytes, isSettled }: Stretch, wanted: number): boolean {
+  return bytes >= wanted * (isSettled ? SETTLED_SHARE : 1)
+}
+
+/** Whether blocks that cannot grow are worth an extent of `bytes`. @param stretches see `stretchesOf` */
+export function hasSettled(
+  runs: Runs,
+  bytes: number,
+  stretches: readonly Stretch[] | null,
+): boolean {
+  return (
+    stretches?.some(each => each.isSettled && isWorth(each, bytes)) ?? settledRun(runs, bytes) >= 0
+  )
+}
+
 /** The most bytes that one run could move into extents; 0: fewer than `least`. */
-export function closableBytes(runs: Runs, least: number): number {
-  let most = runs.tail.sealedBytes
-  if (runs.bytes - runs.storedBytes - runs.tail.bytes >= Math.max(least, most))
+export function closableBytes(stream: Stream, least: number): number {
+  const { runs } = stream
+  const stretches = stretchesOf(stream)
+  let most = stretches?.reduce((max, { bytes }) => Math.max(max, bytes), 0) ?? runs.tail.sealedBytes
+  if (
+    stretches === null &&
+    runs.bytes - runs.storedBytes - runs.tail.bytes >= Math.max(least, most)
+  )
     for (let r = 0; r < runs.size - 1; r += 1)
       if (runs.at(r) instanceof Blocks) most = Math.max(most, runs.at(r).bytes)
   return most < least ? 0 : most
@@ -83,9 +105,15 @@ function runOf({ runs }: Stream, name: string): number {
 export const closeBlocks: CommandSpec = command(CLOSE, {
   parse: asIs,
   apply: (state, argv) =>
-    rearrange(state, argv, ({ runs }) =>
-      closeExtent(runs, state.shared.extents, argv.latin1(2), Number(parseInteger(argv, 3))),
-    ),
+    rearrange(state, argv, stream => {
+      const { extents, level } = state.shared
+      const [id, bytes] = [argv.latin1(2), Number(parseInteger(argv, 3))]
+      const stretches = level < STORED_DELAYS_LEVEL ? null : stretchesOf(stream)
+      const first = stretches?.find(each => isWorth(each, bytes))
+      if (stretches === null) closeExtent(stream.runs, extents, id, bytes)
+      else if (first !== undefined)
+        stream.runs.close(first.r, extents, id, Math.min(bytes, first.bytes), first.start)
+    }),
 })
 
 export const rewriteExtent: CommandSpec = command(REWRITE, {
