@@ -2,14 +2,20 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STORED_DELAYS_LEVEL } from '../../src/base/level.ts'
 import type { Stream } from '../../src/machine/stream/stream.ts'
 import { entriesOf } from './actor.ts'
-import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM } from './extent-scenario.ts'
+import { PRESENT } from './build.ts'
+import { Cluster } from './cluster.ts'
+import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM, TINY_EXTENTS } from './extent-scenario.ts'
 import { expectSwept } from './extent-steps.ts'
 import { residentBytes } from './fake-memory.ts'
 import type { Knobs } from './knobs.ts'
 import { MOVING, TARGET } from './move-scenario.ts'
 import { formatPlain, textOf } from './plain.ts'
+import { Prng } from './prng.ts'
+import { PLAIN_KNOBS, Scenario } from './scenario.ts'
+import { Scheduler } from './scheduler.ts'
 
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -190,4 +196,32 @@ test('on a full node jobs leave the disk only for a group that has had all other
     story.pass(50)
   }
   assert.deepEqual(story.arrived(), story.order)
+})
+
+test('jobs stay in memory until the last node is upgraded, and then leave it without a write', () => {
+  const knobs = { ...PLAIN_KNOBS, storage: TINY_EXTENTS, memories: [SHORT, SHORT, SHORT] }
+  const cluster = new Cluster(new Scheduler(), new Prng('upgrade'), knobs)
+  cluster.machine(3).installed = {
+    ...PRESENT,
+    helloOf: (identity, to) => ({
+      ...PRESENT.helloOf(identity, to),
+      levelMax: STORED_DELAYS_LEVEL - 1,
+    }),
+  }
+  for (const node of [1, 2]) cluster.machine(node).installed = cluster.machine(3).installed
+  const story = new Scenario('upgrade', cluster)
+  const client = story.client()
+  story.pass(3_000)
+  for (let n = 0; n < 10; n += 1)
+    story.ask(client, ['XADD', 'q', 'DELAY', '30000', '*', 'v', '.'.repeat(10 * KiB)])
+  for (const node of [1, 2, 3]) {
+    assert.ok(residentBytes(cluster.machine(1).node) > 100 * KiB, `before n${node}`)
+    cluster.crash(node, 'kill')
+    cluster.machine(node).installed = PRESENT
+    cluster.start(node)
+    story.pass(6_000)
+  }
+  assert.ok(residentBytes(cluster.machine(1).node) < 20 * KiB)
+  story.pass(13_000)
+  assert.equal(story.ask(client, ['XLEN', 'q'], { repeatable: true }).reply, 10)
 })

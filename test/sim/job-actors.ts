@@ -141,10 +141,17 @@ export class JobWriter extends JobActor {
     const at = site.clock + prng.below(1500)
     const form = prng.pick(['*', '*', `DELAY ${prng.between(1, 800)} *`, `AT ${at} * at ${at}`])
     const key = prng.chance(0.8) ? `k ${prng.below(6)}` : ''
-    this.send(`XADD ${JOBS.key} ${form} v ${value} ${key}`, this.once(), ({ outcome }, id) => {
-      site.history.adds.push({ value, outcome })
-      if (outcome === 'ok') site.clock = msOf(id)
-    })
+    // Where memory is short, delayed jobs are large enough to move to disk.
+    const { memories } = this.stage.cluster.knobs
+    const pad = memories === undefined || form === '*' ? '' : ` pad ${'.'.repeat(9_000)}`
+    this.send(
+      `XADD ${JOBS.key} ${form} v ${value}${pad} ${key}`,
+      this.once(),
+      ({ outcome }, id) => {
+        site.history.adds.push({ value, outcome })
+        if (outcome === 'ok') site.clock = msOf(id)
+      },
+    )
   }
 }
 

@@ -11,6 +11,7 @@ import { Usage } from './usage.ts'
 import type { Tags, Workload } from './workload.ts'
 import { backlogs } from './workloads/backlogs.ts'
 import { counters } from './workloads/counters.ts'
+import { delays } from './workloads/delays.ts'
 import { extents } from './workloads/extents.ts'
 import { histories } from './workloads/histories.ts'
 import { jobs } from './workloads/jobs.ts'
@@ -22,6 +23,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   backlogs,
   scripts,
   extents,
+  delays,
   counters,
   jobs,
   pubsub,
