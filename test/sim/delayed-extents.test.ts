@@ -201,14 +201,14 @@ test('on a full node jobs leave the disk only for a group that has had all other
 test('jobs stay in memory until the last node is upgraded, and then leave it without a write', () => {
   const knobs = { ...PLAIN_KNOBS, storage: TINY_EXTENTS, memories: [SHORT, SHORT, SHORT] }
   const cluster = new Cluster(new Scheduler(), new Prng('upgrade'), knobs)
-  cluster.machine(3).installed = {
+  const earlier: typeof PRESENT = {
     ...PRESENT,
     helloOf: (identity, to) => ({
       ...PRESENT.helloOf(identity, to),
       levelMax: STORED_DELAYS_LEVEL - 1,
     }),
   }
-  for (const node of [1, 2]) cluster.machine(node).installed = cluster.machine(3).installed
+  for (const machine of cluster.machines) machine.installed = earlier
   const story = new Scenario('upgrade', cluster)
   const client = story.client()
   story.pass(3_000)

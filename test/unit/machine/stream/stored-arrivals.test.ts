@@ -75,7 +75,7 @@ test('a step of shuffled arrivals reads about a MiB', () => {
   assert.ok(leader.pinnedMax > 0 && leader.pinnedMax < 1_100_000, `${leader.pinnedMax} bytes`)
 })
 
-for (const rule of ['60000', '*_*_*_*_*'])
+for (const rule of ['60000', '"* * * * *"'])
   test(`a schedule of ${rule} that is in an extent returns to memory, and stays there`, () => {
     const leader = new StoredLeader(STORED_DELAYS_LEVEL - 1)
     leader.run('slotcast.block-entries 1')
