@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { STORED_DELAYS_LEVEL } from '../../src/base/level.ts'
+import { LEVELS, STORED_DELAYS_LEVEL } from '../../src/base/level.ts'
+import { levelCommand } from '../../src/control/levels.ts'
 import type { Stream } from '../../src/machine/stream/stream.ts'
 import { entriesOf } from './actor.ts'
 import { PRESENT } from './build.ts'
@@ -198,7 +199,7 @@ test('on a full node jobs leave the disk only for a group that has had all other
   assert.deepEqual(story.arrived(), story.order)
 })
 
-test('jobs stay in memory until the last node is upgraded, and then leave it without a write', () => {
+test('jobs stay in memory until the cluster is upgraded, and then leave it without a write', () => {
   const knobs = { ...PLAIN_KNOBS, storage: TINY_EXTENTS, memories: [SHORT, SHORT, SHORT] }
   const cluster = new Cluster(new Scheduler(), new Prng('upgrade'), knobs)
   const earlier: typeof PRESENT = {
@@ -219,8 +220,15 @@ test('jobs stay in memory until the last node is upgraded, and then leave it wit
     cluster.crash(node, 'kill')
     cluster.machine(node).installed = PRESENT
     cluster.start(node)
-    story.pass(6_000)
+    story.pass(5_000)
   }
+  for (const node of cluster.nodes)
+    cluster.askMeta(
+      node,
+      levelCommand(cluster.map, () => LEVELS),
+      () => {},
+    )
+  story.pass(3_000)
   assert.ok(residentBytes(cluster.machine(1).node) < 20 * KiB)
   story.pass(13_000)
   assert.equal(story.ask(client, ['XLEN', 'q'], { repeatable: true }).reply, 10)
