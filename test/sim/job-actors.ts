@@ -32,8 +32,11 @@ export class JobSite {
   readonly opening: string[]
   /** The latest time that an actor has seen in an ID. */
   clock = 0
+  /** Where memory is short, this field makes delayed jobs large enough to move to disk. */
+  readonly delayedPadding: string
 
-  constructor(prng: Prng) {
+  constructor(prng: Prng, isMemoryShort: boolean) {
+    this.delayedPadding = isMemoryShort ? ` pad ${'.'.repeat(9_000)}` : ''
     this.leaseMs = prng.pick([100, 400, 1500])
     this.maxDeliveries = prng.pick([0, 2, 4])
     this.isOrdered = prng.chance(0.6)
@@ -141,9 +144,7 @@ export class JobWriter extends JobActor {
     const at = site.clock + prng.below(1500)
     const form = prng.pick(['*', '*', `DELAY ${prng.between(1, 800)} *`, `AT ${at} * at ${at}`])
     const key = prng.chance(0.8) ? `k ${prng.below(6)}` : ''
-    // Where memory is short, delayed jobs are large enough to move to disk.
-    const { memories } = this.stage.cluster.knobs
-    const pad = memories === undefined || form === '*' ? '' : ` pad ${'.'.repeat(9_000)}`
+    const pad = form === '*' ? '' : site.delayedPadding
     this.send(
       `XADD ${JOBS.key} ${form} v ${value}${pad} ${key}`,
       this.once(),

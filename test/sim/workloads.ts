@@ -147,8 +147,8 @@ export class Workloads {
     return office
   }
 
-  #castJobs({ consumers }: Knobs): JobSite {
-    const site = new JobSite(this.#prng.fork('job site'))
+  #castJobs({ consumers, memories }: Knobs): JobSite {
+    const site = new JobSite(this.#prng.fork('job site'), memories !== undefined)
     this.actors.push(new Foreman(...this.#next(), site, null))
     for (const producer of [null, 'jobs'])
       this.actors.push(new JobWriter(...this.#next(), site, producer))

@@ -54,6 +54,7 @@ test('no script can call what only leaders propose', () => {
   for (const words of [
     ['slotcast.close', 's', '0123456789abcdef', '1'],
     ['slotcast.rewrite', 's', 'name'],
+    ['slotcast.arrive', 's', '1', 'ALL'],
   ])
     assert.deepEqual(run(EXTENTS_LEVEL, CALL, words), run(EXTENTS_LEVEL, CALL, ['NONE']))
 })
