@@ -155,7 +155,7 @@ for (const part of ['block', 'file'] as const)
 
 test('a sparse extent with a lost block is not rewritten, and others are', () => {
   const story = new Delays('sparse')
-  story.delay(100, 10)
+  story.delay(100, 600_000)
   const [{ length }, lost, sound] = story.later.runs.stored()
   for (const from of [length, 2 * length])
     story.run('XDEL', LATER, ...story.ids.slice(from + 1, from + length))
@@ -168,6 +168,15 @@ test('a sparse extent with a lost block is not rewritten, and others are', () =>
     [true, false],
   )
   assert.equal(story.run('INCR', `${MOVING}count`), 1)
+})
+
+test('a sparse extent whose jobs arrive soon is not rewritten', () => {
+  const story = new Delays('soon')
+  story.delay(100, 10)
+  const [{ length }, { extent }] = story.later.runs.stored()
+  story.run('XDEL', LATER, ...story.ids.slice(length + 1, 2 * length))
+  story.pass(4_000)
+  assert.equal(story.later.runs.stored()[1].extent.name, extent.name)
 })
 
 test('jobs of twice the memory fall due at once without a worker', () => {

@@ -10,6 +10,7 @@ import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
 import {
   hasDelayed,
+  leavesSoon,
   mayClose,
   type Stretch,
   stretchesOf,
@@ -232,6 +233,7 @@ export class Closer {
       if (run.extent.size < small && (run === runs.at(0) || hasDelayed(stream))) continue
       isDone = false
       if (!this.#hasRested(run, now) || this.#budget.bytes <= 0) continue
+      if (leavesSoon(stream, run, this.#ports.clock.now())) continue
       const command = inDatabase(found, rewriteCommand(found.key, run.extent.name))
       // So a lost block is found before the command is in the log.
       this.#shard.machine.prefetchOwn(command, this.#ports.clock.now())

@@ -3,9 +3,13 @@
 // Each occurrence rewrites a recurring entry, so its block stays in memory, and the stretches between such blocks go.
 
 import { type Level, STORED_DELAYS_LEVEL } from '../../../base/level.ts'
-import { Blocks } from '../blocks.ts'
+import type { Ms } from '../../../base/types.ts'
+import { Blocks, type Run } from '../blocks.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MAX_ID } from '../stream-id.ts'
+
+const SOON_MS: Ms = 5 * 60_000
+const SAMPLES = 8
 
 /** Sealed blocks of run `r` from number `start` on. One that is settled cannot grow. */
 export type Stretch = {
@@ -22,6 +26,13 @@ export function hasDelayed({ delivery }: Stream): boolean {
 /** Leaders of earlier levels would bring all delayed entries back at once, whatever memory there is. */
 export function mayClose(stream: Stream, level: Level): boolean {
   return level >= STORED_DELAYS_LEVEL || !hasDelayed(stream)
+}
+
+/** Whether most entries of `run` are about to arrive. A rewrite would then only slow their arrivals down. */
+export function leavesSoon(stream: Stream, { first, limit }: Run, now: Ms): boolean {
+  if (!hasDelayed(stream)) return false
+  const times = stream.delivery?.ends.timesBetween(first, limit, SAMPLES) ?? []
+  return times.filter(at => at < now + SOON_MS).length * 2 > times.length
 }
 
 /** In order. @returns null: no entry recurs, so whole runs can go */

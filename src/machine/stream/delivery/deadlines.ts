@@ -73,6 +73,17 @@ export class Ends {
     return rows.valid && compareIds(rows.id(), to) <= 0
   }
 
+  /** The times of the first `count` ends of IDs from `from` to `to`. */
+  timesBetween(from: StreamId, to: StreamId, count: number): Ms[] {
+    const rows = this.#byId
+    const times: Ms[] = []
+    for (rows.seek(from); rows.valid && times.length < count; rows.next()) {
+      if (compareIds(rows.id(), to) > 0) break
+      times.push(Number(rows.wide(TIME)))
+    }
+    return times
+  }
+
   /** Number of ends up to `time`. */
   countUntil(time: Ms, kind: EndKind): number {
     let count = 0
