@@ -122,14 +122,15 @@ function addNodeCommands(program: Command): void {
     .addHelpText('after', configurationHelp)
     .action(async (flags: { config: readonly string[]; enableDebugCommand?: string }) => {
       const { loadConfig } = await import('./config/config.ts')
-      const { flagsFor, giveHeap, machineMemory } = await import('./config/memory-plan.ts')
+      const { allocatorFor, flagsFor, giveHeap, machineMemory } = await import('./config/memory-plan.ts')
       const { enableDebugCommand: debug } = flags
       const name = environmentName('node.enable_debug_command')
       const overrides = debug === undefined ? {} : { [name]: debug }
       const loaded = loadConfig(flags.config, { ...process.env, ...overrides })
       const { node, cluster } = loaded.config
       // This may start the process anew, so the rest is loaded after it.
-      giveHeap(flagsFor(node.memoryBytes ?? machineMemory(), cluster.limits.memoryBytesMax))
+      const memory = node.memoryBytes ?? machineMemory()
+      giveHeap(flagsFor(memory, cluster.limits.memoryBytesMax), allocatorFor(memory))
       const { serveNode } = await import('./node/serve.ts')
       serveNode(loaded)
     })

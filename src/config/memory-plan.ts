@@ -15,8 +15,9 @@ const MiB = 1024 * 1024
 const HEAP_MIB_MIN = 256
 /** Memory for code, stacks and the C library. A node without data has a resident memory of 90 MiB. */
 const FIXED_BYTES = 128 * MiB
-/** Smallest heap. 100 MiB are in use before the first key. */
-const DATA_BYTES_MIN = 160 * MiB
+/** A smaller node would have too little by that rule. It gets this share, within bounds (decision 50). */
+const SMALL_NODE_BYTES = 384 * MiB
+const SMALL_DATA = { share: 7 / 16, min: 80 * MiB, max: 160 * MiB }
 
 /** V8's flags come and go, and an unknown one ends the start. So only this version is tuned. */
 export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('13.6.')
@@ -26,7 +27,7 @@ export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('13.6.')
  * need more collections. With 50 connections and 16 XADDs per pipeline, all nodes together spent 5.7 us per
  * command with 2, and 5.2 us with 8 and with 16.
  */
-const YOUNG_FLAG = '--max-semi-space-size=8'
+const YOUNG_MIB = 8
 /**
  * Lets V8 collect young objects while it marks the heap in the background. Otherwise each such collection finishes the
  * marking at once, which blocks for half a second with six million objects.
@@ -63,7 +64,8 @@ export function machineMemory(): number {
  */
 export function dataBytesOf(memory: number, heapLimit: number): number {
   const room = Math.min((memory - FIXED_BYTES) * HEAP_SHARE, heapLimit)
-  return Math.max(DATA_BYTES_MIN, Math.floor(room * DATA_SHARE))
+  const ofSmall = Math.min(memory * SMALL_DATA.share, SMALL_DATA.max)
+  return Math.floor(Math.max(SMALL_DATA.min, ofSmall, room * DATA_SHARE))
 }
 
 /**
@@ -75,7 +77,8 @@ export function dataBytesOf(memory: number, heapLimit: number): number {
 export function heapFlagsFor(memory: number, dataBytes: number | null): readonly string[] {
   const heap = Math.max(memory * HEAP_SHARE, (dataBytes ?? 0) / DATA_SHARE)
   const heapMiB = Math.max(HEAP_MIB_MIN, Math.ceil(heap / MiB))
-  return [YOUNG_FLAG, ...PHASE_FLAGS, `--max-old-space-size=${heapMiB}`]
+  const youngMiB = memory < SMALL_NODE_BYTES ? YOUNG_MIB / 2 : YOUNG_MIB
+  return [`--max-semi-space-size=${youngMiB}`, ...PHASE_FLAGS, `--max-old-space-size=${heapMiB}`]
 }
 
 /** All of Node.js' flags for a node. The parameters are those of `heapFlagsFor`. */
@@ -83,13 +86,21 @@ export function flagsFor(memory: number, dataBytes: number | null): readonly str
   return [...ENGINE_FLAGS, ...heapFlagsFor(memory, dataBytes)]
 }
 
+/**
+ * Variables for the process of a node. They make glibc return large buffers to the system, and share its free memory
+ * among threads. That costs CPU time, so only small nodes get them.
+ */
+export function allocatorFor(memory: number): Readonly<Record<string, string>> {
+  return memory < SMALL_NODE_BYTES ? { MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_ARENA_MAX: '1' } : {}
+}
+
 /** Restarts this process with `flags`, unless the size of its heap was given. Process id and output stay the same. */
-export function giveHeap(flags: readonly string[]): void {
+export function giveHeap(flags: readonly string[], variables: Readonly<Record<string, string>> = {}): void {
   const given = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`
   // An IPC channel would not survive. Windows and old versions of Node.js have no execve.
   if (HEAP_FLAG.test(given) || process.channel !== undefined || !process.execve) return
   const args = [...process.execArgv, ...flags, ...process.argv.slice(1)]
-  process.execve(process.execPath, [process.execPath, ...args])
+  process.execve(process.execPath, [process.execPath, ...args], { ...variables, ...process.env })
 }
 
 export function heapLimit(): number {

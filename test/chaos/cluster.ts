@@ -20,7 +20,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { stringify } from 'yaml'
 import { slotOf } from '../../src/base/slot.ts'
 import type { TrialPaths } from '../../src/cli/dev/trial-paths.ts'
-import { ENGINE_FLAGS } from '../../src/config/memory-plan.ts'
+import { allocatorFor, ENGINE_FLAGS } from '../../src/config/memory-plan.ts'
 import { doubleKeys } from '../support/log-lines.ts'
 import { type Exit, expectExit, onUnexpectedExit } from '../support/node-exits.ts'
 import { freePortBase } from '../support/ports.ts'
@@ -78,6 +78,8 @@ export class LocalNode {
   readonly #files: readonly string[]
   readonly #flags: readonly string[]
   readonly #crashed: (error: Error) => void
+  /** Variables of its process, beside those of the test. */
+  variables: Readonly<Record<string, string>> = {}
   #isRetired = false
   #child: ChildProcess | null = null
   #ended: Promise<Ended> = Promise.resolve({ code: null, signal: null })
@@ -125,6 +127,7 @@ export class LocalNode {
     // The channel ends a node whose test was killed.
     const child = spawn(process.execPath, [...this.#flags, main, 'node', ...configs], {
       stdio: ['ignore', log, log, 'ipc'],
+      env: { ...this.variables, ...process.env },
     })
     closeSync(log)
     onUnexpectedExit(child, this.#crashed)
@@ -236,6 +239,8 @@ export class LocalCluster {
       this.#crash.reject,
     )
     added.started = this.#options.started
+    const memory = this.#options.node?.['memory_bytes']
+    if (typeof memory === 'number') added.variables = allocatorFor(memory)
     this.nodes.push(added)
     return added
   }

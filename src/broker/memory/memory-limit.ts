@@ -17,6 +17,10 @@ const NEAR_CHECK_EVERY_MS: Ms = 10
 const NEAR_SHARE = 3 / 4
 /** More than a node can take between two checks. */
 const FAR_BYTES = 1024 * 1024 * 1024
+/** What a busy node may take between two of the rarer checks. */
+const BURST_BYTES = 64 * 1024 * 1024
+/** Near the limit, young objects are collected after so much growth. */
+const YOUNG_BYTES_MAX = 8 * 1024 * 1024
 const COLLECT_EVERY_MS: Ms = 1_000
 /** After a collection that took t, the next one waits for this many times t. */
 const COLLECT_REST = 50
@@ -68,6 +72,8 @@ export class MemoryLimit {
   #collecting = false
   /** Bytes in use after the last collection. */
   #collectedTo = 0
+  /** The least bytes in use since young objects were last collected here. */
+  #youngFrom = 0
   readonly #changed: (full: boolean) => void
 
   /** @param changed told when memory becomes full, and when it no longer is */
@@ -154,12 +160,22 @@ export class MemoryLimit {
   #check(): void {
     this.#bound = this.#settings.memoryBytesMax
     const isBound = this.#bound > 0
-    const used = isBound ? usedBytes(this.#process) : 0
+    const used = isBound ? this.#measure() : 0
     this.spareBytes = isBound ? this.#bound * NEAR_SHARE - used : Number.POSITIVE_INFINITY
     const now = this.#clock.monotonic()
-    this.#checkAt = now + (this.spareBytes <= 0 ? NEAR_CHECK_EVERY_MS : CHECK_EVERY_MS)
+    this.#checkAt = now + (this.spareBytes <= BURST_BYTES ? NEAR_CHECK_EVERY_MS : CHECK_EVERY_MS)
     this.#process.allowGrowth(this.#garbageRoom.percent(now, used, this.#bound * NEAR_SHARE))
     this.#become(isBound && this.#isOver())
+  }
+
+  /** The bytes in use. Replies and refused commands leave buffers that no write of the log has collected. */
+  #measure(): number {
+    const used = usedBytes(this.#process)
+    this.#youngFrom = Math.min(this.#youngFrom, used)
+    if (used < this.#bound * NEAR_SHARE || used - this.#youngFrom < YOUNG_BYTES_MAX) return used
+    this.#process.collectYoung()
+    this.#youngFrom = usedBytes(this.#process)
+    return this.#youngFrom
   }
 
   #become(full: boolean): void {
@@ -191,7 +207,11 @@ export class MemoryLimit {
     const bound = this.#bound
     const step = Math.max(URGENT_BYTES_MIN, bound * GROWTH_SHARE_MAX)
     const mayHelp = this.#collectedTo <= bound * HOPELESS_SHARE
-    return mayHelp && grown > step && this.#collectedTo + grown > bound + step
+    if (!mayHelp || grown <= step / 2) return false
+    if (grown > step && this.#collectedTo + grown > bound + step) return true
+    // Resident memory has less room beyond its limit.
+    const nearest = nearestLimit(this.#process, bound * HOPELESS_SHARE, 1, bound / 2)
+    return nearest.name === 'resident' && shareOf(nearest) > 1
   }
 
   /** Collecting a large heap at once would block the node for seconds and cost it all leaderships. */

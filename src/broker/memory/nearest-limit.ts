@@ -11,6 +11,8 @@ import { inMiB } from '../../base/readable.ts'
 export const HEAP_SHARE_MAX = 0.8
 /** Part of the node's memory that the process may use while more than half of `maxmemory` is in use. */
 const RESIDENT_SHARE_MAX = 0.9
+/** And more than this part of the node's memory: a small node uses half of `maxmemory` with hardly any data. */
+const USED_SHARE_MIN = 3 / 8
 
 const TEXTS = {
   data: 'its data limit (maxmemory)',
@@ -46,7 +48,7 @@ export function nearestLimit(
       nearest = { name, usedBytes, limitBytes: Math.floor(limit) }
   }
   compare('heap', memory.heap, process.heapBytesMax * heapShare)
-  if (used > residentFrom)
+  if (used > Math.max(residentFrom, process.memoryBytes * USED_SHARE_MIN))
     compare('resident', memory.resident, process.memoryBytes * RESIDENT_SHARE_MAX)
   return nearest
 }

@@ -7,7 +7,7 @@
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import type { Ms } from '../../base/types.ts'
-import { GARBAGE_SHARE_MAX, usedBytes } from '../memory/memory-limit.ts'
+import { usedBytes } from '../memory/memory-limit.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 
 /** Smaller commands never wait. */
@@ -35,6 +35,7 @@ type Ports = {
   readonly process: ProcessPort
   /** See `MemoryLimit.expect`. @returns whether garbage is being collected, which should end first */
   readonly expectMemory?: (bytes: number) => boolean
+  memoryFull?(shard: null): boolean
 }
 
 /** Memory that is set aside for one command. */
@@ -132,7 +133,8 @@ export class Intake {
     const limit = this.#settings.memoryBytesMax
     if (limit === 0) return true
     const most = usedBytes(process) + (this.#shortBytes + this.#longBytes + bytes) * COPIES
-    if (most <= limit * (1 + GARBAGE_SHARE_MAX)) return true
+    const isFull = this.#ports.memoryFull?.(null) === true
+    if (!isFull && most <= limit) return true
     return !isShort && this.#longBytes === 0 && expectMemory?.(0) !== true
   }
 

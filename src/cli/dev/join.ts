@@ -17,7 +17,7 @@ import {
   readConfig,
 } from '../../config/config.ts'
 import { readConfigFile } from '../../config/files.ts'
-import { flagsFor, machineMemory } from '../../config/memory-plan.ts'
+import { allocatorFor, flagsFor, machineMemory } from '../../config/memory-plan.ts'
 import { environmentName } from '../../config/table.ts'
 import { parseAddress } from '../../config/values.ts'
 import { AdminServiceService } from '../../gen/slotcast/v1/admin_service.ts'
@@ -180,11 +180,12 @@ function run({ config, files, log, isMember }: Place, environment: Environment):
       `Ctrl-C stops it. To remove it permanently: slotcast ctl drain ${node.name}, then slotcast ctl remove ${node.name}`,
     )
   })
-  const flags = flagsFor(node.memoryBytes ?? machineMemory(), cluster.limits.memoryBytesMax)
+  const memory = node.memoryBytes ?? machineMemory()
+  const flags = flagsFor(memory, cluster.limits.memoryBytesMax)
   return new Promise((resolve, reject) => {
     let isStopping = false
     const child = startNodeProcess(
-      { name: node.name, flags, files, log, environment },
+      { name: node.name, flags, files, log, environment: { ...allocatorFor(memory), ...environment } },
       waitsFor => readiness.onReport(node.name, waitsFor),
       ({ code, how }) => {
         readiness.end()

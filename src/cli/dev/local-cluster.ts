@@ -13,7 +13,7 @@ import {
   type NodeConfig,
   readConfig,
 } from '../../config/config.ts'
-import { flagsFor, machineMemory } from '../../config/memory-plan.ts'
+import { allocatorFor, flagsFor, machineMemory } from '../../config/memory-plan.ts'
 import { environmentName, OPTION_KEYS } from '../../config/table.ts'
 import { escaped } from '../../config/written.ts'
 import type { Address } from '../../topology/slot-map.ts'
@@ -127,12 +127,13 @@ export class LocalCluster {
     return readConfig(this.filesOf(node), environment).config
   }
 
-  /** Node.js' flags for each node. */
-  nodeFlags(environment: Environment): readonly string[] {
+  /** Node.js' flags and the environment for each node. */
+  nodeStart(environment: Environment): { flags: readonly string[]; environment: Environment } {
     const [first] = this.nodes
     const config = first === undefined ? null : this.configOf(first, environment)
     const memory = config?.node.memoryBytes ?? this.#memoryBytes
-    return flagsFor(memory, config?.cluster.limits.memoryBytesMax ?? null)
+    const flags = flagsFor(memory, config?.cluster.limits.memoryBytesMax ?? null)
+    return { flags, environment: { ...allocatorFor(memory), ...environment } }
   }
 
   /** Makes the certificates for clients. @returns null: clients connect without TLS */

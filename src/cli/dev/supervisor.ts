@@ -149,8 +149,7 @@ export class Supervisor {
 
   #start(child: Child): void {
     const { name, log } = child
-    const environment = this.#environment
-    const flags = this.#cluster.nodeFlags(environment)
+    const { flags, environment } = this.#cluster.nodeStart(this.#environment)
     const files = this.#cluster.filesOf(child).map(({ file }) => file)
     child.startsInVain += 1
     child.process = startNodeProcess(

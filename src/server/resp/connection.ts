@@ -9,7 +9,7 @@ import type { Socket } from 'node:net'
 import type { ListenerName } from '../../base/listener.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
-import { SHORT_COMMAND_BYTES } from '../../broker/sessions/intake.ts'
+import { LONG_COMMAND_BYTES, SHORT_COMMAND_BYTES } from '../../broker/sessions/intake.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/sessions/output-limits.ts'
 import type { Session } from '../../broker/sessions/session.ts'
 import type { SessionClient } from '../../broker/sessions/session-client.ts'
@@ -45,6 +45,8 @@ export interface ConnectionHost {
   readonly limits: ConnectionLimits
   /** Bytes that may wait for any client, whatever its class. */
   readonly quietBytes: number
+  /** What a connection may keep as an empty buffer for replies, and as the input of a paused session. */
+  readonly keptBytes: number
   /** The error for clients that speak gRPC. */
   signpost(listener: ListenerName): string
   /** The user that the certificate of a client logs in, or null. */
@@ -367,7 +369,7 @@ export class RespConnection implements SessionClient {
     this.#writingBytes = 0
     this.#givenBytes = 0
     this.#writingSince = 0
-    this.#spare.clear()
+    this.#spare.clear(this.#server.keptBytes)
     if (this.#closed) return
     this.#returnBudget()
     if (this.#onAllWritten !== null && this.#output.length === 0) {
@@ -392,10 +394,16 @@ export class RespConnection implements SessionClient {
     if (!this.#paused && !this.#isOutputFull) {
       if (pending < SHORT_COMMAND_BYTES || this.#mayRun(pending)) this.#drain()
       else this.#socket.pause()
-    } else if (pending > this.#server.limits.inputPauseBytes) {
+    } else if (this.#hasMuchInput) {
       // A client may send all its commands before it reads a reply.
       if (!this.#isOutputFull || pending > this.#server.broker.received.free) this.#limitInput()
     }
+  }
+
+  /** Whether a paused session has all the input that is kept for it. */
+  get #hasMuchInput(): boolean {
+    const { limits, keptBytes } = this.#server
+    return this.#decoder.pending > Math.min(limits.inputPauseBytes, Math.max(keptBytes, LONG_COMMAND_BYTES))
   }
 
   /** Short commands need a permit only when many clients send them at once. */
@@ -435,7 +443,7 @@ export class RespConnection implements SessionClient {
         this.#permits.runs(decoder.argv.end - decoder.argv.start)
         if (broker.execute(this.#session, decoder.argv, tag, null)) continue
         this.#paused = true
-        if (this.#session.waitsForOthers && this.#socket.isPaused()) this.#socket.resume()
+        this.#onPause()
         return
       }
       if (found === MORE) {
@@ -450,6 +458,12 @@ export class RespConnection implements SessionClient {
         this.#refuse(fail(`ERR ${this.#server.signpost(this.#session.listener)}`))
       else this.cut('possible cross-protocol attack')
     }
+  }
+
+  #onPause(): void {
+    if (!this.#session.waitsForOthers) {
+      if (this.#hasMuchInput) this.#socket.pause()
+    } else if (this.#socket.isPaused()) this.#socket.resume()
   }
 
   /** The last reply of this connection. It comes after all others. */

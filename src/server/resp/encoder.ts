@@ -125,12 +125,12 @@ export class Encoder {
     return this.#bytes.subarray(0, this.#filled)
   }
 
-  /** Forgets everything that was encoded. */
-  clear(): void {
+  /** Forgets everything that was encoded. @param keptBytes a larger buffer is given up */
+  clear(keptBytes: number = CAPACITY_MAX): void {
     this.#filled = 0
     if (this.#parts.length > 0) this.#parts = []
     this.#partsBytes = 0
-    if (this.#bytes.length > CAPACITY_MAX) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_MIN)
+    if (this.#bytes.length > Math.min(keptBytes, CAPACITY_MAX)) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_MIN)
   }
 
   encode(reply: Reply, protocol: 2 | 3): void {

@@ -50,6 +50,9 @@ export type RespServerOptions = {
   readonly tls?: ClientTls | null
 }
 
+/** Part of `maxmemory` that the connections share for each of their three buffers, and the least for one. */
+const KEPT_SHARE = 1 / 64
+const KEPT_BYTES_MIN = 4 * KiB
 const BACKLOG = 1024
 const STALL_CHECK_MS = 5_000
 const KEEP_ALIVE_MS = 60_000
@@ -113,6 +116,11 @@ export class RespServer implements ConnectionHost {
   get port(): number {
     const address = this.#server.address()
     return typeof address === 'object' && address !== null ? address.port : 0
+  }
+
+  get keptBytes(): number {
+    const limit = this.broker.settings.memoryBytesMax || Number.POSITIVE_INFINITY
+    return Math.max(KEPT_BYTES_MIN, (limit * KEPT_SHARE) / this.#connections.size)
   }
 
   /** Takes a connection of a named listener. */
