@@ -81,6 +81,7 @@ export class Flood {
       let left = Number(await ask('XLEN', key))
       for (let from = '-'; left > 0; ) {
         const page = listOf(await ask('XRANGE', key, from, '+', 'COUNT', PAGE))
+        if (page.length === 0) throw new Error('a stream was not read to its end')
         from = `(${listOf(page.at(-1))[0]}`
         left -= page.length
       }

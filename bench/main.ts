@@ -23,6 +23,7 @@ import { consumePhase } from './phase-consume.ts'
 import { duePhase } from './phase-due.ts'
 import { durablePhase } from './phase-durable.ts'
 import { elasticPhase } from './phase-elastic.ts'
+import { floodPhase } from './phase-flood.ts'
 import { floorPhase } from './phase-floor.ts'
 import { flowsPhase } from './phase-flows.ts'
 import { groupsPhase } from './phase-groups.ts'
@@ -127,6 +128,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   migrate: migratePhase,
   backup: backupPhase,
   history: historyPhase,
+  flood: floodPhase,
   backlogs: backlogsPhase,
   elastic: elasticPhase,
   idle: idlePhase,

@@ -122,7 +122,9 @@ function addNodeCommands(program: Command): void {
     .addHelpText('after', configurationHelp)
     .action(async (flags: { config: readonly string[]; enableDebugCommand?: string }) => {
       const { loadConfig } = await import('./config/config.ts')
-      const { allocatorFor, flagsFor, giveHeap, machineMemory } = await import('./config/memory-plan.ts')
+      const { allocatorFor, flagsFor, giveHeap, machineMemory } = await import(
+        './config/memory-plan.ts'
+      )
       const { enableDebugCommand: debug } = flags
       const name = environmentName('node.enable_debug_command')
       const overrides = debug === undefined ? {} : { [name]: debug }

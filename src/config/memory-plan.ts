@@ -91,11 +91,16 @@ export function flagsFor(memory: number, dataBytes: number | null): readonly str
  * among threads. That costs CPU time, so only small nodes get them.
  */
 export function allocatorFor(memory: number): Readonly<Record<string, string>> {
-  return memory < SMALL_NODE_BYTES ? { MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_ARENA_MAX: '1' } : {}
+  return memory < SMALL_NODE_BYTES
+    ? { MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_ARENA_MAX: '1' }
+    : {}
 }
 
 /** Restarts this process with `flags`, unless the size of its heap was given. Process id and output stay the same. */
-export function giveHeap(flags: readonly string[], variables: Readonly<Record<string, string>> = {}): void {
+export function giveHeap(
+  flags: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
+): void {
   const given = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`
   // An IPC channel would not survive. Windows and old versions of Node.js have no execve.
   if (HEAP_FLAG.test(given) || process.channel !== undefined || !process.execve) return

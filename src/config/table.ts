@@ -177,7 +177,7 @@ export const OPTIONS = {
     kind: 'size',
     default: null,
     range: [0, 1024 * GiB],
-    doc: '`used_memory` above which the node, and the leaders that it follows, refuse to add data (`OOM`). `auto` is 60% of `node.memory_bytes` above 128mb, at most 75% of the heap and at least 160mb. 0 sets no limit. Live: `maxmemory`.',
+    doc: '`used_memory` above which the node, and the leaders that it follows, refuse to add data (`OOM`). `auto` is 60% of `node.memory_bytes` above 128mb, at most 75% of the heap and at least 160mb, or 7/16 of a smaller node. 0 sets no limit. Live: `maxmemory`.',
   },
   'cluster.limits.script_work_max': {
     kind: 'integer',

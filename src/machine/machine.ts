@@ -455,6 +455,12 @@ export class Machine implements MachineEnv, AlarmEnv {
     return new ShardCut(this.#keyspace, this.namedExtents(), ranges, now)
   }
 
+  /** Frees the keys. A snapshot must be restored before anything else happens. */
+  dropKeys(): void {
+    this.#applier.finish()
+    this.#keyspace.become(new Keyspace())
+  }
+
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */
   restore(): SnapshotBuilder {
     return new SnapshotBuilder(({ ownership, scripts, load, digest, index, election }) => {

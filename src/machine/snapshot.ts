@@ -41,7 +41,7 @@ import { type Builder, PART_BYTES } from './encoding/part.ts'
 import { KEY, KeysCut, PART } from './keys/keys-cut.ts'
 import { Keyspace } from './keys/keyspace.ts'
 import { Removals } from './keys/removals.ts'
-import type { Value } from './keys/value.ts'
+import { VALUE_TYPES, type Value } from './keys/value.ts'
 import { builderOf } from './keys/value-types.ts'
 import { cutLoad, isLoadFrame, readLoad } from './load/load-frames.ts'
 import { LoadState } from './load/shard-load.ts'
@@ -54,7 +54,7 @@ import { type Election, NO_ELECTION } from './stream/delivery/election.ts'
 import type { Extent } from './stream/extents/extent.ts'
 import { ExtentTable } from './stream/extents/extent-table.ts'
 import { extentsOf } from './stream/extents/named.ts'
-import { BLOCK_ENTRIES } from './stream/stream.ts'
+import { BLOCK_ENTRIES, type Stream } from './stream/stream.ts'
 
 /** Each state is written in the oldest version that can represent it. This one is for shards that know their slots. */
 const VERSION = 7
@@ -200,6 +200,7 @@ type KeyHead = {
   readonly expiry: Ms
   readonly changed: Index
   readonly builder: Builder<Value>
+  readonly isStream: boolean
 }
 
 /** Restores a state from the bytes of a snapshot, which come in chunks of any size. */
@@ -219,6 +220,8 @@ export class SnapshotBuilder {
   #version = VERSION
   #key: KeyHead | null = null
   #keys = 0
+  /** After `skim`: the extents of the keys that were dropped. */
+  #skimmed: Set<Extent> | null = null
   #checksum = 0
   #ended = false
 
@@ -230,7 +233,15 @@ export class SnapshotBuilder {
 
   /** The extents that the state names, once all of it is written. */
   get extents(): readonly Extent[] {
-    return extentsOf(this.#ownership, this.#load)
+    const kept = extentsOf(this.#ownership, this.#load)
+    return this.#skimmed === null ? kept : [...new Set([...this.#skimmed, ...kept])]
+  }
+
+  /** Drops the keys so far, and keeps no further ones. It still checks the bytes and lists the extents. */
+  skim(): void {
+    this.#skimmed = new Set(this.extents)
+    for (const { table } of this.#keyspace.databases) table.clear()
+    if (this.#key?.isStream === false) this.#key = null
   }
 
   write(chunk: Uint8Array): void {
@@ -243,6 +254,7 @@ export class SnapshotBuilder {
   #readFrame(type: number, reader: Reader): void {
     assert(!this.#ended, 'nothing follows the end of a snapshot')
     if (type === PART) {
+      if (this.#key === null && this.#skimmed !== null) return
       assert(this.#key !== null, 'a part has a key')
       const flaw = this.#key.builder.read(reader, this.#keyspace.shared.extents)
       assert(flaw === null, () => `a snapshot has valid values: ${flaw}`)
@@ -303,7 +315,9 @@ export class SnapshotBuilder {
     const changed = this.#version > VERSION_WITHOUT_CHANGES ? reader.count() : 0
     const builder = builderOf(type)
     assert(builder !== null, `value type ${type} is unknown`)
-    this.#key = { key, number, expiry, changed, builder }
+    const isStream = VALUE_TYPES[type] === 'stream'
+    if (isStream || this.#skimmed === null)
+      this.#key = { key, number, expiry, changed, builder, isStream }
     this.#keys += 1
   }
 
@@ -312,8 +326,10 @@ export class SnapshotBuilder {
     const { key, number, expiry, changed, builder } = this.#key
     const value = builder.finish()
     assert(typeof value !== 'string', () => `a snapshot has valid values: ${value}`)
-    this.#database.pack()
-    this.#database.adopt(key, value, number, expiry, changed)
+    if (this.#skimmed === null) {
+      this.#database.pack()
+      this.#database.adopt(key, value, number, expiry, changed)
+    } else for (const { extent } of (value as Stream).runs.stored()) this.#skimmed.add(extent)
     this.#key = null
   }
 
@@ -327,6 +343,7 @@ export class SnapshotBuilder {
   /** Replaces the machine's state. */
   finish(): void {
     assert(this.#ended, 'a snapshot has an end')
+    assert(this.#skimmed === null, 'a state that is installed has its keys')
     this.#install({
       keyspace: this.#keyspace,
       ownership: this.#ownership,

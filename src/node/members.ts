@@ -39,6 +39,7 @@ export type MembersPorts = {
   /** Bytes of memory that are left for data. */
   readonly freeMemory: () => number
   readonly restoreMemory: BackupPort['restoreMemory']
+  readonly collectGarbage: () => void
   readonly ownStatus: () => NodeStatus
   /** Longest time between two announcements of a leader. */
   readonly announceMs: Ms
@@ -90,7 +91,10 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     holdExtents: shard => replicas.get(shard)?.machine.keeper?.holdRecorded() ?? null,
     copyBytesPerSecond: () => meta.map.settings.copyBytesPerSecond,
   })
-  const receiver = new SnapshotReceiver(storage, turn.outbox, logger, common.schedule)
+  const receiver = new SnapshotReceiver(storage, turn.outbox, logger, common.schedule, {
+    isExhausted: () => ports.restoreMemory().restoreBytes === 0,
+    collect: ports.collectGarbage,
+  })
   const repairs = new Repairs({ ...common, taker, sender }, replicas)
   const pins = new Pins(ports, cluster.backup)
   const reader = new BackupReader({

@@ -511,6 +511,7 @@ export class Node {
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
     const memory = {
       freeMemory: () => this.#memory.freeBytes,
+      collectGarbage: () => this.#ports.process.collect(),
       restoreMemory: () => this.#memory.forRestores,
     }
     const conditions = this.#conditions

@@ -30,6 +30,8 @@ export interface SnapshotWriter {
   write(chunk: Uint8Array): void
   /** After the last chunk: the files that the state names. Absent: none. */
   readonly extents?: readonly ExtentName[]
+  /** Keeps no data from now on, so `finish` must not follow. Absent: the state is always small. */
+  skim?(): void
   /** Replaces the machine's state with the new one. */
   finish(): void
 }
@@ -73,6 +75,8 @@ export interface StateMachine<R> {
   digest(): number
   snapshot(): SnapshotReader
   restore(): SnapshotWriter
+  /** Frees the data, right before a snapshot is restored. */
+  dropKeys?(): void
   /**
    * A command that a leader should propose by itself now, or null. It is asked for again
    * once that is applied. Valid until the next call. Absent: there is never one.

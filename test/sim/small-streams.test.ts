@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import type { NodeId } from '../../src/base/types.ts'
+import { Machine } from '../../src/machine/machine.ts'
 import { Runs } from '../../src/machine/stream/runs.ts'
 import type { Node } from '../../src/node/node.ts'
 import { DirectSession } from './direct-session.ts'
@@ -200,4 +201,35 @@ test('an idle node goes through no streams or files', t => {
   const walks = t.mock.method(Runs.prototype, 'stored')
   story.pass(30_000)
   assert.equal(walks.mock.callCount(), 0)
+})
+
+test('a follower without room for two states frees the old one before it loads a snapshot', t => {
+  const { mock } = t.mock.method(Machine.prototype, 'dropKeys')
+  const third = memory(MiB)
+  const story = new Backlogs('two states', {
+    storage: { ...PLAIN_KNOBS.storage, segmentBytes: 256 * KiB, logTailBytes: 64 * KiB },
+    memories: [memory(MiB), memory(MiB), third],
+  })
+  assert.equal(story.fill(keys(10), 4), null)
+  story.cluster.crash(3, 'power')
+  story.pass(5_000)
+  for (let round = 0; round < 3; round += 1) {
+    story.say('list', 'RPUSH', 'list', 'x'.repeat(10 * KiB))
+    assert.equal(story.fill(keys(10, `later${round}`), 1, KiB), null)
+    assert.equal(story.fill(keys(10), 6), null)
+    story.say('', 'SAVE')
+    story.pass(2_000)
+  }
+  third.otherBytes = 2 * MiB
+  story.cluster.start(3)
+  story.pass(15_000)
+  assert.equal(mock.callCount(), 1)
+  const [first, loaded] = [1, 3].map(id =>
+    [...story.node(id).replicas()]
+      .map(({ machine }) => machine)
+      .find(each => each instanceof Machine),
+  )
+  assert.equal(loaded?.checksum(), first?.checksum())
+  assert.ok(story.files(3) > 10)
+  assert.ok(loaded?.namedExtents().every(extent => loaded.extents.file(extent).length > 0))
 })

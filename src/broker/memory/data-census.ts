@@ -26,6 +26,8 @@ const STAND_IN_CHANGE_MAX = 1 / 8
 /** Memory of a key in the index, and of the record of an open one. */
 const INDEX_BYTES = 12
 const RECORD_BYTES = 128
+/** The objects of a stream, beyond what MEMORY USAGE counts. */
+const STREAM_BYTES = 512
 
 type Count = {
   readonly applied: Index
@@ -115,7 +117,7 @@ function countKey({ key, value }: KeyRecord, count: Count): void {
     return
   }
   const kind = value.delivery?.ends.first()?.kind === 'arrives' ? 'delayed' : 'entries'
-  bytes[kind] += RECORD_BYTES + key.length + value.memoryWithoutGroups()
+  bytes[kind] += RECORD_BYTES + STREAM_BYTES + key.length + value.memoryWithoutGroups()
   if (value.groups.size === 0) return
   for (const group of value.groups.values()) {
     bytes.pending += group.memoryBytes()

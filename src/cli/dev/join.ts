@@ -185,7 +185,13 @@ function run({ config, files, log, isMember }: Place, environment: Environment):
   return new Promise((resolve, reject) => {
     let isStopping = false
     const child = startNodeProcess(
-      { name: node.name, flags, files, log, environment: { ...allocatorFor(memory), ...environment } },
+      {
+        name: node.name,
+        flags,
+        files,
+        log,
+        environment: { ...allocatorFor(memory), ...environment },
+      },
       waitsFor => readiness.onReport(node.name, waitsFor),
       ({ code, how }) => {
         readiness.end()

@@ -3,7 +3,10 @@
 // The replica's own state does not change before the whole snapshot is durable and Raft has accepted it. A crash at any
 // point leaves the old state or the new one. An acknowledgement of size + 1 says that the file is
 // durable, with all extents that it names.
+//
+// If memory has no room for both states, the new one is given up, and read from the file after the old one is freed.
 
+import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { ExtentKeeper } from '../../base/extent.ts'
 import type { Logger } from '../../base/log.ts'
@@ -27,6 +30,8 @@ type Receiving = {
   readonly keeper: ExtentKeeper | null
   /** The last chunk was taken. */
   isWhole: boolean
+  /** `writer` keeps no data. */
+  isSkimmed: boolean
   /** Bytes that were taken, so the next chunk begins there; size + 1 once the file is durable. */
   offset: number
   /** Chunks that were taken and not written yet, in order. The sender's window bounds them. */
@@ -44,6 +49,12 @@ type Receiver = Pick<
   'id' | 'machine' | 'offerSnapshot' | 'receive' | 'applied' | 'damage'
 >
 
+export type ReceiverMemory = {
+  /** Whether more is in use than even a full node holds. */
+  isExhausted(): boolean
+  collect(): void
+}
+
 /** Acknowledges more bytes than any snapshot has: the sender need not go on. */
 const HAS_ALL = Number.MAX_SAFE_INTEGER
 
@@ -52,9 +63,17 @@ export class SnapshotReceiver {
   readonly #outbox: Outbox
   readonly #logger: Logger
   readonly #schedule: () => void
+  readonly #memory: ReceiverMemory | undefined
   readonly #receiving = new Map<ShardId, Receiving>()
 
-  constructor(storage: Storage, outbox: Outbox, logger: Logger, schedule: () => void) {
+  constructor(
+    storage: Storage,
+    outbox: Outbox,
+    logger: Logger,
+    schedule: () => void,
+    memory?: ReceiverMemory,
+  ) {
+    this.#memory = memory
     this.#storage = storage
     this.#outbox = outbox
     this.#logger = logger
@@ -93,6 +112,7 @@ export class SnapshotReceiver {
       return
     }
     receiving.writer.write(chunk.bytes)
+    this.#skimIfShort(shard, receiving)
     receiving.offset += chunk.bytes.length
     receiving.isWhole = chunk.last
     receiving.queue.push(chunk)
@@ -113,7 +133,29 @@ export class SnapshotReceiver {
     if (receiving.index !== meta.index || receiving.term !== meta.term) return
     this.#receiving.delete(shard)
     this.#logger.info({ shard, from, index: meta.index }, 'snapshot received')
-    replica.offerSnapshot(message, () => receiving.writer.finish())
+    replica.offerSnapshot(message, () =>
+      receiving.isSkimmed ? this.#load(shard, meta, replica) : receiving.writer.finish(),
+    )
+  }
+
+  #skimIfShort(shard: ShardId, receiving: Receiving): void {
+    const { writer, isSkimmed } = receiving
+    if (isSkimmed || writer.skim === undefined || this.#memory?.isExhausted() !== true) return
+    this.#logger.warn({ shard }, 'memory is short: the snapshot will be loaded from its file')
+    receiving.isSkimmed = true
+    writer.skim()
+  }
+
+  /** Blocks the node, as its start does. */
+  #load(shard: ShardId, meta: NonNullable<Message['snapshot']>, { machine }: Receiver): void {
+    const file = this.#storage.snapshots.open(shard, meta)
+    assert(file !== null, 'a snapshot that was received has its file')
+    machine.dropKeys?.()
+    this.#memory?.collect()
+    const writer = machine.restore()
+    file.readAll(chunk => writer.write(chunk))
+    file.close()
+    writer.finish()
   }
 
   /** The replica of `shard` was removed or paused. @returns false: a file is being written, ask again */
@@ -154,6 +196,7 @@ export class SnapshotReceiver {
       writer,
       keeper,
       isWhole: false,
+      isSkimmed: false,
       endCopy: keeper?.expect() ?? null,
       offset: 0,
       queue: [],

@@ -403,7 +403,10 @@ export class RespConnection implements SessionClient {
   /** Whether a paused session has all the input that is kept for it. */
   get #hasMuchInput(): boolean {
     const { limits, keptBytes } = this.#server
-    return this.#decoder.pending > Math.min(limits.inputPauseBytes, Math.max(keptBytes, LONG_COMMAND_BYTES))
+    return (
+      this.#decoder.pending >
+      Math.min(limits.inputPauseBytes, Math.max(keptBytes, LONG_COMMAND_BYTES))
+    )
   }
 
   /** Short commands need a permit only when many clients send them at once. */

@@ -130,7 +130,8 @@ export class Encoder {
     this.#filled = 0
     if (this.#parts.length > 0) this.#parts = []
     this.#partsBytes = 0
-    if (this.#bytes.length > Math.min(keptBytes, CAPACITY_MAX)) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_MIN)
+    if (this.#bytes.length > Math.min(keptBytes, CAPACITY_MAX))
+      this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_MIN)
   }
 
   encode(reply: Reply, protocol: 2 | 3): void {

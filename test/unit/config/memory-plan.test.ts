@@ -41,3 +41,8 @@ test('another version of V8 gets only flags that Node.js documents', () => {
     '[]\n',
   )
 })
+
+test('a small node leaves room for the process beside its data', () => {
+  const limits = [256, 384].map(mib => dataBytesOf(mib * MiB, 256 * MiB) / MiB)
+  assert.deepEqual(limits, [112, 160])
+})
