@@ -8,7 +8,7 @@ import { compete, cpuOf, type Driven, perSecond } from './contender.ts'
 import { acknowledge, ENTRIES, fillStream, GROUP, idsIn, KEY } from './phase-groups.ts'
 import { command, Pipe } from './pipe.ts'
 import { ask, hasRedis } from './redis.ts'
-import { makeRow } from './report.ts'
+import { least, makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const IN_FLIGHT = 256
@@ -35,6 +35,7 @@ export async function consumePhase(context: Context): Promise<void> {
         ours: perSecond(grpc),
         peer: perSecond(resp),
         judged: ratios(perSecond(grpc), perSecond(resp)),
+        bound: least(1),
         cpu: { ...cpuOf(grpc), ...cpuOf(resp, 'peer ') },
       }),
     )

@@ -10,6 +10,8 @@ export const FIXED32 = 5
 
 const VARINT_BYTES_MAX = 10
 const TAG_MAX = 0xffff_ffff
+/** Below this many bytes a loop is faster than a call into the runtime. */
+const LOOP_BYTES_MAX = 32
 const EMPTY = Buffer.alloc(0)
 
 /** The bytes are not the message that was expected. */
@@ -124,6 +126,16 @@ export class ProtobufReader {
   bytes(): Buffer {
     const from = this.passBytes()
     return this.source.subarray(from, this.position)
+  }
+
+  /** A copy of them: a small value must not keep a large message alive. */
+  copy(): Buffer {
+    const from = this.passBytes()
+    const { source, position: end } = this
+    const copy = Buffer.allocUnsafe(end - from)
+    if (end - from > LOOP_BYTES_MAX) source.copy(copy, 0, from, end)
+    else for (let i = from; i < end; i += 1) copy[i - from] = source[i] as number
+    return copy
   }
 
   /** Moves past a field's bytes, which end at `position` then. @returns where they begin */

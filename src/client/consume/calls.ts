@@ -3,12 +3,7 @@
 // When a stream loses its node, it is resumed at the next leader with its token, and acks without a result are sent
 // again there. Entries that the application has are not affected.
 
-import type {
-  ConsumedEntries,
-  ConsumeEnded,
-  ConsumeResponse,
-  ConsumeSettled,
-} from '../../gen/slotcast/v1/consume.ts'
+import type { ConsumeEnded, ConsumeSettled } from '../../gen/slotcast/v1/consume.ts'
 import { type RefusedError, ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
 import { fullJitter } from '../routes/backoff.ts'
@@ -17,6 +12,7 @@ import { Refusals } from '../routes/refusals.ts'
 import { refusalOf } from '../session/refused.ts'
 import { ConsumeCall, type ConsumeCallHost } from './consume-call.ts'
 import { msOf } from './duration.ts'
+import type { Consumed, ConsumeFrame } from './frame-reader.ts'
 import type { Ledger } from './ledger.ts'
 import type { ConsumeEvent, ConsumePlan } from './options.ts'
 import type { Stream } from './stream.ts'
@@ -26,7 +22,7 @@ const AGAIN_CAP_MS = 1_000
 
 export interface CallsHost {
   /** @param stream null: the call does not serve it any more, and its next call delivers the entries again */
-  deliver(call: ConsumeCall, stream: Stream | null, entries: ConsumedEntries['entries']): void
+  deliver(call: ConsumeCall, stream: Stream | null, entries: readonly Consumed[]): void
   fail(error: Error): void
   onEvent(event: ConsumeEvent): void
 }
@@ -136,7 +132,7 @@ export class Calls implements ConsumeCallHost {
     if (missing + missingBytes > 0) call.grant(missing, missingBytes)
   }
 
-  received(call: ConsumeCall, frame: ConsumeResponse): void {
+  received(call: ConsumeCall, frame: ConsumeFrame): void {
     if (frame.opened !== undefined) {
       this.#clusterMap.reached(call.address)
       this.#noteRefusal(call.address, null)

@@ -1,23 +1,21 @@
 // One GroupService.Consume to one node. It sends streams and acks, gathered for a turn, and receives entries and
 // results.
 
-import {
-  type ConsumeOpen,
-  ConsumeRequest,
-  type ConsumeResponse,
-  NackMode,
-} from '../../gen/slotcast/v1/consume.ts'
+import { type ConsumeOpen, ConsumeRequest, NackMode } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import type { Credentials } from '../credentials.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { durationOf } from './duration.ts'
+import { type ConsumeFrame, readFrame } from './frame-reader.ts'
 import type { Batch } from './ledger.ts'
 import type { Stream, StreamCall } from './stream.ts'
+
+const METHOD = { ...GroupServiceService.consume, responseDeserialize: readFrame }
 
 export interface ConsumeCallHost {
   /** The end of a turn: streams and acks may be added to the frame. */
   gather(call: ConsumeCall): void
-  received(call: ConsumeCall, frame: ConsumeResponse): void
+  received(call: ConsumeCall, frame: ConsumeFrame): void
   /** Called once. */
   broke(call: ConsumeCall, reason: Error): void
 }
@@ -35,7 +33,7 @@ export class ConsumeCall implements StreamCall {
   /** The node delivers no more entries. */
   isLeaving = false
   readonly #host: ConsumeCallHost
-  readonly #call: HeartbeatCall<ConsumeRequest, ConsumeResponse>
+  readonly #call: HeartbeatCall<ConsumeRequest, ConsumeFrame>
   #frame: ConsumeRequest
   #isDirty = true
   #isScheduled = false
@@ -49,7 +47,7 @@ export class ConsumeCall implements StreamCall {
   ) {
     this.address = address
     this.#host = host
-    this.#call = new HeartbeatCall(address, secrets, GroupServiceService.consume, heartbeatMs, {
+    this.#call = new HeartbeatCall(address, secrets, METHOD, heartbeatMs, {
       received: frame => host.received(this, frame),
       broke: reason => host.broke(this, reason),
     })

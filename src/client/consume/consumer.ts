@@ -3,8 +3,7 @@
 // This file has the entries between their arrival and their ack. calls.ts has the nodes, and leases.ts the renewal.
 
 import { setMaxListeners } from 'node:events'
-import type { ConsumedEntry } from '../../gen/slotcast/v1/consume.ts'
-import { Entry, type Fields } from '../entry.ts'
+import type { Fields } from '../entry.ts'
 import { AbortedError, ClosedError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
@@ -18,7 +17,7 @@ import type { Streams } from '../typed/streams.ts'
 import { Calls } from './calls.ts'
 import { type AckAction, Delivery, type DeliveryHost, type Failure } from './delivery.ts'
 import { DeliveryQueue } from './delivery-queue.ts'
-import { msOf } from './duration.ts'
+import type { Consumed } from './frame-reader.ts'
 import { Leases } from './leases.ts'
 import { Ledger } from './ledger.ts'
 import { type ConsumeOptions, type ConsumePlan, type LossReason, planOf } from './options.ts'
@@ -178,24 +177,20 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   // Entries that arrive.
 
-  #deliver(call: StreamCall, stream: Stream | null, entries: readonly ConsumedEntry[]): void {
+  #deliver(call: StreamCall, stream: Stream | null, entries: readonly Consumed[]): void {
     const now = performance.now()
     for (const found of entries) {
-      const fields: Buffer[] = []
-      for (const { name, value } of found.entry?.fields ?? []) fields.push(name, value)
-      const entry = new Entry(found.entry?.id ?? '', fields)
-      if (stream !== null && this.#admit(stream, entry.id, found, now))
-        this.#take(call, stream, entry, found, now)
-      else call.giveBack(this.#bytesOf(fields))
+      if (stream !== null && this.#admit(stream, found, now)) this.#take(call, stream, found, now)
+      else call.giveBack(this.#bytesOf(found.entry.fields))
     }
   }
 
   /** @returns false: the consumer has the entry already, or does not want it */
-  #admit(stream: Stream, id: string, found: ConsumedEntry, now: number): boolean {
-    const { lease, deliveriesBefore } = found
-    this.#leases.arrived(stream, lease === undefined ? null : msOf(lease), now)
+  #admit(stream: Stream, found: Consumed, now: number): boolean {
+    const { id } = found.entry
+    this.#leases.arrived(stream, found.leaseMs, now)
     // A stream that is resumed sends all pending entries of a managed group again.
-    if (stream.ending.has(id) || stream.lapsing.get(id) === Number(deliveriesBefore)) return false
+    if (stream.ending.has(id) || stream.lapsing.get(id) === found.deliveries) return false
     stream.lapsing.delete(id)
     const held = stream.held.get(id)
     if (held !== undefined) {
@@ -203,7 +198,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       return false
     }
     // Its TTL has ended, or it was trimmed. It has no fields, and would stay pending in a plain group.
-    if (found.entry?.deleted === true) {
+    if (found.isDeleted) {
       void this.#ledger.add(stream, 'ack', id)
       return false
     }
@@ -212,11 +207,10 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     return false
   }
 
-  #take(call: StreamCall, stream: Stream, entry: Entry, found: ConsumedEntry, now: number): void {
-    const { redelivered, deliveriesBefore } = found
-    const deliveries = deliveriesBefore === undefined ? null : Number(deliveriesBefore)
+  #take(call: StreamCall, stream: Stream, found: Consumed, now: number): void {
+    const { entry, redelivered } = found
     const context = contextOf(this.#settings.propagator, entry)
-    const delivery = new Delivery(this, stream.name, entry, { redelivered, deliveries }, context)
+    const delivery = new Delivery(this, stream.name, entry, found, context)
     const renewal = stream.renewals
     const held = { delivery, call, since: now, isHanded: false, forwards: 0, renewal }
     stream.held.set(entry.id, held)

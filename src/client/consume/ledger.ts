@@ -26,8 +26,10 @@ export type Batch = {
   readonly action: AckAction
   readonly failure: Failure
   readonly ids: string[]
-  readonly resolve: ((done: boolean, settled: ConsumeSettled) => void)[]
-  readonly reject: ((error: Error) => void)[]
+  readonly resolve: (done: boolean, settled: ConsumeSettled) => void
+  readonly reject: (error: Error) => void
+  /** What `add` returns for each of its IDs. Absent: it is a renewal, and takes no more. */
+  promise?: Promise<boolean>
   /** Milliseconds of `performance.now()`. */
   dueAt: number
 }
@@ -49,26 +51,29 @@ export class Ledger {
   }
 
   add(stream: Stream, action: AckAction, id: string, failure = NO_FAILURE): Promise<boolean> {
-    let batch = this.#unsent.get(stream)?.at(-1)
-    if (
-      batch === undefined ||
-      batch.action !== action ||
-      batch.failure.delayMs !== failure.delayMs ||
-      batch.failure.reason !== failure.reason ||
-      batch.dueAt > 0 ||
-      batch.ids.length >= IDS_MAX
-    )
-      batch = this.#begin(stream, action, failure, [])
-    const { ids, resolve, reject } = batch
-    ids.push(id)
     if (action !== 'touch' && stream.isManaged) stream.ending.add(id)
-    const settled = new Promise<boolean>((done, failed) => {
-      resolve.push(done)
-      reject.push(error => (error instanceof ClosedError ? done(false) : failed(error)))
+    const last = this.#unsent.get(stream)?.at(-1)
+    if (
+      last?.promise !== undefined &&
+      last.action === action &&
+      last.failure.delayMs === failure.delayMs &&
+      last.failure.reason === failure.reason &&
+      last.dueAt === 0 &&
+      last.ids.length < IDS_MAX
+    ) {
+      last.ids.push(id)
+      return last.promise
+    }
+    const promise = new Promise<boolean>((resolve, fail) => {
+      const reject = (error: Error): void =>
+        error instanceof ClosedError ? resolve(false) : fail(error)
+      this.#begin({ stream, action, failure, ids: [id], resolve, reject, dueAt: 0 })
     })
+    const begun = this.#of(stream).at(-1) as Batch
+    begun.promise = promise
     // The application need not wait for the promise.
-    settled.catch(() => {})
-    return settled
+    promise.catch(() => {})
+    return promise
   }
 
   /**
@@ -81,25 +86,23 @@ export class Ledger {
   renew(stream: Stream, ids: readonly string[], done: (result: Renewed | Error) => void): void {
     const lostIds: string[] = []
     let open = Math.ceil(ids.length / IDS_MAX)
-    for (let from = 0; from < ids.length; from += IDS_MAX) {
-      const batch = this.#begin(stream, 'touch', NO_FAILURE, ids.slice(from, from + IDS_MAX))
-      batch.resolve.push((_done, { lostIds: some, lease }) => {
-        for (const id of some) lostIds.push(id)
-        open -= 1
-        if (open === 0) done({ lostIds, leaseMs: lease === undefined ? null : msOf(lease) })
-      })
-      batch.reject.push(error => {
-        if (open > 0) done(error)
-        open = 0
-      })
+    const resolve: Batch['resolve'] = (_done, { lostIds: some, lease }) => {
+      for (const id of some) lostIds.push(id)
+      open -= 1
+      if (open === 0) done({ lostIds, leaseMs: lease === undefined ? null : msOf(lease) })
     }
+    const reject = (error: Error): void => {
+      if (open > 0) done(error)
+      open = 0
+    }
+    const renewal = { stream, action: 'touch', failure: NO_FAILURE, resolve, reject } as const
+    for (let from = 0; from < ids.length; from += IDS_MAX)
+      this.#begin({ ...renewal, ids: ids.slice(from, from + IDS_MAX), dueAt: 0 })
   }
 
-  #begin(stream: Stream, action: AckAction, failure: Failure, ids: string[]): Batch {
-    const batch = { stream, action, failure, ids, resolve: [], reject: [], dueAt: 0 }
-    this.#of(stream).push(batch)
-    stream.call?.schedule()
-    return batch
+  #begin(batch: Batch): void {
+    this.#of(batch.stream).push(batch)
+    batch.stream.call?.schedule()
   }
 
   /** Takes the due items of a stream, to send them under tags. */
@@ -126,15 +129,14 @@ export class Ledger {
       const count = Number(outcome.value)
       if (batch.action === 'ack') this.acked += count
       // If only some of the IDs were pending, the answer does not say which.
-      for (const resolve of batch.resolve) resolve(count === batch.ids.length, settled)
+      batch.resolve(count === batch.ids.length, settled)
       return null
     }
     const again = outcome.$case === 'redirect' || isPassing(outcome.value)
     if (again) this.repeat(tag, performance.now() + AGAIN_MS)
     else {
       this.#close(tag, batch)
-      const error = new ReplyError(outcome.value.text)
-      for (const reject of batch.reject) reject(error)
+      batch.reject(new ReplyError(outcome.value.text))
     }
     return again ? batch.stream : null
   }
@@ -162,7 +164,7 @@ export class Ledger {
     const all = [...this.#sent.values(), ...[...this.#unsent.values()].flat()]
     this.#sent.clear()
     this.#unsent.clear()
-    for (const { reject } of all) for (const failed of reject) failed(error)
+    for (const { reject } of all) reject(error)
   }
 
   #of(stream: Stream): Batch[] {

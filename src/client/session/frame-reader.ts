@@ -108,7 +108,7 @@ export class FrameReader {
       case REPLY_VERBATIM:
         return this.#text()
       case REPLY_BULK:
-        return asText ? this.#text() : this.#copy()
+        return asText ? this.#text() : this.#fields.copy()
       case REPLY_ARRAY:
       case REPLY_SET:
         return this.#items(asText)
@@ -174,14 +174,5 @@ export class FrameReader {
       if (isAscii) return source.latin1Slice(from, end)
     }
     return source.toString('utf8', from, end)
-  }
-
-  /** A copy: a small value must not keep a large frame alive. */
-  #copy(): Buffer {
-    const from = this.#fields.passBytes()
-    const { source, position: end } = this.#fields
-    const copy = Buffer.allocUnsafe(end - from)
-    source.copy(copy, 0, from, end)
-    return copy
   }
 }

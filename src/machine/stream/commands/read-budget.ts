@@ -4,6 +4,7 @@
 // on the result. The limit is checked before each entry except the first, so a reader always makes
 // progress.
 
+import { digitsOf } from '../../list/element.ts'
 import type { ReplyRoom } from '../../replies/reply-room.ts'
 import type { EntryOutline } from '../block.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
@@ -18,7 +19,14 @@ const ENTRY_BYTES_MIN = 16
 const BULK_FRAME_BYTES = 1 + 2 + 2
 
 function bulkBytes(length: number): number {
-  return BULK_FRAME_BYTES + String(length).length + length
+  return BULK_FRAME_BYTES + digitsOf(length) + length
+}
+
+function idLength(id: StreamId): number {
+  const { ms, seq } = id
+  return typeof ms === 'number' && typeof seq === 'number'
+    ? digitsOf(ms) + 1 + digitsOf(seq)
+    : formatId(id).length
 }
 
 /** The rest of both limits while one reply is built. */
@@ -71,7 +79,7 @@ export class ReadBudget {
     this.#room?.entryOf(wordCount, wordBytes)
     if (this.#maxSize === Number.POSITIVE_INFINITY) return
     const words = wordCount * BULK_FRAME_BYTES + entry.lengthDigits + wordBytes
-    this.#bytes += HEADS_BYTES + bulkBytes(formatId(id).length) + extra + words
+    this.#bytes += HEADS_BYTES + bulkBytes(idLength(id)) + extra + words
   }
 
   /**
@@ -85,7 +93,7 @@ export class ReadBudget {
     this.#entries += 1
     this.#room?.entry(bounds ?? [])
     if (this.#maxSize === Number.POSITIVE_INFINITY) return
-    let bytes = HEADS_BYTES + bulkBytes(formatId(id).length) + extra
+    let bytes = HEADS_BYTES + bulkBytes(idLength(id)) + extra
     for (let i = 0; bounds !== null && i < bounds.length; i += 2)
       bytes += bulkBytes((bounds[i + 1] as number) - (bounds[i] as number))
     this.#bytes += bytes

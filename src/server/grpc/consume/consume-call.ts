@@ -38,6 +38,8 @@ import { type ReaderHost, StreamReader } from './stream-reader.ts'
 const STREAMS_MAX = 1_024
 /** How long a stream waits for new entries when there is less credit than streams. Then another one has its turn. */
 const ROTATE_MS = 500
+/** How long the next read of a backlog waits for the acks of the last one, to share their log entry and credit. */
+const LINGER_MS = 5
 /** A frame of this size is sent before the end of the turn. Many clients accept at most 4 MiB. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024
 /** Delay before a read or an ack in doubt is repeated. An election is over by then. */
@@ -68,6 +70,8 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   #idle: StreamReader[] = []
   #opened: Opened | null = null
   #heartbeat: NodeJS.Timeout | null = null
+  /** Readers with a backlog wait for it, or for more credit. */
+  #linger: NodeJS.Timeout | null = null
   /** Frames were sent since the last beat. */
   #sent = false
   /** Commands that the broker has not taken yet, in order. */
@@ -172,6 +176,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     const { credit } = frame
     if (credit !== undefined) {
       this.#credit.add(Number(credit.entries), Number(credit.bytes))
+      this.#endLinger()
       // Entries may have come while they had no credit.
       for (const reader of this.#idle) reader.isDrained = false
     }
@@ -205,8 +210,19 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     this.#credit.settle(reader.share, count, bytes)
     reader.share = NO_SHARE
     this.#idle.push(reader)
+    if (reader.hasBacklog && this.#credit.entries > 0 && this.#credit.isShort)
+      this.#linger ??= setTimeout(() => {
+        this.#endLinger()
+        this.#gather()
+        this.flush()
+      }, LINGER_MS)
     if (this.entries.length >= FRAME_BYTES_SOFT_MAX) this.#send()
     this.#gather()
+  }
+
+  #endLinger(): void {
+    if (this.#linger !== null) clearTimeout(this.#linger)
+    this.#linger = null
   }
 
   failed(reader: StreamReader, reply: ErrorReply): void {
@@ -343,7 +359,10 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     this.#idle = []
     for (const [i, reader] of waiting.entries()) {
       // A replay does not wait for higher priorities, because its entries are leased already.
-      if (reader.isLive && reader.priority < floor) {
+      if (
+        (reader.isLive && reader.priority < floor) ||
+        (reader.hasBacklog && this.#linger !== null)
+      ) {
         passed.push(reader)
         continue
       }
@@ -406,6 +425,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   #leave(): void {
     if (this.#ended) return
     this.#ended = true
+    this.#endLinger()
     if (this.#heartbeat !== null) clearInterval(this.#heartbeat)
     for (const reader of this.#readers.values()) reader.end()
     this.#readers.clear()

@@ -33,6 +33,11 @@ export class Credit {
     return this.#entries
   }
 
+  /** Whether more credit would make a read larger. */
+  get isShort(): boolean {
+    return this.#entries < SHARE_ENTRIES_MAX
+  }
+
   /** The share of one of `readers` readers; null while there is no free credit. */
   take(readers: number, hasBacklog: boolean): CreditShare | null {
     if (this.#entries === 0 || (this.#countsBytes && this.#bytes <= 0)) return null

@@ -402,7 +402,8 @@ for (const [name, frames, expected] of WRONG) {
   })
 }
 
-test('a stream with a backlog reads with all the credit and does not wait, until the backlog ends', async () => {
+test('a stream with a backlog reads with all the credit and does not wait, until the backlog ends', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
   const { send, broker, channel } = begin()
   let [next, left] = [0, 200]
   const reads: string[] = []
@@ -416,10 +417,31 @@ test('a stream with a backlog reads with all the credit and does not wait, until
   }
   send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: 100n } })
   await turns()
+  t.mock.timers.tick(5)
+  await turns()
   send({ credit: { entries: 100n } })
   await turns()
   send({ credit: { entries: 100n } })
   await turns()
   assert.deepEqual(reads, ['50 waits', '50', '100', '100', '50 waits'])
   assert.equal(channel.entries.length, 200)
+})
+
+test('the next read of a backlog goes with the acks of the last one, and with their credit', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const { send, broker } = begin()
+  const commands: string[] = []
+  let next = 0
+  broker.script = args => {
+    const length = Number(args[args.indexOf('COUNT') + 1])
+    commands.push(args[0] === 'XACK' ? 'ack' : `read ${length}`)
+    return args[0] === 'XACK'
+      ? null
+      : entriesReply('a', ...Array.from({ length }, () => row(`${++next}-0`)))
+  }
+  send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: 100n } })
+  await turns()
+  send({ acks: [{ tag: 1n, key: b('a'), ids: ['1-0'] }], credit: { entries: 50n } })
+  await turns()
+  assert.deepEqual(commands, ['read 50', 'ack', 'read 100'])
 })

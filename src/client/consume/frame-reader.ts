@@ -1,0 +1,122 @@
+// Reads frames of GroupService.Consume. Entries are read by hand, and all else by the generated code.
+
+import { ProtobufReader } from '../../base/protobuf-reader.ts'
+import { ConsumeResponse } from '../../gen/slotcast/v1/consume.ts'
+import { Entry } from '../entry.ts'
+
+// Tags (number << 3 | wire type) of ConsumeResponse, ConsumedEntries, ConsumedEntry, StreamEntry, Field and Duration.
+const FRAME_ENTRIES = 0x12
+const ENTRIES = { key: 0x0a, entry: 0x12, resumeToken: 0x1a } as const
+const CONSUMED = { entry: 0x0a, redelivered: 0x10, deliveries: 0x18, lease: 0x2a } as const
+const ENTRY = { id: 0x0a, field: 0x12, deleted: 0x18 } as const
+const FIELD = { name: 0x0a, value: 0x12 } as const
+const DURATION = { seconds: 0x08, nanos: 0x10 } as const
+
+const EMPTY = Buffer.alloc(0)
+const NO_ENTRY = new Entry('', [])
+
+export type Consumed = {
+  entry: Entry
+  isDeleted: boolean
+  redelivered: boolean
+  /** Earlier ones; null: the node does not tell. */
+  deliveries: number | null
+  /** null: the group is plain. */
+  leaseMs: number | null
+}
+
+type StreamEntries = { key: Buffer; resumeToken: Buffer; readonly entries: Consumed[] }
+
+export type ConsumeFrame = Omit<ConsumeResponse, 'entries'> & {
+  readonly entries: readonly StreamEntries[]
+}
+
+/** @throws if the frame is malformed */
+export function readFrame(bytes: Buffer): ConsumeFrame {
+  const reader = new ProtobufReader(bytes)
+  const entries: StreamEntries[] = []
+  const rest: Buffer[] = []
+  while (reader.position < reader.end) {
+    const from = reader.position
+    const tag = reader.tag()
+    if (tag === FRAME_ENTRIES) entries.push(readEntries(reader))
+    else {
+      reader.skip(tag)
+      rest.push(bytes.subarray(from, reader.position))
+    }
+  }
+  return { ...ConsumeResponse.decode(Buffer.concat(rest)), entries }
+}
+
+function readEntries(reader: ProtobufReader): StreamEntries {
+  const found: StreamEntries = { key: EMPTY, resumeToken: EMPTY, entries: [] }
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === ENTRIES.entry) found.entries.push(readConsumed(reader))
+    else if (tag === ENTRIES.key) found.key = reader.copy()
+    else if (tag === ENTRIES.resumeToken) found.resumeToken = reader.copy()
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  return found
+}
+
+function readConsumed(reader: ProtobufReader): Consumed {
+  const found: Consumed = {
+    entry: NO_ENTRY,
+    isDeleted: false,
+    redelivered: false,
+    deliveries: null,
+    leaseMs: null,
+  }
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === CONSUMED.entry) readEntry(reader, found)
+    else if (tag === CONSUMED.redelivered) found.redelivered = reader.flag()
+    else if (tag === CONSUMED.deliveries) found.deliveries = reader.varint()
+    else if (tag === CONSUMED.lease) found.leaseMs = readMs(reader)
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  return found
+}
+
+function readEntry(reader: ProtobufReader, into: Consumed): void {
+  const fields: Buffer[] = []
+  let id = ''
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === ENTRY.field) readField(reader, fields)
+    else if (tag === ENTRY.id)
+      id = reader.source.toString('latin1', reader.passBytes(), reader.position)
+    else if (tag === ENTRY.deleted) into.isDeleted = reader.flag()
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  into.entry = new Entry(id, fields)
+}
+
+function readField(reader: ProtobufReader, into: Buffer[]): void {
+  let name: Buffer = EMPTY
+  let value: Buffer = EMPTY
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === FIELD.name) name = reader.copy()
+    else if (tag === FIELD.value) value = reader.copy()
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  into.push(name, value)
+}
+
+function readMs(reader: ProtobufReader): number {
+  let ms = 0
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === DURATION.seconds) ms += reader.varint() * 1_000
+    else if (tag === DURATION.nanos) ms += reader.varint() / 1_000_000
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  return ms
+}
