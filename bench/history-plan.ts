@@ -17,6 +17,17 @@ export type HistoryPlan = {
   readonly gib: number
   readonly valueBytes: number
   readonly parts: readonly string[]
+  /** Those that replay beside other clients, one after the other. None: a group. */
+  readonly readers: readonly Reader[]
+}
+
+export type Reader = { readonly through: string; readonly count: number; readonly clients: number }
+
+/** Of `xrange:1000x4`, which is four clients with that COUNT. @returns null: `text` is no reader */
+export function readerOf(text: string): Reader | null {
+  const [, through, count, clients = 1] =
+    /^(group|xread|xrange|consume):([1-9]\d*)(?:x([1-9]\d?))?$/.exec(text) ?? []
+  return through === undefined ? null : { through, count: Number(count), clients: Number(clients) }
 }
 
 /** Entries in a tenth of the stream. */

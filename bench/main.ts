@@ -11,7 +11,7 @@ import { BACKLOG_STEPS, SHAPES } from './backlogs-plan.ts'
 import type { Context } from './bench-context.ts'
 import { PERCENT_MIN } from './cgroup.ts'
 import { FLOW_PEERS, FLOWS } from './flows/plan.ts'
-import { HISTORY_PARTS } from './history-plan.ts'
+import { HISTORY_PARTS, type Reader, readerOf } from './history-plan.ts'
 import { backlogsPhase } from './phase-backlogs.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
@@ -30,7 +30,7 @@ import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
-import { historyPhase } from './phase-history.ts'
+import { historyPhase, neighboursPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
 import { javaPhase } from './phase-java.ts'
 import { jobsPhase, workerPhase } from './phase-jobs.ts'
@@ -86,6 +86,7 @@ type Flags = {
   backlogsRate: number
   backlogsValueBytes: number
   backlogsShare?: number
+  historyReaders: readonly Reader[]
   scaleNodes?: readonly number[]
   scaleRows: readonly string[]
   scalePercent: number
@@ -130,6 +131,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   history: historyPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
+  neighbours: neighboursPhase,
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
@@ -144,6 +146,14 @@ function namesOf(known: readonly string[]): (text: string, before: readonly stri
     if (unknown !== undefined) throw new InvalidArgumentError(`one of ${known.join(', ')}`)
     return [...before, ...names]
   }
+}
+
+function readers(text: string): Reader[] {
+  const all = text.split(',').map(readerOf)
+  if (all.every(reader => reader !== null)) return all
+  throw new InvalidArgumentError(
+    'group, xread, xrange or consume, then :COUNT, and perhaps xCLIENTS',
+  )
 }
 
 function positive(text: string): number {
@@ -198,6 +208,7 @@ function flagsOf(): Flags {
     .option('--backlogs-rate <n>', 'MiB a second; 0: unpaced', whole(0, 1024), 4)
     .option('--backlogs-value-bytes <n>', 'of each value', whole(16, 1024 * 1024), 10 * 1024)
     .option('--backlogs-share <n>', 'the part of the entries to write (default: 1)', positive)
+    .option('--history-readers <list>', 'beside other clients, such as xread:100x4', readers, [])
     .option('--scale-nodes <list>', `sizes of the clusters (default: ${SCALE.sizes})`, text =>
       text.split(',').map(whole(3, 64)),
     )
@@ -241,6 +252,7 @@ async function main(): Promise<void> {
     history: {
       gib: flags.historyGib ?? (flags.quick === true ? QUICK_HISTORY_GIB : HISTORY_GIB),
       valueBytes: flags.historyValueBytes,
+      readers: flags.historyReaders,
       parts: HISTORY_PARTS.filter(part => !flags.historyWithout.includes(part)),
     },
     backlogs: {

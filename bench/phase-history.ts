@@ -10,8 +10,8 @@ import { Appender } from './history-append.ts'
 import { Bystander } from './history-bystander.ts'
 import { natsReplay } from './history-nats.ts'
 import { catchUp, peaksMiB, restart, writtenBytes } from './history-nodes.ts'
-import { dropPageCache, MIB, tenthOf } from './history-plan.ts'
-import { replay } from './history-replay.ts'
+import { batchOf, dropPageCache, MIB, type Reader, tenthOf } from './history-plan.ts'
+import { type History, replay } from './history-replay.ts'
 import { hasNats } from './nats.ts'
 import { pause } from './processes.ts'
 import { ask } from './redis.ts'
@@ -27,6 +27,7 @@ const NODES = {
 }
 const RESTARTS = 3
 const WARM_UP_MIB = 64
+const NEIGHBOURS_GIB_MAX = 0.5
 
 type Site = {
   readonly context: Context
@@ -37,15 +38,30 @@ type Site = {
   readonly appender: Appender
 }
 
-export async function historyPhase(context: Context): Promise<void> {
+export function historyPhase(context: Context): Promise<void> {
+  return runParts(context, appendAndRestart)
+}
+
+/** Only the replay, of a short stream. */
+export function neighboursPhase(context: Context): Promise<void> {
+  const gib = Math.min(context.history.gib, NEIGHBOURS_GIB_MAX)
+  const parts = context.history.parts.filter(part => part !== 'follower')
+  const history = { ...context.history, gib, parts }
+  const row: Context['row'] = each => context.row({ ...each, phase: 'neighbours' })
+  return runParts({ ...context, history, row }, ({ appender }) =>
+    appender.growTo(10 * tenthOf(history)),
+  )
+}
+
+async function runParts(context: Context, fill: (site: Site) => Promise<unknown>): Promise<void> {
   const { parts, valueBytes } = context.history
   const ours: number[] = []
   await LocalCluster.run({ ...NODES, parent: context.directory }, async cluster => {
     const [key = '', otherKey = ''] = await cluster.keyOfEachShard('history')
     const appender = new Appender(cluster, key, valueBytes)
     const site = { context, cluster, key, otherKey, appender }
-    await appendAndRestart(site)
-    if (parts.includes('replay')) ours.push(await replayBesideWriters(site))
+    await fill(site)
+    if (parts.includes('replay')) ours.push(await replays(site))
     if (parts.includes('follower')) await missATenth(site)
   })
   if (!parts.includes('nats') || ours.length === 0) return
@@ -152,35 +168,62 @@ async function restarts({ context, cluster, key, appender }: Site): Promise<numb
   return seconds
 }
 
-/** @returns entries a second */
-async function replayBesideWriters(site: Site): Promise<number> {
-  const { context, cluster, key, otherKey, appender } = site
-  const { plan, history } = context
+/** @returns entries a second on the idle cluster */
+async function replays(site: Site): Promise<number> {
+  const { context, cluster, key, appender } = site
+  const { valueBytes, readers } = context.history
   context.say('replay')
   await restart(cluster, key, appender.length)
   await cluster.awaitHome()
+  const leader = await cluster.leaderOf(key)
+  const [port, grpcAddress] = [cluster.respPort(leader), cluster.grpcAddress(leader)]
+  const history = { port, grpcAddress, key, length: appender.length, valueBytes }
+  const group = { through: 'group', count: batchOf(valueBytes), clients: 1 }
+  await replay(history, group, context.plan.seconds)
+  await dropPageCache(cluster.directory)
+  const rate = await replay(history, group)
+  report(context, { what: 'replay with a cold cache', unit: '/s', ours: [rate] })
+  await besideWriters(site, history, readers.length === 0 ? [group] : readers)
+  reportPeaks(context, 'replay', peaksMiB(cluster))
+  return rate
+}
+
+async function besideWriters(
+  site: Site,
+  history: History,
+  readers: readonly Reader[],
+): Promise<void> {
+  const { context, cluster, key, otherKey } = site
+  const { plan } = context
   const writers = [new Bystander(), new Bystander()] as const
   const p99s = (): Promise<number[]> => Promise.all(writers.map(writer => writer.p99()))
   try {
     await Promise.all([writers[0].start(cluster, key), writers[1].start(cluster, otherKey)])
     await pause(plan.warmUpSeconds * 1000)
-    await p99s()
-    await pause(3 * plan.seconds * 1000)
-    const alone = await p99s()
-    await dropPageCache(cluster.directory)
-    const port = cluster.respPort(await cluster.leaderOf(key))
-    await p99s()
-    const rate = await replay(port, key, appender.length, history.valueBytes)
-    const beside = await p99s()
-    report(context, { what: 'replay with a cold cache', unit: '/s', ours: [rate] })
-    for (const [i, shard] of ['the same', 'another'].entries()) {
+    for (const reader of readers) {
+      const name = `${reader.through}:${reader.count}x${reader.clients}`
+      const rounds: { alone: number[]; rate: number; beside: number[] }[] = []
+      while (rounds.length < plan.rounds) {
+        await dropPageCache(cluster.directory)
+        await p99s()
+        await pause(2 * plan.seconds * 1000)
+        const alone = await p99s()
+        const rate = await replay(history, reader, 2 * plan.seconds)
+        rounds.push({ alone, rate, beside: await p99s() })
+      }
       report(context, {
-        ...{ what: `p99 in ${shard} shard, replay : alone`, unit: 'ms', bound: most(2) },
-        ...{ ours: beside.slice(i, i + 1), peer: alone.slice(i, i + 1) },
+        what: `${name} beside writers`,
+        unit: '/s',
+        ours: rounds.map(({ rate }) => rate),
       })
+      for (const [i, shard] of ['the same', 'another'].entries()) {
+        report(context, {
+          ...{ what: `p99 in ${shard} shard, ${name} : alone`, unit: 'ms', bound: most(2) },
+          ours: rounds.map(({ beside }) => beside[i] as number),
+          peer: rounds.map(({ alone }) => alone[i] as number),
+        })
+      }
     }
-    reportPeaks(context, 'replay', peaksMiB(cluster))
-    return rate
   } finally {
     for (const writer of writers) writer.stop()
   }
