@@ -11,10 +11,13 @@ const SCAN_CURSOR = 'A cursor stays valid after a failover.'
 /** The commands of a note, by their full names and separated by spaces, and the note. */
 const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['xclaim xautoclaim', 'Claims only as many entries as fit in one reply.'],
-  ['xread', 'Without COUNT, returns as many entries as fit in one reply.'],
+  [
+    'xread',
+    'Without COUNT, returns as many entries as fit in one reply. With BLOCK, and no COUNT of at most 1000, it returns about 128 KiB while entries on disk give way to other clients.',
+  ],
   [
     'xreadgroup',
-    'Without COUNT, or with a COUNT above 1000, the reply is limited to a quarter of `cluster.limits.unread_bytes_max` unless you give MAXSIZE.',
+    'Without COUNT, or with a COUNT above 1000, the reply is limited to a quarter of `cluster.limits.unread_bytes_max` unless you give MAXSIZE. It has about 128 KiB while entries on disk give way to other clients.',
   ],
   ['xinfo|groups', '`lag` is always exact, even after entries were deleted.'],
 

@@ -68,6 +68,8 @@ export const JOBS_LEVEL: Level = 11
 export const PARTITIONS_LEVEL: Level = 12
 /** From this level on delayed entries move into extents (docs/internals/delayed-entries.md). */
 export const STORED_DELAYS_LEVEL: Level = 13
+/** From this level on nodes announce whether they have clients (docs/internals/extents.md#replays). */
+export const PACED_REPLAYS_LEVEL: Level = 13
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -52,4 +52,6 @@ export type NodeStatus = DiskStatus & {
   readonly problems: readonly NodeProblem[]
   /** Shards in which it lacks a block of an extent that another replica may have. */
   readonly unrepaired: readonly ShardId[]
+  /** It has clients to which replays give way. */
+  readonly hasClients: boolean
 }

@@ -303,6 +303,11 @@ export class Broker {
     return this.#context.scripts.ports
   }
 
+  /** Whether this node has clients to which replays give way. */
+  get hasClients(): boolean {
+    return this.#dispatcher.replays.others.areHere
+  }
+
   /** Bytes that clients sent and the node keeps. */
   get received(): ByteBudget {
     return this.#sessions.received
@@ -329,6 +334,7 @@ export class Broker {
   ): void {
     session.database = database
     session.account = account
+    if (address !== session.address) session.replayedAt = Number.NEGATIVE_INFINITY
     session.address = address
     session.traceparent = traceparent
   }

@@ -215,6 +215,8 @@ export type BrokerPorts = {
   readonly settings?: RuntimeSettings
   /** Asks for a turn, which sends what waits for other nodes. Absent: there are no other nodes. */
   readonly schedule?: () => void
+  /** Whether a peer announces `Broker.hasClients`. Absent as `schedule` is. */
+  readonly peersHaveClients?: () => boolean
   /** Sends all followers at once what is committed. Absent as `schedule` is. */
   readonly tellCommits?: () => void
   /** Absent: there is no disk. */

@@ -43,6 +43,8 @@ export class RuntimeSettings {
   receivedBytesMax = 0
   /** Bytes that clients have not read yet, for all clients; 0: depends on the node's memory. */
   unreadBytesMax = 0
+  /** The pace of replays beside other clients; 0: no limit. */
+  readonly replayBytesPerSecond: number = 0
   /** Work of one script, in millions of units. */
   scriptWorkMax: number = SCRIPT_WORK.usual / MILLION
   /** 0: depends on the node's memory. */

@@ -167,6 +167,12 @@ export const OPTIONS = {
     range: [0, 64 * GiB],
     doc: 'Unread output of all clients, above which the one with the most is disconnected. One reply may take half. 0 means an eighth of the node’s memory, from 128mb to 512mb. Live: `maxmemory-clients`.',
   },
+  'cluster.limits.replay_bytes_per_second': {
+    kind: 'size',
+    default: 16 * MiB,
+    range: [0, 64 * GiB],
+    doc: 'How fast a node serves entries from disk while the cluster has other clients. Each entry counts about 450 bytes more than its fields. On top of that, a reader gets 1.5 entries for each one appended to its stream. 0 sets no limit.',
+  },
   'cluster.limits.received_bytes_max': {
     kind: 'size',
     default: 0,

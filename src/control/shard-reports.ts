@@ -146,6 +146,13 @@ export class ShardReports implements Reports {
     return node === self || isUp(node) ? this.#statuses.get(node) : undefined
   }
 
+  get peersHaveClients(): boolean {
+    const { self, isUp } = this.#ports
+    for (const [node, { hasClients }] of this.#statuses)
+      if (hasClients && node !== self && isUp(node)) return true
+    return false
+  }
+
   /** The newest report of another node on `shard`, however old. */
   lastReport(shard: ShardId): ShardReport | undefined {
     return this.#announced.get(shard)?.lead.report

@@ -28,6 +28,7 @@ import type { ReplyRoom } from './replies/reply-room.ts'
 import type { DeliveryCounters } from './stream/delivery/counters.ts'
 import type { Calendar } from './stream/delivery/recurrence.ts'
 import type { Removals } from './stream/extents/removals.ts'
+import type { Stream } from './stream/stream.ts'
 
 export type CommandFlag =
   | 'write'
@@ -107,6 +108,18 @@ export type Forecasting = Pick<ApplyContext, 'now' | 'asked'> & {
   readonly taking: Pick<ReplyRoom, 'left'>
   /** By stream, for the commands of a batch that are all judged by the state before it. */
   readonly removals?: Map<object, Removals>
+}
+
+/** About what a read takes from extents. */
+export type Replay = {
+  /** Those that it reads from disk. */
+  readonly streams: readonly Stream[]
+  readonly group: string | null
+  readonly entries: number
+  /** As `replyBytes` counts them. */
+  readonly bytes: number
+  /** The limit that its reply gets while it is paced. Absent: it stays whole. */
+  readonly bytesMax?: number | undefined
 }
 
 /** What a command adds to a key, for commands that wait there. */
@@ -256,11 +269,13 @@ export interface CommandFunctions<A> {
   /**
    * Returns the command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas
-   * see the limit.
+   * see the limit. A read gets one only while it is paced.
    */
   bounded?(args: A, argv: Argv, bytes: number): Argv | null
   /** Asks for what `apply` will read of extents (stream/extents/forecasts.ts). Absent: nothing. */
   forecast?(state: Keyspace, argv: Argv, at: Forecasting, args: A): void
+  /** What it would read of extents, if that gives way to other clients (broker/replays). */
+  replays?(state: Keyspace, args: A): Replay | null
   /** False: `forecast` would ask for nothing. It spares a frequent command the attempt. */
   mayRead?(state: Keyspace, argv: Argv, args: A): boolean
   /**

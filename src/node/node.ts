@@ -5,6 +5,7 @@
 // channels.ts hands them data from peers, and after-turn.ts lets them work at the end of each turn.
 
 import { Faults, fatalClock } from '../base/faults.ts'
+import { PACED_REPLAYS_LEVEL } from '../base/level.ts'
 import type { NodeStatus } from '../base/node-status.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
 import { META_SHARD, type NodeId, type ShardId } from '../base/types.ts'
@@ -501,6 +502,7 @@ export class Node {
       memoryBytesMax: Math.floor(Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER)),
       problems: problems.all,
       unrepaired: shardsWhere(({ shard }) => this.extents.awaitsRepair(shard)),
+      hasClients: this.map().level >= PACED_REPLAYS_LEVEL && this.broker.hasClients,
     })
   }
 
@@ -592,6 +594,7 @@ export class Node {
       snapshots: this.#members.rounds,
       backups: this.#members.backups,
       schedule: () => this.turn.schedule(),
+      peersHaveClients: () => this.#members.reports.peersHaveClients,
       tellCommits: () => this.turn.outbox.flushAll(),
       ...(shutdown === undefined ? {} : { shutdown }),
       faults: this.#faults,

@@ -118,6 +118,7 @@ export function settingsOf(
     memoryBytesMax: cluster.limits.memoryBytesMax ?? dataBytesMax,
     receivedBytesMax: cluster.limits.receivedBytesMax,
     unreadBytesMax: cluster.limits.unreadBytesMax,
+    replayBytesPerSecond: cluster.limits.replayBytesPerSecond,
     machineBytes: memoryBytes,
     scriptWorkMax: cluster.limits.scriptWorkMax,
     scriptMemoryBytesMax: cluster.limits.scriptMemoryBytesMax ?? 0,

@@ -88,6 +88,8 @@ export type Knobs = {
   readonly noSlots?: 'refuse' | 'forward'
   /** `cluster.backup.pin_bytes`. Absent: its default. */
   readonly pinBytes?: number
+  /** `cluster.limits.replay_bytes_per_second`. Absent: so low that the small reads of a run have to wait. */
+  readonly replayBytesPerSecond?: number
   /** `node.notify_keyspace_events`. Absent: none. */
   readonly keyspaceEvents?: string
   /** `cluster.redeliver_pops`. It is off in random runs, whose checks allow no second delivery. */

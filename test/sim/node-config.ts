@@ -74,6 +74,7 @@ export function configOf(
         connectionsMax: 10_000,
         sessionOutputBytesMax: 1 << 24,
         unreadBytesMax: 0,
+        replayBytesPerSecond: knobs.replayBytesPerSecond ?? 2 ** 21,
         receivedBytesMax: 0,
         memoryBytesMax: knobs.memories?.[id - 1]?.bytesMax ?? 0,
         // Endless scripts end soon.

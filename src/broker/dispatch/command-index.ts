@@ -22,6 +22,13 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
   ['swapdb', 3],
 ])
 
+/** What a replay sends beside its reads, and what monitoring asks. A container stands for its subcommands. */
+const WITHOUT_PRIORITY: ReadonlySet<string> = new Set([
+  ...['xack', 'xackdel', 'xnack', 'xclaim', 'xautoclaim', 'xdel', 'xdelex', 'xtrim', 'xgroup'],
+  ...['xinfo', 'xlen', 'xpending', 'xjob|describe', 'xjob|list', 'xjob|partitions'],
+  ...['llen', 'hlen', 'scard', 'zcard', 'type', 'ttl', 'pttl', 'memory', 'object'],
+])
+
 export type Command = {
   readonly spec: CommandSpec
   /** `spec` if the node answers the command itself; null: it goes to a shard. */
@@ -46,6 +53,8 @@ export type Command = {
   readonly needsNoLogin: boolean
   /** Quotas never refuse it. */
   readonly givesUp: boolean
+  /** Replays give way to clients that send it. */
+  readonly hasPriority: boolean
   /** Refused between MULTI and EXEC. */
   readonly noMulti: boolean
   /** Most arguments of a command that the node answers, with its name. */
@@ -80,6 +89,9 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
     givesUp: spec.givesUp === true,
+    hasPriority:
+      (nodeCommand === null || spec.publishes === true) &&
+      ![spec.name, ...spec.name.split('|', 1)].some(name => WITHOUT_PRIORITY.has(name)),
     noMulti: spec.flags.includes('no_multi'),
     argsMax: nodeCommand?.argsMax ?? limits.nodeCommandArgsMax,
     alwaysReplies: nodeCommand?.alwaysReplies === true,

@@ -31,6 +31,7 @@ import { SentinelPort } from '../no-slots/sentinel-port.ts'
 import { LATER, NO_POSITION, type NodeCommand } from '../node-command.ts'
 import type { Shard } from '../ports.ts'
 import * as refusals from '../refusals.ts'
+import { ReplayPacer } from '../replays/replay-pacer.ts'
 import { AUDITED, SILENT } from '../sessions/reply-queue.ts'
 import type { Session } from '../sessions/session.ts'
 import { textsOf } from '../stats/slow-log.ts'
@@ -64,6 +65,7 @@ export class Dispatcher {
   /** Null: there are slots, or the node is standalone. */
   readonly #follower: FollowerDispatcher | null
   readonly sentinel: SentinelPort | null
+  readonly replays: ReplayPacer
   readonly #refusals: Counter
   /** Answers the commands without keys. */
   #emptyMachine: Machine | null = null
@@ -95,6 +97,7 @@ export class Dispatcher {
       held,
       (session, argv, command) => this.#runHere(session, argv, command),
     )
+    this.replays = new ReplayPacer(context.ports, context.settings, context.wake)
     this.#fanOut = new FanOutDispatcher(context)
     this.#follower =
       context.noSlots && new FollowerDispatcher(context.noSlots, gate, router, context.scripts)
@@ -153,6 +156,7 @@ export class Dispatcher {
         return null
       this.#audit(request)
       if (this.#gate.isPaused(request)) return null
+      this.replays.others.note(request)
       const queued = this.#follower?.queue(request, transaction) ?? HERE
       return queued === HERE ? this.#transactions.queue(request, transaction) : queued
     }
@@ -295,6 +299,7 @@ export class Dispatcher {
     }
     if (this.#gate.isPaused(request)) return null
     if (command.run === undefined) return wrongArity(command)
+    this.replays.others.note(request)
     const reply = this.#run(session, argv, request.command, command, position)
     this.#showDone(request, reply !== LATER)
     return replyOfNode(request, reply)
@@ -364,7 +369,7 @@ export class Dispatcher {
     const tooNew = this.#gate.tooNew(request)
     if (tooNew !== null) return tooNew
     if (route.kind === 'follower') {
-      if (this.#gate.isPaused(request)) return null
+      if (this.#gate.isPaused(request) || this.replays.holds(request, shard)) return null
       this.#show(request)
       return this.#read(request, shard, true)
     }
@@ -379,7 +384,7 @@ export class Dispatcher {
     if (adds && this.#pacer.holds(request, shard.replica.shard, argv.end - argv.start)) return null
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
-    if (this.#gate.isPaused(request)) return null
+    if (this.#gate.isPaused(request) || this.replays.holds(request, shard)) return null
     if (command.isScript && this.#context.scripts.timeBudget.holds(request)) return null
     if (command.copies || command.spec.expands !== undefined) {
       const bytes =
@@ -443,16 +448,19 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    shard.machine.prefetch(command.spec, argv, parsed, this.#context.ports.clock)
     let bounded = command.isScript
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)
     if (isError(bounded)) return this.#badArguments(command, bounded)
     if (command.spec.bounded !== undefined) {
-      const bytes = Math.ceil(this.#context.settings.unreadMax / REPLY_SHARE)
+      const share = Math.ceil(this.#context.settings.unreadMax / REPLY_SHARE)
+      const bytes = Math.min(share, session.pacedReads?.get(position)?.bytesMax ?? share)
       bounded = command.spec.bounded(parsed, argv, bytes) ?? argv
     }
     bounded.database = argv.database
+    // A read that was shortened must not load all that its client has asked for.
+    const args = command.spec.bounded && bounded !== argv ? command.spec.parse?.(bounded) : parsed
+    shard.machine.prefetch(command.spec, argv, args, this.#context.ports.clock)
     if (mayWait(command, argv)) session.markWait(position, shard.replica.requests, command.spec)
     const producer = session.account.owned(request.producer)
     this.#context.writeTimes.begin(session.replies, position)
@@ -485,7 +493,10 @@ export class Dispatcher {
     if (isError(parsed)) return parsed
     if (request.command.isScript) return this.#scriptQuery(request, shard)
     if (spec.query === undefined) return syntaxError
-    return new ReadQuery(spec, shard.machine, parsed, this.#context, session, argv)
+    const bytes = session.pacedReads?.get(request.position)?.bytesMax
+    const bounded = bytes === undefined ? null : spec.bounded?.(parsed, argv, bytes)
+    const args = bounded ? spec.parse?.(bounded) : parsed
+    return new ReadQuery(spec, shard.machine, args, this.#context, session, argv)
   }
 
   /** A script that only reads, for a follower's copy. */

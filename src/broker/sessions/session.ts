@@ -46,6 +46,15 @@ export interface HeldCommand {
   refuse(reply: ErrorReply): void
 }
 
+/** A read of history that gives way to other clients (replays/replay-pacer.ts). */
+export type PacedRead = {
+  isWaiting: boolean
+  /** See `Replay.bytesMax`. */
+  readonly bytesMax: number | undefined
+  /** @param reply null: it has found nothing, and waits for data */
+  end(reply: Reply | null): void
+}
+
 /** What can end a command's wait: a replica, or another part of the broker. */
 export type WaitEnder = Pick<ReplicaPort['requests'], 'forget' | 'unblock'> &
   Partial<Pick<ReplicaPort['requests'], 'waitOf'>>
@@ -160,6 +169,12 @@ export class Session implements Requester<Reply>, Subscriber {
   readonly waiting = new SmallMap<number, CommandInfo>()
   /** The positions in `waits` whose commands found no data and wait for it. */
   readonly blocked = new SmallMap<number, true>()
+  /** False: its last blocking command found data at once. */
+  hasWaited = true
+  /** When it last read history. Monotonic. */
+  replayedAt: Ms = Number.NEGATIVE_INFINITY
+  /** By position. Null until the first one. */
+  pacedReads: Map<number, PacedRead> | null = null
   /** The user's rights changed while commands were in flight. One that begins to wait is checked again. */
   isJudgedLate = false
   /** Positions whose wait was ended with an error, such as by CLIENT UNBLOCK. */
@@ -328,6 +343,7 @@ export class Session implements Requester<Reply>, Subscriber {
     if (this.closed) return
     const reply =
       given.kind === 'error' ? this.#owner.explained(given, this.replies.slot(position)) : given
+    if (this.pacedReads !== null) this.#endPacedRead(position, reply)
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
     this.tracker?.reads.get(position)?.answered(reply, (marks & READS) !== 0)
@@ -336,6 +352,7 @@ export class Session implements Requester<Reply>, Subscriber {
       if (this.waits.get(position)) this.account.usage.waits -= 1
       this.waits.delete(position)
       this.waiting.delete(position)
+      this.hasWaited = this.blocked.has(position)
       this.blocked.delete(position)
       this.unblockErrors.delete(position)
     }
@@ -352,6 +369,11 @@ export class Session implements Requester<Reply>, Subscriber {
       this.#keepEarly(position, reply)
     }
     this.#owner.settled(this, reply, (marks & EXECS) !== 0)
+  }
+
+  #endPacedRead(position: number, reply: Reply | null): void {
+    this.pacedReads?.get(position)?.end(reply)
+    this.pacedReads?.delete(position)
   }
 
   /** Tells the audit log, the meter and the trace of a reply, which leaves even if they fail. */
@@ -400,6 +422,7 @@ export class Session implements Requester<Reply>, Subscriber {
   /** For replicas: the command at `position` found no data and waits. */
   blocks(position: number): void {
     this.blocked.set(position, true)
+    this.#endPacedRead(position, null)
     this.reaches(position, 'wait')
     if (this.isJudgedLate) this.#owner.waitsLate(this)
   }

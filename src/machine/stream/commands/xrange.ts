@@ -11,6 +11,8 @@ import {
   type Reply,
   syntaxError,
 } from '../../replies/reply.ts'
+import { storedAt } from '../extents/forecasts.ts'
+import { rangeReplay } from '../extents/replays.ts'
 import { parseRangeEnd, parseRangeStart } from '../id-text.ts'
 import { entryReply, Stream } from '../stream.ts'
 
@@ -30,6 +32,8 @@ function rangeCommand(name: string, reverse: boolean): CommandSpec {
       }
       return { key: argv.latin1(1), from, to, count }
     },
+    replays: (state, args) =>
+      rangeReplay(storedAt(state, args.key), { ...args, isReverse: reverse }),
     query(state, args, { room }) {
       const stream = state.stream(args.key)
       if (!(stream instanceof Stream)) return stream ?? EMPTY_ARRAY

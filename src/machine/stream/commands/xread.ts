@@ -14,9 +14,11 @@ import {
   NULL_ARRAY,
   type Reply,
 } from '../../replies/reply.ts'
+import { readReplay } from '../extents/replays.ts'
 import { parseId } from '../id-text.ts'
 import { entryReply, Stream } from '../stream.ts'
 import { compareIds, MIN_ID, nextId, previousId, type StreamId } from '../stream-id.ts'
+import { bounded, mayShorten } from './read-bounds.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
 
@@ -105,8 +107,10 @@ function queryXread(state: Keyspace, args: XreadArgs, { room, now }: ApplyContex
   return new Wait(args.keys, args.timeout)
 }
 
-export const xread = command('xread', {
+export const xread = command<XreadArgs>('xread', {
   // A blocked read keeps its arguments.
   parse: argv => parseRead(argv, FORM, new XreadArgs()),
+  bounded,
+  replays: (state, args) => readReplay(state, args, mayShorten(args)),
   query: queryXread,
 })

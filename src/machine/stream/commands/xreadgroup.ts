@@ -5,7 +5,7 @@
 // a pending entry has become old enough. Then it returns entries, or NOGROUP if the group or key is gone,
 // or waits again. Groups and streams with settings are read by managed-reading.ts.
 
-import { Argv } from '../../../base/argv.ts'
+import type { Argv } from '../../../base/argv.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../base/level.ts'
 import { optionAt } from '../../../base/read-options.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -30,6 +30,7 @@ import { goesAlone } from '../delivery/last-attempt.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
 import { forecastGroupRead } from '../extents/forecasts.ts'
+import { readReplay } from '../extents/replays.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
@@ -40,6 +41,7 @@ import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
 import { idleReader } from './idle-reader.ts'
 import { deliverableOf, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
+import { bounded, mayShorten } from './read-bounds.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
 
@@ -300,31 +302,13 @@ function readAll(
   return args.timeout === null ? NULL_ARRAY : waitFor(state, sources, args, args.timeout, at)
 }
 
-/** A client that reads at most this many entries is expected to know their size, so its reply is not limited. */
-const FEW_ENTRIES = 1000
-
-/** Adds MAXSIZE to calls without a limit. The next call returns the rest. */
-function bounded(args: XreadgroupArgs, argv: Argv, bytes: number): Argv | null {
-  const isBounded = args.maxSize !== Number.POSITIVE_INFINITY
-  if (isBounded || Math.min(args.count, args.maxCount) <= FEW_ENTRIES) return null
-  const streams = argv.count - args.keys.length * 2 - 1
-  const words: (string | Uint8Array)[] = []
-  for (let i = 0; i < argv.count; i += 1) {
-    if (i === streams) words.push('MAXSIZE', String(bytes))
-    words.push(argv.bytes(i))
-  }
-  const bound = new Argv()
-  bound.assign(words)
-  return bound
-}
-
 /** Group and consumer, valid until the next command is parsed. @returns null: `argv` is no valid XREADGROUP */
 export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer' | 'peeks'> | null {
   const args = argv.is(0, 'XREADGROUP') ? parseRead(argv, FORM, readArgs) : null
   return isError(args) ? null : args
 }
 
-export const xreadgroup = command('xreadgroup', {
+export const xreadgroup = command<XreadgroupArgs>('xreadgroup', {
   parse: argv => parseRead(argv, FORM, readArgs),
   parseBeforeJobs(argv) {
     const args = parseRead(argv, FORM, readArgs)
@@ -339,5 +323,6 @@ export const xreadgroup = command('xreadgroup', {
   bounded,
   waits,
   forecast: (state, _argv, at, args) => forecastGroupRead(state, args, at),
+  replays: (state, args) => readReplay(state, args, mayShorten(args)),
   apply: applyXreadgroup,
 })

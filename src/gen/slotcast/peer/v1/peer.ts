@@ -568,6 +568,8 @@ export interface NodeStatus {
   unrepaired: number[];
   /** Free disk space plus the size of the node's own files. */
   capacity: bigint;
+  /** Whether the node has clients to which reads of old entries give way. Set from level 13 on. */
+  hasClients: boolean;
 }
 
 /** What a leader needs to decide whether a replica has room to catch up. */
@@ -2924,6 +2926,7 @@ function createBaseNodeStatus(): NodeStatus {
     problems: [],
     unrepaired: [],
     capacity: 0n,
+    hasClients: false,
   };
 }
 
@@ -2971,6 +2974,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         throw new globalThis.Error("value provided for field message.capacity of type uint64 too large");
       }
       writer.uint32(72).uint64(message.capacity);
+    }
+    if (message.hasClients !== false) {
+      writer.uint32(80).bool(message.hasClients);
     }
     return writer;
   },
@@ -3070,6 +3076,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.capacity = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasClients = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3115,6 +3129,11 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         ? object.unrepaired.map((e: any) => globalThis.Number(e))
         : [],
       capacity: isSet(object.capacity) ? BigInt(object.capacity) : 0n,
+      hasClients: isSet(object.hasClients)
+        ? globalThis.Boolean(object.hasClients)
+        : isSet(object.has_clients)
+        ? globalThis.Boolean(object.has_clients)
+        : false,
     };
   },
 
@@ -3147,6 +3166,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.capacity !== 0n) {
       obj.capacity = message.capacity.toString();
     }
+    if (message.hasClients !== false) {
+      obj.hasClients = message.hasClients;
+    }
     return obj;
   },
 
@@ -3166,6 +3188,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
     message.unrepaired = object.unrepaired?.map((e) => e) || [];
     message.capacity = (object.capacity !== undefined && object.capacity !== null) ? BigInt(object.capacity) : 0n;
+    message.hasClients = object.hasClients ?? false;
     return message;
   },
 };
