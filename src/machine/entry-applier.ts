@@ -59,6 +59,7 @@ import { askedCommand } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { setBlockEntries } from './stream/commands/block-entries.ts'
+import { ARRIVE, foreseeStep } from './stream/commands/due.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
@@ -122,6 +123,8 @@ export class EntryApplier implements TransactionSteps {
   #position = 0
   /** The commands before this number need no `prefetchStreams`. */
   #prefetched = 0
+  /** The entry has had a `slotcast.arrive`, whose forecast has covered the later ones. */
+  #hasArrivals = false
   /** Most bytes that one command of the entry may remove from the state and return. */
   #takenBytesMax = 0
   /** Where in the payload the last command ends. */
@@ -200,6 +203,7 @@ export class EntryApplier implements TransactionSteps {
     this.#observer?.entry()
     this.#position = 0
     this.#prefetched = 0
+    this.#hasArrivals = false
     this.mustPause = false
     this.scripts.beginEntry()
     this.#end = PAYLOAD_HEADER_BYTES
@@ -480,7 +484,10 @@ export class EntryApplier implements TransactionSteps {
 
   /** Others may parse commands while it waits, so each step parses anew. */
   #writeWhenLoaded(spec: CommandSpec, at: ApplyContext): Outcome {
+    const step = spec.name === ARRIVE && !this.#hasArrivals ? this.#entry : null
+    this.#hasArrivals ||= step !== null
     const forecast = (): void => {
+      if (step !== null) foreseeStep(this.#keyspace, step.payload, this.#end, at)
       const args = spec.parse?.(this.#argv)
       if (!isError(args)) spec.forecast?.(this.runner.keyspace, this.#argv, at, args)
     }

@@ -9,6 +9,7 @@
 // cannot change.
 
 import { Argv } from '../../../base/argv.ts'
+import { DATABASE_MARK, parseMarked } from '../../../base/database.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type CommandSpec, type Forecasting, isError } from '../../command.ts'
@@ -33,9 +34,12 @@ import { formatId, type StreamId } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
 
 const DUE = 'slotcast.due'
-const ARRIVE = 'slotcast.arrive'
+export const ARRIVE = 'slotcast.arrive'
 const PLAN = 'slotcast.plan'
 const FORGET = 'slotcast.forget'
+
+/** The first byte of a command without a mark. */
+const STAR = 0x2a
 
 const bytesOf = (name: string): Buffer => Buffer.from(name, 'latin1')
 
@@ -83,6 +87,25 @@ function forecast(state: Keyspace, argv: Argv, at: Forecasting): void {
   const tasks = name === DUE || name === ARRIVE ? tasksOf(argv) : 0
   if (name === ARRIVE) foreseeArrivals(state, key, arrivalsOf(argv), at)
   foreseeDue(state, key, { leases: tasks, ends: name === DUE ? tasks : 0 }, at.now)
+}
+
+/** Asks for the blocks of the arrivals from `start` on, or a follower would wait for the disk once for each stream. */
+export function foreseeStep(
+  state: Keyspace,
+  payload: Buffer,
+  start: number,
+  at: Forecasting,
+): void {
+  // An entry waits for all that a forecast names, and one of these commands may be refused.
+  if (state.shared.extents.damaged.size > 0) return
+  const argv = new Argv()
+  for (let next = start; payload[next] === STAR || payload[next] === DATABASE_MARK; ) {
+    next = parseMarked(argv, payload, next, payload.length)
+    if (next < 0) return
+    if (argv.is(0, 'SLOTCAST.ARRIVE'))
+      foreseeArrivals(state.database(argv.database), argv.key(1), arrivalsOf(argv), at)
+    else if (!argv.is(0, 'SLOTCAST.DUE')) return
+  }
 }
 
 /** A command on the stream in word 1. Afterwards the stream's readers run again, and its alarm is exact. */

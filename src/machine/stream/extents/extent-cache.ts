@@ -204,7 +204,14 @@ export class ExtentCache {
   }
 
   #nextWanted(): Piece | undefined {
-    for (const { wanted } of this.#urgent) if (wanted !== undefined) return wanted
+    for (const fetch of this.#urgent) {
+      const { wanted } = fetch
+      if (wanted === undefined) continue
+      // Shards take turns, or each command of one would wait for a whole batch of another.
+      this.#urgent.delete(fetch)
+      this.#urgent.add(fetch)
+      return wanted
+    }
     const isFull = this.pinnedBytes * 2 >= this.#options.capacity()
     for (const fetch of this.#waiting) {
       const { wanted } = fetch

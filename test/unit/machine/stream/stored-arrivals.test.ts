@@ -6,11 +6,15 @@ import { STORED_DELAYS_LEVEL } from '../../../../src/base/level.ts'
 import { ExtentCache } from '../../../../src/machine/stream/extents/extent-cache.ts'
 import type { Stream } from '../../../../src/machine/stream/stream.ts'
 import { Prng } from '../../../sim/prng.ts'
-import { Leader, payloadOf } from '../../../support/delivery/leader.ts'
+import { commandOf, Leader, payloadOf } from '../../../support/delivery/leader.ts'
 import { StoredMachine } from '../../../support/memory-extents.ts'
 
 class StoredLeader extends Leader {
-  readonly stored = new StoredMachine(new ExtentCache({ capacity: () => 0, onWanted: () => {} }))
+  capacity = 0
+  waits = 0
+  readonly stored = new StoredMachine(
+    new ExtentCache({ capacity: () => this.capacity, onWanted: () => {} }),
+  )
   pinnedMax = 0
 
   constructor(level = STORED_DELAYS_LEVEL) {
@@ -29,6 +33,7 @@ class StoredLeader extends Leader {
       1,
     )
     while (!this.machine.resume(10)) {
+      this.waits += Number(this.machine.isStalled)
       this.stored.load()
       this.pinnedMax = Math.max(this.pinnedMax, this.stored.cache.pinnedBytes)
     }
@@ -92,3 +97,17 @@ for (const rule of ['60000', '"* * * * *"'])
     assert.ok(leader.later.storedBytes > 0)
     assert.equal(leader.stored.cache.counts.unforeseen, 0)
   })
+
+test('a follower waits for the disk twice for a step, however many streams it has', () => {
+  const follower = new StoredLeader()
+  follower.capacity = 1_000_000
+  follower.run('slotcast.block-entries 1')
+  const step = Array.from({ length: 20 }, (_, n) => {
+    const [id] = [1, 2].map(() => follower.run(`XADD q${n} DELAY 0 * n ${n}`))
+    follower.run(`slotcast.close {q${n}}:later ${String(n).padStart(16, '0')} 1`)
+    return commandOf(`slotcast.arrive {q${n}}:later 1 ALL ${id} move`)
+  })
+  follower.apply(step)
+  assert.equal(follower.run('XLEN q19'), 1)
+  assert.equal(follower.waits, 2)
+})
