@@ -25,6 +25,9 @@ export const READS_MAX = 2
 const THREADS_MAX = READS_MAX + 1
 /** Each removal takes a thread too, so the next ones wait for a directory sync behind them. */
 const REMOVALS_MAX = 32
+/** Each size that the system has not cached takes a read of the disk. So many are asked for at a start, and in a turn. */
+const MEASURED_AT_START = 1_024
+const MEASURED_LATER = 8
 const NO_BYTES = Buffer.alloc(0)
 const NO_FILES: ReadonlyMap<string, number> = new Map()
 
@@ -52,6 +55,8 @@ export class ExtentStore {
   readonly #doomed = new Set<string>()
   /** Paths of the files that are renamed, until the directory is synced. A removal cancels that. */
   readonly #unsynced = new Set<string>()
+  /** The files from before the start that count as empty, because nobody has asked for their size yet. */
+  readonly #unmeasured = new Map<ShardId, Set<string>>()
   #removals = 0
   #reading = 0
   #hasDirectory = false
@@ -68,19 +73,50 @@ export class ExtentStore {
       if (entry.endsWith('.tmp')) removeLeftover(disk, `${this.#directory}/${entry}`)
       else if (!EXTENT_NAME.test(name)) continue
       else if (kind !== 'ext') this.#marks.add(this.#path(Number(shard), name, kind))
-      else this.#note(Number(shard), name, sizeOrZero(disk, `${this.#directory}/${entry}`))
+      else {
+        this.#note(Number(shard), name, 0)
+        getOrMake(this.#unmeasured, Number(shard), () => new Set<string>()).add(name)
+      }
     }
+    this.measure(MEASURED_AT_START)
     // The last process may have ended between a rename and its sync.
     if (entries.length > 0) disk.syncDirectory(this.#directory)
+  }
+
+  get isMeasured(): boolean {
+    return this.#unmeasured.size === 0
   }
 
   shards(): readonly ShardId[] {
     return [...this.#files.keys()]
   }
 
-  /** Names and sizes. A file may have zeros after its end. */
+  /** Names and sizes, as far as they are measured. A file may have zeros after its end. */
   filesOf(shard: ShardId): ReadonlyMap<string, number> {
     return this.#files.get(shard) ?? NO_FILES
+  }
+
+  /**
+   * @param expected is believed if the file is not measured yet. A read or the scrubber finds one that is shorter
+   * @returns undefined: there is no such file
+   */
+  sizeOf(shard: ShardId, name: string, expected?: number): number | undefined {
+    if (this.#unmeasured.get(shard)?.has(name))
+      this.#note(shard, name, expected ?? sizeOrZero(this.#disk, this.#path(shard, name)))
+    return this.filesOf(shard).get(name)
+  }
+
+  /** Measures some more of the files from before the start. */
+  measure(most = MEASURED_LATER): void {
+    let left = most
+    for (const [shard, names] of this.#unmeasured) {
+      for (const name of names) {
+        if (left === 0) return
+        left -= 1
+        this.sizeOf(shard, name)
+      }
+      this.#unmeasured.delete(shard)
+    }
   }
 
   /**
@@ -178,6 +214,7 @@ export class ExtentStore {
     this.bytes -= files.get(name) as number
     files.delete(name)
     this.count -= 1
+    this.#unmeasured.get(shard)?.delete(name)
     this.#unsynced.delete(this.#path(shard, name))
     // A start would take a damaged file without its mark for sound.
     if (isMarked) this.#disk.removeLater(this.#path(shard, name))
@@ -260,6 +297,7 @@ export class ExtentStore {
     this.bytes += size - (files.get(name) ?? 0)
     this.count += Number(!files.has(name))
     files.set(name, size)
+    this.#unmeasured.get(shard)?.delete(name)
   }
 
   #makeDirectory(): void {

@@ -225,6 +225,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     }
     this.stalledMs += now - (this.#stalledAt ?? now)
     this.#stalledAt = isStalled ? now : null
+    this.#ports.storage.extents.measure()
     this.closers.reconcile(now)
     this.repairs.reconcile()
     this.#scrubber.reconcile(now, count)
@@ -259,7 +260,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
       send(peer, encodeMessage({ shard, name, number, ...fields }))
     const extents = this.#hosted.get(shard)?.extents
     const extent = extents?.table.known.get(name)
-    const size = storage.extents.filesOf(shard).get(name) ?? extent?.image?.length
+    const size = storage.extents.sizeOf(shard, name) ?? extent?.image?.length
     const offset = number * PART_BYTES
     const length = Math.max(0, Math.min(PART_BYTES, (extent?.size ?? size ?? 0) - offset))
     if (size === undefined)

@@ -382,7 +382,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   /** Changes when `unneeded` may have another result without a new entry. */
   get revision(): string {
     const { size } = this.#store.filesOf(this.shard)
-    return `${size} ${this.recordedIndex} ${this.#candidates.size} ${this.table.holds.size}`
+    return `${size} ${this.#store.isMeasured} ${this.recordedIndex} ${this.#candidates.size} ${this.table.holds.size}`
   }
 
   /** Removes what the recorded snapshot does not need. That includes what a broken transfer has left. */
@@ -416,6 +416,6 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   #hasFile({ name, size }: Extent): boolean {
-    return (this.#store.filesOf(this.shard).get(name) ?? 0) >= size
+    return (this.#store.sizeOf(this.shard, name, size) ?? 0) >= size
   }
 }
