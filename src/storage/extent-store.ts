@@ -25,7 +25,7 @@ export const READS_MAX = 2
 const THREADS_MAX = READS_MAX + 1
 /** Each removal takes a thread too, so the next ones wait for a directory sync behind them. */
 const REMOVALS_MAX = 32
-/** Each size that the system has not cached takes a read of the disk. So many are asked for at a start, and in a turn. */
+/** An uncached size takes a read of the disk. So many are asked for at a start, and in a turn. */
 const MEASURED_AT_START = 1_024
 const MEASURED_LATER = 8
 const NO_BYTES = Buffer.alloc(0)
