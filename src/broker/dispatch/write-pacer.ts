@@ -46,10 +46,12 @@ export class WritePacer {
    * @returns whether it does
    */
   holds(request: Request, shard: ShardId, bytes: number): boolean {
+    // Its session has gone on, and may hold another command by now.
+    if (request.isSetAside) return false
     const rate = this.#bytesPerMs(shard)
     // Each reply to an earlier command of its session makes it try again.
     if (!(request.isRetry && this.#waiting.has(request))) {
-      if (rate === Infinity || request.isPaced || request.isSetAside) return false
+      if (rate === Infinity || request.isPaced) return false
       if (bytes === 0 && rate > 0) return false
       const now = this.#clock.monotonic()
       request.isPaced = this.#waiting.size === 0 && this.#admits(now, bytes, rate)
