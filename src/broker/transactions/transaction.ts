@@ -215,6 +215,7 @@ export class Transaction {
 
   /** Visits the commands for the shard until `visit` returns false. `argv` is the same object each time. */
   forShard(visit: (spec: CommandSpec, argv: Argv) => unknown): void {
+    if (this.dirty) return
     const argv = new Argv()
     let at = 0
     for (const { spec, runHere } of this.steps) {

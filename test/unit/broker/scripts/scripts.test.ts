@@ -198,3 +198,17 @@ test('scripts know each command of a node', () => {
     assert.ok(!isError(found) || !found.text.includes('Unknown'), name)
   }
 })
+
+test('tracking and a pause do not read the commands of an aborted transaction', () => {
+  const rig = new ScriptRig({ mode: 'standalone' })
+  const { ask } = rig.caller()
+  ask('HELLO', '3')
+  ask('CLIENT', 'TRACKING', 'ON')
+  rig.client().ask('CLIENT', 'PAUSE', '100', 'WRITE')
+  ask('MULTI')
+  ask('GET', 'k')
+  ask('XREAD', 'STREAMS', 'k', '0')
+  ask('EVAL', '#!lua flags=no-writes\nreturn 2', '1', 'k')
+  ask('NOSUCH')
+  assert.match(String(ask('EXEC')), /EXECABORT/)
+})
