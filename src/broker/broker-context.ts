@@ -27,6 +27,7 @@ import type { PubSub } from './pubsub/pubsub.ts'
 import type { Queues } from './queue-monitor/queues.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 import type { Scripts } from './scripts/scripts.ts'
+import type { Intake } from './sessions/intake.ts'
 import type { Session } from './sessions/session.ts'
 import type { ArgumentRing } from './stats/argument-ring.ts'
 import type { ErrorCounts } from './stats/error-counts.ts'
@@ -111,4 +112,5 @@ export interface BrokerContext extends ShardsContext {
   kill(session: Session, reason: string): void
   /** Lets `session` try its held command again. */
   readonly wake: (session: Session) => void
+  readonly intake: Intake
 }

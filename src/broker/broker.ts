@@ -201,6 +201,7 @@ export class Broker {
       queues: this.queues,
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
       wake: this.#wake,
+      intake: this.intake,
     }
     this.#context = { ...parts, scripts: new Scripts({ ...parts, faults }, index, this.#wake) }
     const gate = new Gate(ports, rights, throttle, parts.pause, settings, this.#context.scripts)

@@ -223,3 +223,17 @@ test('a large range stays whole and delays no small read, and readers in a loop 
   )
   assert.equal(large.ids.length, LENGTH)
 })
+
+test('while memory is short, large reads of history run one after the other, also if a reader leaves', () => {
+  const story = stored('short of memory', 0, 2_000)
+  story.run('CONFIG', 'SET', 'maxmemory', '1')
+  const times = []
+  const readers = Array.from({ length: 6 }, () =>
+    connect(story, {}, () => times.push(story.scheduler.now)),
+  )
+  for (const reader of readers) reader.send(['XRANGE', STREAM, '-', '+', 'COUNT', '100'])
+  readers.splice(2, 1)[0].leave()
+  story.until('all are answered', () => times.length === 5, 500)
+  assert.equal(new Set(times).size, 5)
+  for (const { heard } of readers) assert.equal(idsIn(heard[0]).length, 100)
+})

@@ -97,7 +97,7 @@ export class Dispatcher {
       held,
       (session, argv, command) => this.#runHere(session, argv, command),
     )
-    this.replays = new ReplayPacer(context.ports, context.settings, context.wake)
+    this.replays = new ReplayPacer(context.ports, context.settings, context.intake, context.wake)
     this.#fanOut = new FanOutDispatcher(context)
     this.#follower =
       context.noSlots && new FollowerDispatcher(context.noSlots, gate, router, context.scripts)

@@ -13,6 +13,8 @@ import type { Request } from '../dispatch/request.ts'
 import type { BrokerPorts, Shard } from '../ports.ts'
 import { closedBefore } from '../refusals.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
+import type { Intake } from '../sessions/intake.ts'
+import { ReplyPermits } from '../sessions/reply-permits.ts'
 import type { PacedRead, Session } from '../sessions/session.ts'
 import { CatchUp } from './catch-up.ts'
 import { OtherClients } from './other-clients.ts'
@@ -62,7 +64,8 @@ class ReadQueue {
 export class ReplayPacer {
   readonly others: OtherClients
   readonly #clock: Clock
-  readonly #settings: Pick<RuntimeSettings, 'replayBytesPerSecond'>
+  readonly #settings: Pick<RuntimeSettings, 'replayBytesPerSecond' | 'unreadMax'>
+  readonly #permits: ReplyPermits
   readonly #wake: (session: Session) => void
   readonly #waited: Counter
   readonly #catchUp = new CatchUp()
@@ -74,7 +77,13 @@ export class ReplayPacer {
   #timerAt: Ms = 0
 
   /** @param wake lets a session try its held command again */
-  constructor(ports: BrokerPorts, settings: RuntimeSettings, wake: (session: Session) => void) {
+  constructor(
+    ports: BrokerPorts,
+    settings: RuntimeSettings,
+    intake: Intake,
+    wake: (session: Session) => void,
+  ) {
+    this.#permits = new ReplyPermits(ports.clock, intake, wake)
     this.others = new OtherClients(ports)
     this.#clock = ports.clock
     this.#settings = settings
@@ -88,12 +97,13 @@ export class ReplayPacer {
   /** Sees each command that is about to go to `shard`. @returns whether it has to wait */
   holds(request: Request, shard: Shard): boolean {
     const { session, command, position } = request
+    if (request.isRetry && this.#permits.knows(request)) return this.#permits.holds(request, 0)
     const known = session.pacedReads?.get(position)
     if (known !== undefined) {
       // A session tries its held command again after each reply.
       const waits = known.isWaiting && !request.isSetAside
       if (waits) request.hold()
-      return waits
+      return waits || this.#lacksMemory(request, known.replay.bytes)
     }
     const replay = command.spec.replays === undefined ? null : replayOf(request, shard)
     if (replay === null) {
@@ -102,8 +112,17 @@ export class ReplayPacer {
     }
     session.replayedAt = this.#clock.monotonic()
     // One that has waited for a slot move cannot hold back the writes behind it.
-    if (request.isSetAside || this.#settings.replayBytesPerSecond === 0) return false
-    return this.others.areAnywhere && this.#pace(request, replay)
+    if (request.isSetAside) return false
+    if (this.#settings.replayBytesPerSecond > 0 && this.others.areAnywhere)
+      return this.#pace(request, replay) || this.#lacksMemory(request, replay.bytes)
+    // Only a paced read is shortened.
+    const bytes =
+      replay.bytesMax === undefined ? replay.bytes : (replay.streams[0]?.runs.bytes ?? 0)
+    return this.#lacksMemory(request, bytes)
+  }
+
+  #lacksMemory(request: Request, replyBytes: number): boolean {
+    return this.#permits.holds(request, Math.min(replyBytes, this.#settings.unreadMax / 2))
   }
 
   #pace(request: Request, replay: Replay): boolean {

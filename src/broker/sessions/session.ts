@@ -49,6 +49,7 @@ export interface HeldCommand {
 /** A read of history that gives way to other clients (replays/replay-pacer.ts). */
 export type PacedRead = {
   isWaiting: boolean
+  readonly replay: { readonly bytes: number }
   /** See `Replay.bytesMax`. */
   readonly bytesMax: number | undefined
   /** @param reply null: it has found nothing, and waits for data */
@@ -175,6 +176,8 @@ export class Session implements Requester<Reply>, Subscriber {
   replayedAt: Ms = Number.NEGATIVE_INFINITY
   /** By position. Null until the first one. */
   pacedReads: Map<number, PacedRead> | null = null
+  /** Gives back the memory that is set aside for a reply, by position. Null until the first one. */
+  permitEnds: Map<number, () => void> | null = null
   /** The user's rights changed while commands were in flight. One that begins to wait is checked again. */
   isJudgedLate = false
   /** Positions whose wait was ended with an error, such as by CLIENT UNBLOCK. */
@@ -343,7 +346,7 @@ export class Session implements Requester<Reply>, Subscriber {
     if (this.closed) return
     const reply =
       given.kind === 'error' ? this.#owner.explained(given, this.replies.slot(position)) : given
-    if (this.pacedReads !== null) this.#endPacedRead(position, reply)
+    this.#endReplay(position, reply)
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
     this.tracker?.reads.get(position)?.answered(reply, (marks & READS) !== 0)
@@ -371,9 +374,11 @@ export class Session implements Requester<Reply>, Subscriber {
     this.#owner.settled(this, reply, (marks & EXECS) !== 0)
   }
 
-  #endPacedRead(position: number, reply: Reply | null): void {
+  #endReplay(position: number, reply: Reply | null): void {
     this.pacedReads?.get(position)?.end(reply)
     this.pacedReads?.delete(position)
+    this.permitEnds?.get(position)?.()
+    this.permitEnds?.delete(position)
   }
 
   /** Tells the audit log, the meter and the trace of a reply, which leaves even if they fail. */
@@ -422,7 +427,7 @@ export class Session implements Requester<Reply>, Subscriber {
   /** For replicas: the command at `position` found no data and waits. */
   blocks(position: number): void {
     this.blocked.set(position, true)
-    this.#endPacedRead(position, null)
+    this.#endReplay(position, null)
     this.reaches(position, 'wait')
     if (this.isJudgedLate) this.#owner.waitsLate(this)
   }
