@@ -220,3 +220,20 @@ test('a node that is cut off sends its worker away before the lease ends', () =>
   assert.match(worker.endings[0], /Try another node/)
   assert.deepEqual([job.cancelled, site.on('get', 'a').deliveries], [undefined, 1])
 })
+
+test('a node that is cut off soon lets its callers go to another', () => {
+  for (const node of [1, 2, 3]) {
+    const site = new Site('cut off')
+    site.put([{ id: 'a' }])
+    site.at = node
+    cut(site, node)
+    const since = site.scheduler.now
+    const calls = [
+      site.begin('locate', { queue: 'new', partitions: 4 }),
+      site.begin('add', { jobs: [jobOf({ id: 'b' })] }),
+    ]
+    for (const outcome of calls) assert.match(JSON.stringify(outcome()), /CLUSTERDOWN|INDOUBT/)
+    const ms = (site.scheduler.now - since) / 1_000
+    assert.ok(ms < 6_500, `${ms} ms at n${node}`)
+  }
+})

@@ -11,7 +11,7 @@ import type { Reply } from '../../machine/replies/reply.ts'
 import { outcomeOf } from '../forwarding/pipeline.ts'
 import { noLeader } from '../forwarding/refusals.ts'
 import { inDoubt } from '../refusals.ts'
-import { isFailover, type JobCommands, PERSIST_MS, RETRY_MS, type Word } from './commands.ts'
+import { isFailover, type JobCommands, RETRY_MS, type Word } from './commands.ts'
 
 /** Its sequence is that of the producer's mark plus `offset`. */
 type Numbered = { readonly words: readonly Word[]; readonly offset: number }
@@ -23,7 +23,7 @@ export class Batch {
   readonly #producer: ProducerMark | undefined
   readonly #done: (replies: Reply[]) => void
   readonly #replies: Reply[] = []
-  readonly #endsAt: Ms
+  readonly #since: Ms
   #isInDoubt = false
 
   constructor(
@@ -37,7 +37,7 @@ export class Batch {
     this.#offsets = all.map(({ offset }) => offset)
     this.#producer = producer
     this.#done = done
-    this.#endsAt = commands.ports.clock.monotonic() + PERSIST_MS
+    this.#since = commands.ports.clock.monotonic()
   }
 
   send(): void {
@@ -80,7 +80,7 @@ export class Batch {
       this.#replies.push(this.#isInDoubt && isError(each) ? inDoubt : each)
     this.#isInDoubt ||= outcome?.isInDoubt ?? error.text.startsWith('INDOUBT')
     const mayRepeat = isFailover(error) && (!this.#isInDoubt || this.#producer !== undefined)
-    const hasTime = this.#commands.ports.clock.monotonic() < this.#endsAt
+    const hasTime = this.#commands.mayRetry(this.#since)
     if (this.#replies.length < this.#all.length && mayRepeat && hasTime)
       this.#commands.after(RETRY_MS, () => this.send())
     else

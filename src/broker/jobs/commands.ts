@@ -7,12 +7,13 @@ import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import { clientErrorOf } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
 import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
-import type { Ms, ShardId, Slot } from '../../base/types.ts'
+import { META_SHARD, type Ms, NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { type ErrorReply, internalError, type Reply } from '../../machine/replies/reply.ts'
 import { COMMANDS_MAX } from '../forwarding/bounds.ts'
 import type { Forwarder } from '../forwarding/forwarder.ts'
+import { LEADER_TIMEOUT_MS } from '../forwarding/leader-retry.ts'
 import type { Cancel, ForwardCaller } from '../forwarding/port.ts'
 import type { ManagedGroup } from '../managed-group.ts'
 import type { BrokerPorts } from '../ports.ts'
@@ -28,7 +29,7 @@ const UNSET =
   /^(?:NOGROUP|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$|ERR Unrecognized XCLAIM option 'OWNED')/
 export const RETRY_MS: Ms = 100
 /** How long a unary call tries to get through. It outlasts an election after a hung leader. */
-export const PERSIST_MS: Ms = 8_000
+const PERSIST_MS: Ms = 8_000
 
 export type JobCaller = ForwardCaller & { readonly database: Database }
 export type Word = string | Uint8Array
@@ -112,11 +113,17 @@ export class JobCommands {
     return this.track(end => this.ports.forwarder.atLeader(this.caller, argv, end), done)
   }
 
+  /** A node that knows no leader of the map either may be cut off. Its caller should soon ask another. */
+  mayRetry(since: Ms): boolean {
+    const { clock, directory } = this.ports
+    const isAlone = directory.leaderOf(META_SHARD) === NO_NODE
+    return clock.monotonic() - since < (isAlone ? LEADER_TIMEOUT_MS : PERSIST_MS)
+  }
+
   /** For a command that is safe to repeat. */
   persist(words: readonly Word[], done: Done<Reply>, since = this.ports.clock.monotonic()): void {
     this.run(words, reply => {
-      const hasTime = this.ports.clock.monotonic() - since < PERSIST_MS
-      if (reply.kind === 'error' && isFailover(reply) && hasTime)
+      if (reply.kind === 'error' && isFailover(reply) && this.mayRetry(since))
         this.after(RETRY_MS, () => this.persist(words, done, since))
       else done(reply)
     })
