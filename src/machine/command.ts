@@ -302,6 +302,8 @@ export interface CommandFunctions<A> {
   feeds?(argv: Argv): readonly Feed[]
   /** Commands that return what it removed, by its reply; absent: nothing is lost if its client has left. */
   putsBack?(args: A, reply: Reply): readonly Argv[]
+  /** Whether `query` would find nothing now, and wait. It does not count as a use of the keys. */
+  wouldWait?(state: Keyspace, args: A): boolean
   /** Reads the state, on the leader or, after READONLY, on a follower. */
   query?(state: Keyspace, args: A, at: ApplyContext): Reply | Wait
 }

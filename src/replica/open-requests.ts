@@ -24,6 +24,7 @@ import { AlarmTimer } from './alarm-timer.ts'
 import { closeBatch, reached, type SealedBatch } from './batch.ts'
 import { BatchLinger } from './batch-linger.ts'
 import { blockedWrite } from './blocking/blocked-write.ts'
+import { EarlyReads } from './blocking/early-reads.ts'
 import { Hints } from './blocking/hints.ts'
 import { PutBacks } from './blocking/put-backs.ts'
 import { Retries } from './blocking/retries.ts'
@@ -74,6 +75,7 @@ export class OpenRequests<R> {
   readonly #proposals = new Proposals<R>()
   readonly #waiters: Waiters<R>
   readonly #untried: UntriedWaits<R> | null
+  readonly #earlyReads: EarlyReads<R>
   readonly #retries: Retries<R>
   readonly #reads: Reads<R>
   readonly #putBacks: PutBacks<R>
@@ -107,7 +109,9 @@ export class OpenRequests<R> {
       grants: () => machine.grants,
     })
     const propose = (waiter: Waiter<R>): void => this.#serveDue(waiter)
-    this.#waiters = new Waiters(clock, propose, waiter => this.#untried?.timeOut(waiter))
+    this.#waiters = new Waiters(clock, propose, waiter =>
+      (waiter.write === null ? this.#earlyReads : this.#untried)?.timeOut(waiter),
+    )
     const hints = blocking && new Hints({ host, blocking, queues: this.#waiters.queues, log: raft })
     const isServed = (key: string): boolean => this.slots.servesKey(key)
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, isServed, hints)
@@ -115,6 +119,7 @@ export class OpenRequests<R> {
     this.#reads = this.queries.rounds
     const open = { buffer: this.#buffer, waiters: this.#waiters, reads: this.#reads }
     this.#untried = blocking && new UntriedWaits({ ...open, host, blocking, raft, hints, propose })
+    this.#earlyReads = new EarlyReads({ host, raft, waiters: this.#waiters, queries: this.queries })
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
       const windows = new PopWindows(host, this, options.redeliverWindowMs ?? 0)
@@ -205,6 +210,7 @@ export class OpenRequests<R> {
   ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     this.reads += 1
+    if (this.#earlyReads.take(requester, tag, query)) return null
     this.#host.schedule()
     return this.queries.add(requester, tag, query, afterWrites)
   }

@@ -229,6 +229,8 @@ export interface Query<R> {
   /** Without a leader, a follower fails the read instead of serving its copy as it is. */
   readonly needsLeader?: boolean
   run(now: Ms): R | Wait
+  /** Whether `run` would find nothing now, and wait. */
+  wouldWait?(): boolean
   /** A majority has confirmed the leader. `run` still waits until the log is applied. */
   confirmed?(): void
 }

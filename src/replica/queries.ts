@@ -61,7 +61,7 @@ export class ReplicaQueries<R> {
   }
 
   /** Whether a read would be one too many. */
-  get #isCrowded(): boolean {
+  get isCrowded(): boolean {
     return this.size >= this.#openMax || this.#waiters.count >= this.#openMax * WAITERS_PER_READ
   }
 
@@ -72,14 +72,14 @@ export class ReplicaQueries<R> {
     query: Query<R>,
     afterWrites: boolean,
   ): ReplicaRefusal | null {
-    if (this.#isCrowded) return 'overloaded'
+    if (this.isCrowded) return 'overloaded'
     this.rounds.add({ requester, tag, query }, afterWrites)
     return null
   }
 
   /** Takes a read of a follower's copy. If it waits for data, it is served when a change is applied here. */
   addAtFollower(requester: Requester<R>, tag: number, query: Query<R>): ReplicaRefusal | null {
-    if (this.#isCrowded) return 'overloaded'
+    if (this.isCrowded) return 'overloaded'
     this.follower.add({ requester, tag, query })
     return null
   }

@@ -70,6 +70,12 @@ export class ReadQuery implements Query<Reply> {
     this.#machine = machine
   }
 
+  wouldWait(): boolean {
+    return (
+      this.#spec.wouldWait?.(this.#machine.keyspace.database(this.#database), this.#args) === true
+    )
+  }
+
   run(now: Ms): Reply | Wait {
     try {
       return this.#run(now)

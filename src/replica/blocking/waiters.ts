@@ -48,7 +48,7 @@ export class Waiter<R> implements Requester<R> {
   queues: readonly WaitQueue<Waiter<R>>[] = NO_QUEUES
   /** The wait timed out while its proposal was in flight: what applying answers next is final. */
   expired = false
-  /** The command has not run yet (untried-waits.ts). */
+  /** The command has not run yet (untried-waits.ts), or not at a confirmed leader (early-reads.ts). */
   isUntried = false
   /** Ends the wait by its timeout. */
   timer: Timer | null = null

@@ -68,6 +68,17 @@ function isServable(state: Keyspace, args: XreadArgs): boolean {
   })
 }
 
+function wouldWait(state: Keyspace, { timeout, keys, after }: XreadArgs): boolean {
+  if (timeout === null) return false
+  return keys.every((key, i) => {
+    const bound = after[i] as After | ErrorReply
+    if (typeof bound === 'object' && 'kind' in bound) return false
+    const value = state.inspect(key)
+    if (value === null) return true
+    return value instanceof Stream && compareIds(value.topId(), freeze(value, bound)) <= 0
+  })
+}
+
 function queryXread(state: Keyspace, args: XreadArgs, { room, now }: ApplyContext): Reply | Wait {
   if (args.waited && !isServable(state, args)) return new Wait(args.keys, args.timeout ?? 0)
   const items: Reply[] = []
@@ -112,5 +123,6 @@ export const xread = command<XreadArgs>('xread', {
   parse: argv => parseRead(argv, FORM, new XreadArgs()),
   bounded,
   replays: (state, args) => readReplay(state, args, mayShorten(args)),
+  wouldWait,
   query: queryXread,
 })
