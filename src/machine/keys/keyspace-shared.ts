@@ -10,6 +10,7 @@ import type { Micros } from '../replies/time-reply.ts'
 import { Growth } from '../stream/delivery/growth.ts'
 import { ExtentTable } from '../stream/extents/extent-table.ts'
 import { BLOCK_ENTRIES } from '../stream/stream.ts'
+import { WokenRead } from '../stream/woken-read.ts'
 import { TouchedKeys } from '../touched-keys.ts'
 import type { HeldEvents, KeyListener } from './key-events.ts'
 
@@ -52,6 +53,7 @@ export class KeyspaceShared {
   stopsTime = false
   /** The qualified keys (base/database.ts) that changed in a way that may end a wait. */
   readonly touched = new TouchedKeys()
+  readonly wokenRead = new WokenRead()
   /** Number of writes that this node's machine has run. Orders changes and waits. */
   changeNumber = 0
   /** Gets keyspace events; null: none. */
@@ -112,7 +114,9 @@ export class KeyspaceShared {
     this.age = (age | 0) === age ? age | 0 : age
     this.quiet = quiet
     this.applies = entry !== null
-    if (entry !== null) this.index = entry
+    if (entry === null) return
+    this.index = entry
+    this.wokenRead.forget()
   }
 
   /** Ends the entry. Lookups from now on remove nothing, because they do not happen on all replicas. */

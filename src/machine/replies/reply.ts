@@ -68,8 +68,12 @@ export type Reply =
   | Bulks
   /** Keys and values in turn; a flat array in RESP2. */
   | { readonly kind: 'map'; readonly items: readonly Reply[] }
-  /** Keys and values in turn; in RESP2 an array of pairs (XREAD). */
-  | { readonly kind: 'pairs'; readonly items: readonly Reply[] }
+  /** Keys and values in turn; in RESP2 an array of pairs (XREAD). One for many clients keeps its bytes in `resp`. */
+  | {
+      readonly kind: 'pairs'
+      readonly items: readonly Reply[]
+      readonly resp?: { 2?: Buffer; 3?: Buffer }
+    }
   | { readonly kind: 'set'; readonly items: readonly Reply[] }
   /** Text for people: a bulk in RESP2, `=` in RESP3. */
   | { readonly kind: 'verbatim'; readonly text: string }

@@ -198,7 +198,8 @@ export class Encoder {
   #aggregate(reply: Aggregate, protocol: 2 | 3): void {
     const { kind, items } = reply
     if (kind === 'pairs') {
-      this.#pairs(items, protocol)
+      if (reply.resp === undefined) this.#pairs(items, protocol)
+      else this.#sharedPairs(items, protocol, reply.resp)
       return
     }
     if (kind === 'map' && protocol === 3) this.#header(PERCENT, items.length / 2)
@@ -283,6 +284,19 @@ export class Encoder {
     }
     this.#add(filled)
     this.#bytes = EMPTY
+  }
+
+  #sharedPairs(items: readonly Reply[], protocol: 2 | 3, resp: { 2?: Buffer; 3?: Buffer }): void {
+    let bytes = resp[protocol]
+    if (bytes === undefined) {
+      const alone = new Encoder()
+      alone.#pairs(items, protocol)
+      bytes = Buffer.concat([...alone.parts, alone.last()])
+      resp[protocol] = bytes
+    }
+    this.#reserve(bytes.length)
+    this.#bytes.set(bytes, this.#filled)
+    this.#filled += bytes.length
   }
 
   #pairs(items: readonly Reply[], protocol: 2 | 3): void {

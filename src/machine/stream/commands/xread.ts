@@ -79,8 +79,26 @@ function wouldWait(state: Keyspace, { timeout, keys, after }: XreadArgs): boolea
   })
 }
 
-function queryXread(state: Keyspace, args: XreadArgs, { room, now }: ApplyContext): Reply | Wait {
-  if (args.waited && !isServable(state, args)) return new Wait(args.keys, args.timeout ?? 0)
+function queryXread(state: Keyspace, args: XreadArgs, at: ApplyContext): Reply | Wait {
+  if (!args.waited) return read(state, args, at)
+  if (!isServable(state, args)) return new Wait(args.keys, args.timeout ?? 0)
+  if (args.keys.length > 1) return read(state, args, at)
+  const { wokenRead } = state.shared
+  const [key = ''] = args.keys
+  const stream = state.peek(key) as Stream
+  const same = wokenRead.replyFor(stream, args)
+  if (same !== null) {
+    state.noteRead(key)
+    return same
+  }
+  const { left } = at.room
+  const reply = read(state, args, at)
+  if (!(reply instanceof Wait) && !at.room.isSpent)
+    wokenRead.keep(stream, args, reply, left - at.room.left)
+  return reply
+}
+
+function read(state: Keyspace, args: XreadArgs, { room, now }: ApplyContext): Reply | Wait {
   const items: Reply[] = []
   const budget = new ReadBudget(args)
   for (const [i, key] of args.keys.entries()) {
