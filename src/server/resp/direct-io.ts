@@ -8,9 +8,7 @@ import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 
-type Handled = Socket & {
-  readonly _handle?: { readonly fd?: number; useUserBuffer?(buffer: Buffer): void } | null
-}
+type Handle = { readonly fd?: number; useUserBuffer?(buffer: Buffer): void }
 
 /** Short chunks share a slab. An idle connection keeps that of its last one, so slabs are small. */
 const SLAB_BYTES = 4096
@@ -25,6 +23,12 @@ const input = Buffer.allocUnsafeSlow(64 * 1024)
 let slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
 let slabUsed = 0
 
+/** Null: the socket is encrypted or closed. */
+function handleOf(socket: Socket & { readonly _handle?: Handle | null }): Handle | null {
+  const { _handle: handle = null } = socket
+  return socket instanceof TLSSocket ? null : handle
+}
+
 function allocate(length: number): Buffer {
   if (length > SHORT_BYTES_MAX) return Buffer.allocUnsafeSlow(length)
   if (slabUsed + length > SLAB_BYTES) {
@@ -36,9 +40,9 @@ function allocate(length: number): Buffer {
 }
 
 /** Like `socket.on('data', take)`. */
-export function readDirectly(socket: Handled, take: (chunk: Buffer) => void): void {
+export function readDirectly(socket: Socket, take: (chunk: Buffer) => void): void {
   socket.on('data', take)
-  const handle = socket instanceof TLSSocket ? null : socket._handle
+  const handle = handleOf(socket)
   if (BUFFER === undefined || ON_READ === undefined || handle?.useUserBuffer === undefined) return
   const onRead = (length: number): boolean => {
     const chunk = allocate(length)
@@ -57,9 +61,9 @@ export function readDirectly(socket: Handled, take: (chunk: Buffer) => void): vo
  *
  * @returns how many. The caller gives the rest to the stream, which waits for room or reports the error
  */
-export function writeDirectly(socket: Handled, bytes: Buffer, length: number): number {
+export function writeDirectly(socket: Socket, bytes: Buffer, length: number): number {
   // Asked each time, because the number of a closed socket may belong to a file by now.
-  const descriptor = socket instanceof TLSSocket ? -1 : (socket._handle?.fd ?? -1)
+  const descriptor = handleOf(socket)?.fd ?? -1
   if (descriptor < 0) return 0
   try {
     return writeSync(descriptor, bytes, 0, length)
