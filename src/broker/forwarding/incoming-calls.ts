@@ -53,7 +53,8 @@ export class IncomingCalls {
     const job = this.#jobs.get(keyOf(from, part.id)) ?? (isFirst ? this.#open(from, part) : null)
     if (part.kind === 'probe') this.#flowTo(from).signal(job === null ? 'unknown' : 'open', part.id)
     if (job === null) return
-    job.silence = 0
+    // Probes must not keep a request open whose last parts were lost.
+    if (job.request === null || part.kind !== 'probe') job.silence = 0
     if (part.kind === 'cancel') this.#remove(job)
     else if (part.kind === 'request') this.#takeRequest(job, part)
   }
