@@ -201,7 +201,8 @@ export class ReplayPacer {
     const isAlone = !this.others.areAnywhere
     for (const queue of [this.#small, this.#large]) {
       for (const [read, request] of queue.waiting) {
-        const isFree = isAlone || request.session.closed || this.#catchesUp(read, now)
+        // Reads that are set aside ask for no memory, so they must not all begin at once.
+        const isFree = (isAlone && !request.isSetAside) || request.session.closed || this.#catchesUp(read, now)
         const isDue = !isFree && queue.dueAt <= now
         if (isDue) this.#charge(queue, read, now)
         if (isFree || isDue) {

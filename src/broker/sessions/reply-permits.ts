@@ -35,8 +35,7 @@ export class ReplyPermits {
     if (request.isSetAside) return false
     const bytes = Math.ceil(replyBytes * REPLY_WEIGHT)
     if (bytes >= LONG_COMMAND_BYTES && !this.knows(request)) {
-      // Workers drain by such reads, so they go before uploads.
-      const permit = this.#intake.request(bytes, null, later => this.#resume(request, later), true)
+      const permit = this.#intake.request(bytes, null, later => this.#resume(request, later))
       if (permit === null) this.#waiting.add(request)
       else this.#keep(request, permit)
     }
