@@ -93,6 +93,7 @@ test('without changes neither the history nor a console looks at a group or walk
   const rig = new QueueRig()
   rig.broker.queues.start()
   for (let i = 0; i < 50; i += 1) rig.run(`XGROUP CREATE s${i} g 0 MKSTREAM`, `XADD s${i} * n 1`)
+  rig.run('INFO memory')
   rig.pass(60)
   const looks = t.mock.method(Stream.prototype, 'counter')
   const walks = t.mock.getter(rig.shard().machine.keyspace, 'nextNumber')
@@ -104,9 +105,11 @@ test('without changes neither the history nor a console looks at a group or walk
       'SLOTCAST QUEUES KEYS 1 s1',
     )
   rig.pass(30, watch)
+  assert.deepEqual([looks.mock.callCount(), walks.mock.callCount()], [0, 0])
   rig.run('XADD s7 * n 1')
   rig.pass(30, watch)
-  assert.deepEqual([looks.mock.callCount(), walks.mock.callCount()], [1, 0])
+  // The walk counts what holds the memory.
+  assert.deepEqual([looks.mock.callCount(), walks.mock.callCount()], [1, 1])
 })
 
 test('only so many reports are under way, and that of a client who has left ends', t => {
