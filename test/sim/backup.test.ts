@@ -286,9 +286,11 @@ test('a sparse backup pins nothing, and restores its points', async () => {
     story.pass(1_000)
     times.push(await story.run(agent.round(true)))
   }
-  story.pass(1_000)
   const lastStored = (await story.catalog.point(3)).shards[SOURCE].last
-  assert.ok(story.node(1).storage.shard(SOURCE).firstIndex() > lastStored + 1)
+  const log = story.node(1).storage.shard(SOURCE)
+  story.until('the next snapshot', () => log.snapshot().index > lastStored)
+  story.pass(200)
+  assert.ok(log.firstIndex() > lastStored + 1)
   assert.deepEqual(
     (await spansOf(story)).map(span => [span.from, span.to]),
     times.map(time => [time, time]),

@@ -35,17 +35,17 @@ class Story extends ExtentScenario {
   }
 
   /** Another program fills the disk, and for three seconds also takes what the node frees. */
-  crowd(node: number, room: number) {
+  crowd(node: number, room: number, mayTake = () => true) {
     for (let i = 0; i < 300; i += 1) {
-      // A node that loses even its spare segment, while it trades that for snapshots, can write nothing at all.
-      if (i === 0 || room > 0 || this.node(node).storage.spareBytes > 0) this.fillDisk(node, room)
+      if (i === 0 || mayTake()) this.fillDisk(node, room)
       this.pass(10)
     }
-    this.fillDisk(node, room)
   }
 
   pause(node: number, room = 50 * KiB) {
-    this.crowd(node, room)
+    // A node that loses even its spare segment, while it trades that for snapshots, can write nothing at all.
+    this.crowd(node, room, () => room > 0 || this.node(node).storage.spareBytes > 0)
+    this.fillDisk(node, room)
     this.until(`n${node} is paused`, () => this.isPaused(node), 5_000)
   }
 

@@ -110,7 +110,11 @@ test('cold-restore: all directories copied at the same moment serve again by the
     for (const node of cluster.nodes) cluster.start(node)
     allReady(scenario)
     assert.equal(scenario.read(scenario.client()).length, 20)
+    const replicas = cluster.machines.flatMap(({ node }) => [...node.replicas()])
+    scenario.until('all are repaired', () => replicas.every(each => !each.isDamaged))
     addMany(scenario, 5)
+    // The mark of the damage goes with a later write.
+    scenario.pass(200)
     // And again: what was in doubt once is sound now.
     for (const node of cluster.nodes) cluster.crash(node, 'power')
     for (const node of [1, 2]) cluster.start(node)
