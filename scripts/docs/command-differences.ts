@@ -17,7 +17,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'xreadgroup',
-    'Without COUNT, or with a COUNT above 1000, the reply is limited to a quarter of `cluster.limits.unread_bytes_max` unless you give MAXSIZE. It has about 128 KiB while entries on disk give way to other clients.',
+    'Without COUNT, or with a COUNT above 1000, the reply is limited to a quarter of `cluster.limits.unread_bytes_max` unless you give MAXSIZE. With BLOCK it has about 128 KiB while entries on disk give way to other clients.',
   ],
   ['xinfo|groups', '`lag` is always exact, even after entries were deleted.'],
 

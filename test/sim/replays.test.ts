@@ -22,6 +22,7 @@ const ofGroup = (count = 2) => [
   STREAM,
   '>',
 ]
+const blocking = count => ofGroup(count).toSpliced(4, 0, 'BLOCK', '0')
 const READS = {
   XREADGROUP: () => ofGroup(),
   XREAD: (last = '0-0') => ['XREAD', 'COUNT', '2', 'BLOCK', '0', 'STREAMS', STREAM, last],
@@ -201,7 +202,7 @@ test('a shortened read asks the cache for no more than it returns', () => {
   const { counts } = story.machineAt(LEADER).extents.cache
   const piecesFor = count => {
     const before = counts.hits + counts.misses
-    story.run(...ofGroup(count))
+    story.run(...blocking(count))
     return counts.hits + counts.misses - before
   }
   const [few, many] = [piecesFor(12), piecesFor(5_000)]
@@ -214,7 +215,7 @@ test('a large range stays whole and delays no small read, and readers in a loop 
   const large = repeat(story, () => ['XRANGE', STREAM, '-', '+'])
   story.pass(500)
   const { send, heard } = connect(story)
-  send(ofGroup(5_000))
+  send(blocking(5_000))
   send(['XREAD', 'BLOCK', '0', 'STREAMS', STREAM, '0'])
   story.pass(300)
   assert.deepEqual(
@@ -222,6 +223,9 @@ test('a large range stays whole and delays no small read, and readers in a loop 
     [33, 33],
   )
   assert.equal(large.ids.length, LENGTH)
+  send(ofGroup(5_000))
+  story.until('a read that does not block', () => heard.length === 3)
+  assert.equal(idsIn(heard[2]).length, LENGTH - 33)
 })
 
 test('while memory is short, large reads of history run one after the other, also if a reader leaves', () => {

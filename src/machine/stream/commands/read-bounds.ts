@@ -14,7 +14,7 @@ function isUnbounded({ maxSize, count, maxCount }: Args): boolean {
 
 /** Whether its client reads in a loop. Of several streams, a short reply would have only the first. */
 export function mayShorten(args: Args): boolean {
-  const isLoop = args.hasGroup ? args.after[0] === 'new' : args.timeout !== null
+  const isLoop = args.timeout !== null && (!args.hasGroup || args.after[0] === 'new')
   return isLoop && args.keys.length === 1 && isUnbounded(args)
 }
 
