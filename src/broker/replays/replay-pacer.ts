@@ -202,7 +202,8 @@ export class ReplayPacer {
     for (const queue of [this.#small, this.#large]) {
       for (const [read, request] of queue.waiting) {
         // Reads that are set aside ask for no memory, so they must not all begin at once.
-        const isFree = (isAlone && !request.isSetAside) || request.session.closed || this.#catchesUp(read, now)
+        const isFree =
+          (isAlone && !request.isSetAside) || request.session.closed || this.#catchesUp(read, now)
         const isDue = !isFree && queue.dueAt <= now
         if (isDue) this.#charge(queue, read, now)
         if (isFree || isDue) {
