@@ -7,10 +7,15 @@ const RULES: readonly (readonly [RegExp, string])[] = [
   [/\bextends (?:Channel|Call|Server)Credentials\b/, 'the methods of credentials are private'],
 ]
 
+/** These use the handle of Node.js' sockets, and work without it. */
+const HANDLE_USERS = ['src/server/client-liveness.ts', 'src/server/resp/direct-io.ts']
+
 export function privateApi({ path, text }: { path: string; text: string }): string[] {
   if (!/\.tsx?$/.test(path) || path.startsWith('src/gen/')) return []
   return text.split('\n').flatMap((line, i) => {
     if (/^\s*(?:\/\/|\/?\*)/.test(line)) return []
+    if (/\b_handle\b/.test(line) && !HANDLE_USERS.includes(path))
+      return [`${path}:${i + 1}: the handle of a socket is private`]
     return RULES.filter(([bad]) => bad.test(line)).map(([, why]) => `${path}:${i + 1}: ${why}`)
   })
 }
