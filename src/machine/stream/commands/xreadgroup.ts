@@ -1,6 +1,6 @@
 // XREADGROUP: delivers entries that are new to a group, or the consumer's own pending ones.
 //
-// It is always a write: it advances the group, records the deliveries, and creates the consumer even if it
+// It is a write: it advances the group, records the deliveries, and creates the consumer even if it
 // finds nothing. A waiting XREADGROUP is applied again when one of its keys is touched, or with CLAIM when
 // a pending entry has become old enough. Then it returns entries, or NOGROUP if the group or key is gone,
 // or waits again. Groups and streams with settings are read by managed-reading.ts.
