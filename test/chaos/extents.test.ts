@@ -157,6 +157,8 @@ test('two nodes go on with a block that only the third has whole', {
     await third.kill()
     behind.start()
     await askFor(cluster, KEY, 'SET', `${KEY}:mate`, 1)
+    // The other shards elect on their own, and only a ready node shows its warnings.
+    await cluster.awaitReady([behind.number, damaged.number])
     for (const { number } of [behind, damaged]) {
       const isReported = async () =>
         /^slotcast_extents_unrepaired\S* 1$/m.test(await cluster.metrics(number))
