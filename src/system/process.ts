@@ -6,6 +6,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { ProcessPort } from '../base/process.ts'
 import { dataBytesOf, ENGINE_FLAGS, heapLimit, IS_TESTED_V8 } from '../config/memory-plan.ts'
+import { trimAllocator } from './allocator.ts'
 
 const US_PER_SECOND = 1e6
 
@@ -27,6 +28,8 @@ export function openFilesMax(): number {
   return typeof soft === 'number' ? soft : OPEN_FILES_DEFAULT
 }
 
+type GcEntry = { readonly detail?: { readonly kind?: number } }
+
 /**
  * Starts an incremental garbage collection. V8 has no call for that, but it starts one when this flag, which its
  * own tests use, is set.
@@ -34,13 +37,13 @@ export function openFilesMax(): number {
 function collectSoon(done: () => void): void {
   setFlagsFromString('--stress-incremental-marking')
   const observer = new PerformanceObserver(list => {
-    const isDone = list.getEntries().some(entry => {
-      const { detail } = entry as { readonly detail?: { readonly kind?: number } }
-      return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR
-    })
+    const kinds = list.getEntries().map(entry => (entry as GcEntry).detail?.kind)
+    const isDone = kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)
+    // As soon as marking has begun, or a second collection would follow this one at once.
+    if (isDone || kinds.includes(constants.NODE_PERFORMANCE_GC_INCREMENTAL))
+      setFlagsFromString('--no-stress-incremental-marking')
     if (!isDone) return
     observer.disconnect()
-    setFlagsFromString('--no-stress-incremental-marking')
     done()
   })
   observer.observe({ entryTypes: ['gc'] })
@@ -93,6 +96,7 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
         freeBuffers()
         done()
       }),
+    release: trimAllocator,
     allowGrowth: percent => {
       if (percent === growthPercent || !IS_TESTED_V8) return
       growthPercent = percent

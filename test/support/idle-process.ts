@@ -16,6 +16,7 @@ export const idleProcess: ProcessPort = {
   collect: () => {},
   collectYoung: () => {},
   collectSoon: done => done(),
+  release: () => {},
   allowGrowth: () => {},
   // The simulator also runs earlier builds.
   ...{ growFreely: () => {} },

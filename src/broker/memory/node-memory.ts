@@ -14,6 +14,7 @@ import { IdleCollection, type ShardReplicas } from './idle-collection.ts'
 import { keyReview, type ShardMachines } from './key-review.ts'
 import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
+import { MemoryRelease } from './memory-release.ts'
 import { nearestLimit, reachedText } from './nearest-limit.ts'
 
 const QUIET_MS: Ms = 60_000
@@ -47,6 +48,7 @@ export class NodeMemory {
   readonly #limit: MemoryLimit
   readonly #reviewKeys: (shards: ShardMachines) => void
   readonly #idleCollection: IdleCollection
+  readonly #release: MemoryRelease
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
 
@@ -61,6 +63,7 @@ export class NodeMemory {
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
     this.#idleCollection = new IdleCollection({ clock, process })
+    this.#release = new MemoryRelease({ clock, process })
     this.#grants = new MemoryGrants({ clock, process, logger }, settings, {
       usedBytes: () => this.#limit.usedBytes,
       isFull: shard => this.isFull(shard),
@@ -115,6 +118,7 @@ export class NodeMemory {
   /** Runs at the end of every turn. */
   check(shards: ShardMachines & ShardReplicas): void {
     this.#idleCollection.collectIfIdle(shards)
+    this.#release.releaseIfDue()
     this.#reviewKeys(shards)
     this.#limit.checkIfDue()
     this.#grants.tally.spareBytes = this.#limit.spareBytes

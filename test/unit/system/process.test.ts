@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { flagsFor } from '../../../src/config/memory-plan.ts'
 
@@ -28,4 +28,23 @@ test('a collection of young objects does not make a background collection block'
   const args = [...flagsFor(2 ** 30, null), '--input-type=module', '-e', PROGRAM]
   const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 })
   assert.equal(output, 'in steps\nin steps\n')
+})
+
+const RELEASE = `
+import { makeProcessPort } from '${new URL('../../../src/system/process.ts', import.meta.url)}'
+const port = makeProcessPort(2 ** 30)
+const fill = () => Array.from({ length: 8_000 }, () => Buffer.alloc(16_000, 1)).filter((_, i) => i % 100 === 99)
+globalThis.kept = fill()
+port.collect()
+port.collect()
+const { resident } = port.memory()
+port.release()
+console.log(resident - port.memory().resident)`
+
+test('buffers that were freed between others go back to the system, without a warning', () => {
+  const args = [...flagsFor(2 ** 30, null), '--input-type=module', '-e', RELEASE]
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+  assert.equal(stderr, '')
+  if (process.report.getReport().header.glibcVersionRuntime)
+    assert.ok(Number(stdout) > 90e6, stdout)
 })
