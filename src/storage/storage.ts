@@ -43,6 +43,8 @@ const EXTENT_RESERVE_SHARE = 1 / 8
 const EXTENT_RESERVE_MAX = 1024 * MiB
 /** Old segments are kept for reuse only while so many new ones would fit. */
 const RECYCLING_ROOM = 4
+/** And only while the log begins a segment in this time. A slower one makes new files cheaply. */
+const RECYCLING_MS = 20_000
 
 /** Shortest time between two batches that contain acknowledgements of other nodes (raft.md 8). */
 const ACKNOWLEDGED_EVERY_MS: Ms = 1_000
@@ -54,6 +56,8 @@ export class Storage {
   /** The free space and this node's files, as of the last checks. */
   capacity = 0
   #lastCapacity = 0
+  /** When a check of the space first saw the current segment. Monotonic. */
+  #rotated = { segment: 0, at: 0 }
   readonly #disk: Disk
   readonly #options: StorageOptions
   readonly #lock: DirectoryLock
@@ -439,7 +443,12 @@ export class Storage {
     // Files that are being written or removed count on neither side, so one low figure is passed over.
     this.capacity = Math.max(capacity, this.#lastCapacity)
     this.#lastCapacity = capacity
-    this.#wal.holdSpace(this.freeBytes > RECYCLING_ROOM * this.#options.segmentBytes)
+    const { currentSegment } = this.#wal
+    const now = this.#options.monotonic?.() ?? 0
+    if (this.#rotated.segment !== currentSegment)
+      this.#rotated = { segment: currentSegment, at: now }
+    const hasRoom = this.freeBytes > RECYCLING_ROOM * this.#options.segmentBytes
+    this.#wal.holdSpace(hasRoom && now < this.#rotated.at + RECYCLING_MS)
   }
 
   /** Closes all files and releases the lock. The callback of a write in flight does not run. */

@@ -317,3 +317,17 @@ test('on a nearly full disk, trimming the log frees the space of its segments', 
   assert.equal(rig.storage.full, false, rig.disk.paths().join())
   assert.ok(!rig.disk.paths().some(path => path.endsWith('.wal.tmp')))
 })
+
+test('a log that has come to rest gives up its kept segments', () => {
+  let now = 0
+  const rig = new Rig({ monotonic: () => now })
+  rig.open()
+  churn(rig, 1, 80)
+  const keptAfter = seconds => {
+    now += seconds * 1000
+    rig.storage.checkSpace()
+    rig.loop.run()
+    return rig.disk.paths().filter(path => path.endsWith('.wal.tmp')).length
+  }
+  assert.ok(keptAfter(10) > keptAfter(20))
+})
