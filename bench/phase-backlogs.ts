@@ -138,12 +138,17 @@ class Trial {
     this.#report('time of a refusal', medianOf(refusals.map(({ ms }) => ms)), 'ms', 100, text)
   }
 
+  /** A median, since the snapshots and collections that follow the writes take their time. */
   async #idle({ cluster }: Site): Promise<void> {
-    const { warmUpSeconds, seconds } = this.#context.plan
+    const { warmUpSeconds, seconds, rounds } = this.#context.plan
     await pause(2 * warmUpSeconds * 1000)
-    const before = cpuMsOf(cluster)
-    const ms = 1000 * (await secondsOf(() => pause(4 * seconds * 1000)))
-    this.#report(IDLE_CPU, (100 * (cpuMsOf(cluster) - before)) / NODES / ms, '%')
+    const percents: number[] = []
+    while (percents.length < rounds) {
+      const before = cpuMsOf(cluster)
+      const ms = 1000 * (await secondsOf(() => pause(3 * seconds * 1000)))
+      percents.push((100 * (cpuMsOf(cluster) - before)) / NODES / ms)
+    }
+    this.#report(IDLE_CPU, medianOf(percents), '%')
   }
 
   async #kill({ cluster, router }: Site): Promise<void> {
@@ -200,7 +205,7 @@ class Trial {
       this.#report('lateness of the last arrival', late, 's', 1)
     } else await this.#timed('drain', () => load.drain(router))
     this.#reportErrors('drain')
-    await pause(3 * this.#context.plan.warmUpSeconds * 1000)
+    await pause(5 * this.#context.plan.warmUpSeconds * 1000)
     for (const [what, mib] of Object.entries(await usageOf(cluster))) {
       const note = `${Math.round(before[what] as number)} MiB before`
       this.#report(`${what} after the drain`, mib, 'MiB', undefined, note)
