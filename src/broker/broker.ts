@@ -46,7 +46,8 @@ import { Router } from './dispatch/router.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
 import { JobService } from './jobs/job-service.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
-import { memoryParts } from './memory/memory-parts.ts'
+import type { Census } from './memory/data-census.ts'
+import { memoryParts, nodeCensus } from './memory/memory-parts.ts'
 import { NoSlots } from './no-slots/no-slots.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { ChannelOwners } from './pubsub/channel-owners.ts'
@@ -96,6 +97,8 @@ export class Broker {
   readonly settings: RuntimeSettings
   /** Admits long commands. Servers ask it before they read one. */
   readonly intake: Intake
+  /** Counts the keys of all replicas on this node. */
+  readonly census: () => Census
   /** Takes what the work for one client throws. Servers use it too. */
   readonly faults: Faults
   /** Measures commands. The machines report to it as well. */
@@ -148,6 +151,7 @@ export class Broker {
     const { clock, metrics, logger, random, self, schedule = () => {} } = ports
     this.faults = ports.faults ?? new Faults(ports)
     this.settings = ports.settings ?? new RuntimeSettings()
+    this.census = nodeCensus(clock, () => this.#shards())
     this.intake = new Intake(ports, this.settings)
     this.meter = new WorkMeter(clock, this.settings)
     this.pubsub = new PubSub({ clock, logger, metrics, random, schedule, self })
@@ -197,7 +201,7 @@ export class Broker {
       startedAt,
       shards: () => this.#shards(),
       ledShards: this.#ledShards,
-      memoryParts: memoryParts(ports, () => this.#shards()),
+      memoryParts: memoryParts(ports, this.census),
       queues: this.queues,
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
       wake: this.#wake,

@@ -14,6 +14,7 @@ import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
 import { OomReplies } from '../broker/memory/oom-replies.ts'
 import { SmallNodes } from '../broker/memory/small-nodes.ts'
+import { tooManyStreams } from '../broker/memory/stream-limit.ts'
 import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -545,8 +546,11 @@ export class Node {
 
   get #fullCause(): string | null {
     const { cause } = this.#memory
-    const { reachedLimit } = this.extents.closers
-    return cause === null || reachedLimit === null ? cause : `${cause}, and ${reachedLimit}`
+    if (cause === null) return null
+    const { census, settings } = this.broker
+    const limit =
+      this.extents.closers.reachedLimit ?? tooManyStreams(census(), settings.memoryBytesMax)
+    return limit === null ? cause : `${cause}, and ${limit}`
   }
 
   #makeOomReplies(): OomReplies {

@@ -183,6 +183,15 @@ test('at the limit of files a write is refused at once, and a drain frees them a
   assert.equal(story.fill(keys(10), 8), null)
 })
 
+test('past the limit of streams the refusal names it, and a drain ends it', () => {
+  const story = new Backlogs('streams', { nodes: 1, replicas: 1, memories: [memory(MiB)] })
+  assert.match(story.fill(keys(200), 2) ?? '', /OOM.*\d+ streams are past its limit of 16 /)
+  story.expectAll()
+  for (const key of keys(200)) story.say(key, 'XTRIM', key, 'MAXLEN', '0')
+  story.pass(3_000)
+  assert.equal(story.fill(keys(10), 1), null)
+})
+
 test('a disk that runs out of inodes counts as full until a drain', () => {
   const story = new Backlogs('inodes', { nodes: 1, replicas: 1, memories: [memory(400 * KiB)] })
   story.cluster.machine(1).disk.faults.quotaFiles = 60

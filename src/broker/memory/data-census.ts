@@ -12,6 +12,10 @@ import { Stream } from '../../machine/stream/stream.ts'
 export const DATA_KINDS = ['entries', 'pending', 'delayed', 'keys'] as const
 export type DataBytes = Record<(typeof DATA_KINDS)[number], number>
 
+/** Those bytes, and the number of streams. */
+export const CENSUS_FIGURES = [...DATA_KINDS, 'streams'] as const
+export type Census = Record<(typeof CENSUS_FIGURES)[number], number>
+
 /** A unit of work is an open key, a group or a consumer. A page of packed keys takes as long as so many. */
 const PAGE_UNITS = 32
 const SLICE_UNITS = 2048
@@ -32,13 +36,13 @@ const STREAM_BYTES = 512
 type Count = {
   readonly applied: Index
   readonly begunAt: Ms
-  readonly bytes: DataBytes
+  readonly figures: Census
   keys: number
   units: number
 }
 
-export function noData(): DataBytes {
-  return { entries: 0, pending: 0, delayed: 0, keys: 0 }
+export function noData(): Census {
+  return { entries: 0, pending: 0, delayed: 0, keys: 0, streams: 0 }
 }
 
 export class DataCensus {
@@ -53,7 +57,7 @@ export class DataCensus {
   }
 
   /** @param unitsMax the work that may be done before this call returns */
-  read(applied: Index, unitsMax: number): DataBytes {
+  read(applied: Index, unitsMax: number): Census {
     const now = this.#clock.monotonic()
     const last = this.#last
     const age = now - (last?.begunAt ?? 0)
@@ -61,20 +65,21 @@ export class DataCensus {
       last !== null &&
       (last.applied === applied || age < (last.units - FREE_UNITS) * VALID_MS_PER_UNIT)
     )
-      return last.bytes
-    const count = this.#running ?? { applied, begunAt: now, bytes: noData(), keys: 0, units: 0 }
+      return last.figures
+    const count = this.#running ?? { applied, begunAt: now, figures: noData(), keys: 0, units: 0 }
     if (this.#running === null) this.#run(count, countPages(this.#keyspace, count), unitsMax)
-    if (count === this.#last) return count.bytes
+    if (count === this.#last) return count.figures
     const keys = this.#keyspace.databases.reduce((sum, { stored }) => sum + stored, 0)
     if (
       last !== null &&
       age < STAND_IN_MS_MAX &&
       Math.abs(keys - last.keys) <= keys * STAND_IN_CHANGE_MAX
     )
-      return last.bytes
-    const bytes = noData()
-    for (const kind of DATA_KINDS) bytes[kind] = Math.round((count.bytes[kind] * keys) / count.keys)
-    return bytes
+      return last.figures
+    const figures = noData()
+    for (const kind of CENSUS_FIGURES)
+      figures[kind] = Math.round((count.figures[kind] * keys) / count.keys)
+    return figures
   }
 
   #run(count: Count, pages: Generator<void>, units: number): void {
@@ -99,7 +104,7 @@ function* countPages({ databases }: Keyspace, count: Count): Generator<void> {
       const page = order.pageOf(location)
       count.keys += page.living
       count.units += PAGE_UNITS
-      count.bytes.keys += page.memoryBytes + page.living * INDEX_BYTES
+      count.figures.keys += page.memoryBytes + page.living * INDEX_BYTES
       for (let place = 0; place < page.length; place += 1) {
         const record = page.record(place)
         if (record !== null && record.number >= next) countKey(record, count)
@@ -110,17 +115,18 @@ function* countPages({ databases }: Keyspace, count: Count): Generator<void> {
 }
 
 function countKey({ key, value }: KeyRecord, count: Count): void {
-  const { bytes } = count
+  const { figures } = count
   count.units += 1
   if (!(value instanceof Stream)) {
-    bytes.keys += RECORD_BYTES + key.length + value.memoryBytes(0)
+    figures.keys += RECORD_BYTES + key.length + value.memoryBytes(0)
     return
   }
   const kind = value.delivery?.ends.first()?.kind === 'arrives' ? 'delayed' : 'entries'
-  bytes[kind] += RECORD_BYTES + STREAM_BYTES + key.length + value.memoryWithoutGroups()
+  figures.streams += 1
+  figures[kind] += RECORD_BYTES + STREAM_BYTES + key.length + value.memoryWithoutGroups()
   if (value.groups.size === 0) return
   for (const group of value.groups.values()) {
-    bytes.pending += group.memoryBytes()
+    figures.pending += group.memoryBytes()
     count.units += 1 + group.consumerCount
   }
 }
