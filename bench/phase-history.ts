@@ -9,8 +9,8 @@ import type { Context } from './bench-context.ts'
 import { Appender } from './history-append.ts'
 import { Bystander } from './history-bystander.ts'
 import { natsReplay } from './history-nats.ts'
-import { catchUp, peaksMiB, restart, writtenBytes } from './history-nodes.ts'
-import { batchOf, dropPageCache, MIB, type Reader, tenthOf } from './history-plan.ts'
+import { catchUp, peaksMiB, restart, until, writtenBytes } from './history-nodes.ts'
+import { batchOf, dropPageCache, MIB, type Reader, STALL_MS, tenthOf } from './history-plan.ts'
 import { type History, replay } from './history-replay.ts'
 import { hasNats } from './nats.ts'
 import { pause } from './processes.ts'
@@ -173,9 +173,12 @@ async function replays(site: Site): Promise<number> {
   const { context, cluster, key, appender } = site
   const { valueBytes, readers } = context.history
   context.say('replay')
-  await restart(cluster, key, appender.length)
   await cluster.awaitHome()
   const leader = await cluster.leaderOf(key)
+  await restart(cluster, key, appender.length)
+  // Each node may lead a shard that is not its own at first.
+  await until('the leader is back', STALL_MS, async () => (await cluster.leaderOf(key)) === leader)
+  await cluster.awaitHome()
   const [port, grpcAddress] = [cluster.respPort(leader), cluster.grpcAddress(leader)]
   const history = { port, grpcAddress, key, length: appender.length, valueBytes }
   const group = { through: 'group', count: batchOf(valueBytes), clients: 1 }
@@ -202,6 +205,8 @@ async function besideWriters(
     await pause(plan.warmUpSeconds * 1000)
     for (const reader of readers) {
       const name = `${reader.through}:${reader.count}x${reader.clients}`
+      // The reader shares the cores, and so does the compiler of its code.
+      await replay(history, reader, plan.warmUpSeconds)
       const rounds: { alone: number[]; rate: number; beside: number[] }[] = []
       while (rounds.length < plan.rounds) {
         await dropPageCache(cluster.directory)
