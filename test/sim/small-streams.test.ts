@@ -183,6 +183,15 @@ test('at the limit of files a write is refused at once, and a drain frees them a
   assert.equal(story.fill(keys(10), 8), null)
 })
 
+test('a node that is full shortly before the limit of files names it too', () => {
+  const own = memory(400 * KiB)
+  const story = new Backlogs('near', { nodes: 1, replicas: 1, memories: [own] })
+  while (story.files() < 70) assert.equal(story.fill(keys(10), 1), null)
+  own.otherBytes = 500 * KiB
+  story.pass(5_000)
+  assert.match(story.fill(keys(1), 1) ?? '', /OOM.*near its limit of 100 small files/)
+})
+
 test('past the limit of streams the refusal names it, and a drain ends it', () => {
   const story = new Backlogs('streams', { nodes: 1, replicas: 1, memories: [memory(MiB)] })
   assert.match(story.fill(keys(200), 2) ?? '', /OOM.*\d+ streams are past its limit of 16 /)

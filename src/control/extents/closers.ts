@@ -11,6 +11,8 @@ import type { ExtentPorts } from './ports.ts'
 const LOOK_MS: Ms = 10
 /** While no stream changes and nothing is to be closed. */
 const RESTING_LOOK_MS: Ms = 250
+/** Beside many streams, memory may be full with this part of the small files. */
+const NEAR_FILES_SHARE = 2 / 3
 
 export class Closers {
   /** Whether closing lags so that writers are slowed down, as of the last look. */
@@ -46,10 +48,13 @@ export class Closers {
 
   /** Why small streams stay in this node's memory, for OOM replies; null: they need not. */
   get reachedLimit(): string | null {
-    for (const [node, { reachedFilesMax }] of this.#pressures)
-      if (reachedFilesMax > 0)
-        return `small streams cannot move to disk, because n${node} has reached its limit of ${reachedFilesMax} small files (docs/reference/many-streams.md)`
-    return null
+    const page = '(docs/reference/many-streams.md)'
+    for (const [node, { files }] of this.#pressures)
+      if (files.count >= files.max)
+        return `small streams cannot move to disk, because n${node} has reached its limit of ${files.max} small files ${page}`
+    const own = this.#pressures.get(this.#ports.self)?.files
+    if (own === undefined || own.count < own.max * NEAR_FILES_SHARE) return null
+    return `it is near its limit of ${own.max} small files, with ${own.count} that each take memory ${page}`
   }
 
   lacksFiles(shard: ShardId): boolean {

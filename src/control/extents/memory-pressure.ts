@@ -23,8 +23,8 @@ const ROOM_MIN = 1 / 4096
 const PATIENCE_MS: Ms = 2_000
 
 export class MemoryPressure {
-  /** The node's limit of small files, if it is reached; else 0. */
-  reachedFilesMax = 0
+  /** The node's small files, and their limit. */
+  files = { count: 0, max: Infinity }
   readonly #budget = new TailBudget()
   #bytesPerMs = Infinity
   /** Until then closing is expected to free memory. Monotonic. */
@@ -39,9 +39,9 @@ export class MemoryPressure {
 
   /** Adds the node's needs to the `demand` of `closers`, which are those of the shards that it holds. */
   assess(now: Ms, { bytesMax, usedShare, isFull }: MemoryUse, closers: readonly Closer[]): void {
-    const filesMax = smallFilesMax(bytesMax)
-    const lacksFiles = sumOf(closers, ({ table }) => table.smallCount) >= filesMax
-    this.reachedFilesMax = lacksFiles ? filesMax : 0
+    const count = sumOf(closers, ({ table }) => table.smallCount)
+    this.files = { count, max: smallFilesMax(bytesMax) }
+    const lacksFiles = count >= this.files.max
     for (const { demand } of closers) {
       demand.isShort ||= isFull || usedShare > ROOMY_SHARE
       demand.lacksFiles ||= lacksFiles
