@@ -61,6 +61,7 @@ export type ReplicaPort = Pick<
 export type MachinePort = Pick<
   Machine,
   | 'keyspace'
+  | 'databases'
   | 'size'
   | 'producers'
   | 'scripts'

@@ -177,7 +177,7 @@ export const OPTIONS = {
     kind: 'size',
     default: 0,
     range: [0, 64 * GiB],
-    doc: 'The same for input: unfinished commands, transactions, watched keys and subscriptions. Live: `maxmemory-clients`.',
+    doc: 'Like `unread_bytes_max`, for input: unfinished commands, transactions, watched keys and subscriptions. Live: `maxmemory-clients`.',
   },
   'cluster.limits.memory_bytes_max': {
     kind: 'size',

@@ -194,7 +194,10 @@ test('a node that is full shortly before the limit of files names it too', () =>
 
 test('past the limit of streams the refusal names it, and a drain ends it', () => {
   const story = new Backlogs('streams', { nodes: 1, replicas: 1, memories: [memory(MiB)] })
-  assert.match(story.fill(keys(200), 2) ?? '', /OOM.*\d+ streams are past its limit of 16 /)
+  assert.match(
+    story.fill(keys(200), 2) ?? '',
+    /OOM.*\d+ streams with a backlog are past its limit of 16,/,
+  )
   story.expectAll()
   for (const key of keys(200)) story.say(key, 'XTRIM', key, 'MAXLEN', '0')
   story.pass(3_000)

@@ -3,7 +3,7 @@
 import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { OK, type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { usedBytes } from '../memory/memory-limit.ts'
+import { releaseMemory, usedBytes } from '../memory/memory-limit.ts'
 import { datasetBytes } from '../memory/memory-parts.ts'
 import { nearestLimit, shareOf } from '../memory/nearest-limit.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
@@ -90,6 +90,7 @@ export const MEMORY_COMMAND = container<MemoryContext>('memory', {
   }),
   purge: context => {
     context.ports.process.collect()
+    releaseMemory(context.ports.process)
     return OK
   },
   stats,

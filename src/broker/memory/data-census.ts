@@ -12,7 +12,7 @@ import { Stream } from '../../machine/stream/stream.ts'
 export const DATA_KINDS = ['entries', 'pending', 'delayed', 'keys'] as const
 export type DataBytes = Record<(typeof DATA_KINDS)[number], number>
 
-/** Those bytes, and the number of streams. */
+/** Those bytes, and the number of streams with entries. */
 export const CENSUS_FIGURES = [...DATA_KINDS, 'streams'] as const
 export type Census = Record<(typeof CENSUS_FIGURES)[number], number>
 
@@ -122,7 +122,7 @@ function countKey({ key, value }: KeyRecord, count: Count): void {
     return
   }
   const kind = value.delivery?.ends.first()?.kind === 'arrives' ? 'delayed' : 'entries'
-  figures.streams += 1
+  if (value.length > 0) figures.streams += 1
   figures[kind] += RECORD_BYTES + STREAM_BYTES + key.length + value.memoryWithoutGroups()
   if (value.groups.size === 0) return
   for (const group of value.groups.values()) {

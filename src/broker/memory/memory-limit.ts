@@ -46,11 +46,19 @@ const FULL_SHARE = 1 + 3 / 16
 /** A restore goes on up to these parts of `maxmemory` and of the heap, so that it can bring back all of a full node. */
 const RESTORE_SHARE_MAX = 1 + 1 / 4
 const RESTORE_HEAP_SHARE_MAX = 0.9
+/** Part of the node's memory. A process that is larger after a collection gives back what is free. */
+const RELEASE_SHARE = 0.8
+/** That blocks the node for about 150 ms a GiB, and must not cost it its leaderships. */
+const RELEASE_BYTES_MAX = 2 * 1024 * 1024 * 1024
 
 /** Bytes that count for `maxmemory`: objects and buffers, as `used_memory` reports them. */
 export function usedBytes(process: ProcessPort): number {
   const { heap, buffers } = process.memory()
   return heap + buffers
+}
+
+export function releaseMemory(process: ProcessPort): void {
+  if (process.memory().resident - usedBytes(process) <= RELEASE_BYTES_MAX) process.release()
 }
 
 export class MemoryLimit {
@@ -227,7 +235,9 @@ export class MemoryLimit {
   #noteCollection(began: Ms, took: Ms): void {
     this.#collectSoonest = began + COLLECT_EVERY_MS
     this.#collectNotBefore = began + Math.max(COLLECT_EVERY_MS, took * COLLECT_REST)
-    this.#collectedTo = usedBytes(this.#process)
+    const process = this.#process
+    this.#collectedTo = usedBytes(process)
+    if (process.memory().resident > process.memoryBytes * RELEASE_SHARE) releaseMemory(process)
   }
 
   /** @param times factor for the limits */

@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import type { Ms } from '../../base/types.ts'
-import { usedBytes } from './memory-limit.ts'
+import { releaseMemory, usedBytes } from './memory-limit.ts'
 
 const MiB = 1024 * 1024
 const CHECK_EVERY_MS: Ms = 1_000
@@ -11,8 +11,6 @@ const CHECK_EVERY_MS: Ms = 1_000
 const LOW_CHECKS = 5
 /** The fall from the peak that is worth a release: this part of it, within bounds. */
 const FALL = { share: 1 / 4, min: 16 * MiB, max: 512 * MiB }
-/** A release blocks the node for about 150 ms a GiB, and must not cost it its leaderships. */
-const FREE_BYTES_MAX = 2_048 * MiB
 
 type Ports = { readonly clock: Clock; readonly process: ProcessPort }
 
@@ -41,6 +39,6 @@ export class MemoryRelease {
     if (this.#lowChecks < LOW_CHECKS) return
     this.#peak = used
     this.#lowChecks = 0
-    if (process.memory().resident - used <= FREE_BYTES_MAX) process.release()
+    releaseMemory(process)
   }
 }

@@ -7,17 +7,17 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
 import type { ProcessPort } from '../../base/process.ts'
-import type { Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
+import { FullMemoryLog } from './full-memory-log.ts'
 import { IdleCollection, type ShardReplicas } from './idle-collection.ts'
 import { keyReview, type ShardMachines } from './key-review.ts'
 import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
 import { MemoryRelease } from './memory-release.ts'
-import { nearestLimit, reachedText } from './nearest-limit.ts'
+import { reachedText } from './nearest-limit.ts'
 
-const QUIET_MS: Ms = 60_000
 /** The mark after the node's info. Older versions ignore marked info, and later get it again without the mark. */
 const FULL_WORD = Buffer.from(' full')
 
@@ -48,6 +48,7 @@ export class NodeMemory {
   readonly #limit: MemoryLimit
   readonly #reviewKeys: (shards: ShardMachines) => void
   readonly #idleCollection: IdleCollection
+  readonly #log: FullMemoryLog
   readonly #release: MemoryRelease
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
@@ -72,18 +73,8 @@ export class NodeMemory {
         this.#limit.isFlooded || (cluster.isTakingSnapshot?.() === true && this.#limit.isFarOver),
       voterCount: shard => cluster.votersOf(shard).length,
     })
-    let quietUntil = 0
-    this.#limit = new MemoryLimit(clock, process, settings, full => {
-      // It changes often when data is removed as fast as it is added.
-      if (full && clock.monotonic() >= quietUntil) {
-        quietUntil = clock.monotonic() + QUIET_MS
-        logger.warn(
-          { limit: nearestLimit(process, settings.memoryBytesMax) },
-          'memory is full: commands that add data are refused',
-        )
-      }
-      this.#send(full)
-    })
+    this.#log = new FullMemoryLog(clock, logger)
+    this.#limit = new MemoryLimit(clock, process, settings, full => this.#send(full))
     this.#send(this.#limit.full)
   }
 
@@ -121,6 +112,7 @@ export class NodeMemory {
     this.#release.releaseIfDue()
     this.#reviewKeys(shards)
     this.#limit.checkIfDue()
+    this.#log.note(this.#limit.reached)
     this.#grants.tally.spareBytes = this.#limit.spareBytes
     this.#grants.handleRefusals()
   }

@@ -15,5 +15,5 @@ export function tooManyStreams(census: Census, dataBytesMax: number): string | n
   const limit = Math.floor(room / STREAM_BYTES)
   if (census.streams <= limit || census.entries + census.delayed < datasetBytes(census) / 2)
     return null
-  return `its ${census.streams} streams are past its limit of ${limit} with a backlog, since each keeps its newest entries in memory (docs/reference/many-streams.md)`
+  return `its ${census.streams} streams with a backlog are past its limit of ${limit}, since each keeps its newest entries in memory (docs/reference/many-streams.md)`
 }

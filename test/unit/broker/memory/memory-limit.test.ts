@@ -193,6 +193,14 @@ test('a full heap counts as full memory, and so does memory that the process kee
   assert.equal(limit.full, false, 'what was freed is used again')
 })
 
+test('resident memory that the allocator can give back does not make memory full', () => {
+  const { pass, heap, limit } = made(600)
+  heap.process.release = () => Object.assign(heap, { resident: 700 })
+  Object.assign(heap, { resident: 901, live: 500 })
+  pass(100)
+  assert.deepEqual([limit.full, heap.resident], [false, 700])
+})
+
 test('a large heap is collected in the background, and meanwhile only a much larger one is full', () => {
   const { pass, heap, limit } = made(1_000 * MiB, 4_000 * MiB)
   heap.objects = 900 * MiB
