@@ -78,6 +78,7 @@ export class StatusExchange {
   readonly #heardAt = new Map<NodeId, Ms>()
   /** This node's `NodeInfo`, in the encoding of `control`. Empty: not known yet. */
   #facts: Uint8Array = new Uint8Array(0)
+  #hasNewFacts = false
   /** Something changed that all peers should know in this turn. */
   #isDue = false
   /** The event loop had stalled until the last tick. */
@@ -110,9 +111,9 @@ export class StatusExchange {
 
   setFacts(facts: Uint8Array): void {
     this.#facts = facts
-    for (const peer of this.#up) this.#sendFacts(peer)
-    // The facts tell that memory is full, and the status tells why.
-    if (this.#up.size > 0) this.announceSoon()
+    // The facts tell that memory is full, and the status tells why, so they leave together.
+    this.#hasNewFacts = this.#up.size > 0
+    if (this.#hasNewFacts) this.announceSoon()
   }
 
   #sendFacts(peer: NodeId): void {
@@ -235,7 +236,9 @@ export class StatusExchange {
       if (status) envelope.status = status
       envelope.leads = leads
       this.#sendLogStates(peer, orphans)
+      if (this.#hasNewFacts) this.#sendFacts(peer)
     }
+    this.#hasNewFacts = false
   }
 
   #leads(): readonly Lead[] {
