@@ -9,6 +9,7 @@ import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import {
   groupOfQueue,
+  groupQueue,
   isPeekQueue,
   isStreamQueue,
   LIST_QUEUE,
@@ -20,6 +21,7 @@ import { machineTable } from './commands/table.ts'
 import type { Keyspace } from './keys/keyspace.ts'
 import type { AnyValue } from './keys/value-types.ts'
 import type { Reply } from './replies/reply.ts'
+import { isLastAck } from './stream/commands/xack.ts'
 import { peekHint, readerOf } from './stream/commands/xreadgroup.ts'
 import { servableOf } from './stream/delivery/allowance.ts'
 
@@ -102,6 +104,11 @@ export class Blocking {
     const wait = spec.waits(this.#keyspace.database(argv.database), args, Math.floor(clock.now()))
     wait?.madeIn(argv.database, this.#keyspace.shared.changeNumber)
     return wait
+  }
+
+  rejoins(argv: Argv): { readonly key: string; readonly queue: string } | null {
+    if (!isLastAck(this.#keyspace.database(argv.database), argv)) return null
+    return { key: qualifiedKey(argv.database, argv.key(1)), queue: groupQueue(argv.key(2)) }
   }
 
   /** What `argv` adds to lists, sorted sets and streams if it is not refused. */

@@ -6,6 +6,7 @@
 //
 // Clients that are answered together send their next commands together. So if there are many, an entry waits for most
 // of them. Answers may take long, and clients may have nothing more to send, so all this waiting has a limit.
+// Consumers that wait for each message are no such crowd, so their entry does not wait for one.
 
 import type { Ms } from '../base/types.ts'
 import type { Host } from './loop/host.ts'
@@ -16,6 +17,8 @@ const LINGER_MS: Ms = 3
 const MANY = 16
 /** The part of the commands in progress that an entry waits for, if there are many. */
 const MOST = 0.8
+/** A delivery has an append, a read and an ack. With no more commands for each, the consumers are idle. */
+const COMMANDS_PER_DELIVERY_MAX = 4
 
 export class BatchLinger {
   readonly #host: Pick<Host, 'clock' | 'diskBusy' | 'schedule'>
@@ -25,6 +28,8 @@ export class BatchLinger {
   #isTimed = false
   /** The most commands that were in progress at a time since an entry last waited in vain. */
   #inProgressMax = 0
+  /** The gathered commands that feed a consumer who waits. */
+  #deliveries = 0
 
   constructor(host: Pick<Host, 'clock' | 'diskBusy' | 'schedule'>) {
     this.#host = host
@@ -42,9 +47,14 @@ export class BatchLinger {
     if (!this.#isTimed) this.#wake(LINGER_MS)
   }
 
+  noteDelivery(): void {
+    this.#deliveries += 1
+  }
+
   /** The commands became an entry. */
   end(): void {
     if (this.#isOver) this.#inProgressMax = 0
+    this.#deliveries = 0
     this.#since = null
     this.#isOver = false
   }
@@ -57,7 +67,9 @@ export class BatchLinger {
    */
   mayEnd(count: number, open: number): boolean {
     if (this.#host.diskBusy) return false
-    const expected = this.#inProgressMax < MANY ? 0 : this.#inProgressMax * MOST
+    const isCrowd =
+      this.#inProgressMax >= MANY && count > this.#deliveries * COMMANDS_PER_DELIVERY_MAX
+    const expected = isCrowd ? this.#inProgressMax * MOST : 0
     return this.#isOver || (count >= open && count >= expected)
   }
 

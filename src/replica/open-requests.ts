@@ -24,6 +24,7 @@ import { AlarmTimer } from './alarm-timer.ts'
 import { closeBatch, reached, type SealedBatch } from './batch.ts'
 import { BatchLinger } from './batch-linger.ts'
 import { blockedWrite } from './blocking/blocked-write.ts'
+import { DelayedAcks } from './blocking/delayed-acks.ts'
 import { EarlyReads } from './blocking/early-reads.ts'
 import { Hints } from './blocking/hints.ts'
 import { PutBacks } from './blocking/put-backs.ts'
@@ -75,6 +76,7 @@ export class OpenRequests<R> {
   readonly #proposals = new Proposals<R>()
   readonly #waiters: Waiters<R>
   readonly #untried: UntriedWaits<R> | null
+  readonly #delayedAcks: DelayedAcks<R> | null
   readonly #earlyReads: EarlyReads<R>
   readonly #retries: Retries<R>
   readonly #reads: Reads<R>
@@ -119,6 +121,7 @@ export class OpenRequests<R> {
     this.#reads = this.queries.rounds
     const open = { buffer: this.#buffer, waiters: this.#waiters, reads: this.#reads }
     this.#untried = blocking && new UntriedWaits({ ...open, host, blocking, raft, hints, propose })
+    this.#delayedAcks = blocking && new DelayedAcks({ ...open, host, blocking })
     this.#earlyReads = new EarlyReads({ host, raft, waiters: this.#waiters, queries: this.queries })
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
@@ -176,9 +179,12 @@ export class OpenRequests<R> {
     this.pops?.proposing(requester, argv)
     if (producer === null && this.#untried?.take(requester, tag, argv)) return null
     if (grows) this.#untried?.grows()
+    else this.#delayedAcks?.note(requester, argv)
     try {
       this.#buffer.add(requester, tag, argv, producer)
+      const { count } = this.#buffer
       this.#retries.follow(argv)
+      if (this.#buffer.count > count) this.#linger.noteDelivery()
     } catch (error) {
       // Half a command may stand in the batch.
       throw fatal(error)
@@ -194,6 +200,7 @@ export class OpenRequests<R> {
   }
 
   #wait(): void {
+    if (this.#delayedAcks?.holdsBatch) return
     this.#linger.begin(this.#buffer.count + this.#proposals.commands)
   }
 
@@ -211,6 +218,7 @@ export class OpenRequests<R> {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     this.reads += 1
     if (this.#earlyReads.take(requester, tag, query)) return null
+    if (afterWrites) this.#delayedAcks?.end()
     this.#host.schedule()
     return this.queries.add(requester, tag, query, afterWrites)
   }
@@ -295,9 +303,14 @@ export class OpenRequests<R> {
 
   /** The commands that were taken become an entry without waiting for others. */
   sealNow(): void {
+    this.#seal()
+    this.#host.schedule()
+  }
+
+  #seal(): void {
+    this.#delayedAcks?.end()
     this.#buffer.seal()
     this.#linger.end()
-    this.#host.schedule()
   }
 
   /** Ends `slots.close`. */
@@ -332,7 +345,8 @@ export class OpenRequests<R> {
   /** Whether the gathered commands may become an entry now. */
   get #isBatchDue(): boolean {
     const { count } = this.#buffer
-    return count > 0 && !this.#isScreening && this.#linger.mayEnd(count, this.#proposals.commands)
+    if (count === 0 || this.#isScreening || this.#delayedAcks?.holdsBatch) return false
+    return this.#linger.mayEnd(count, this.#proposals.commands)
   }
 
   tick(): void {
@@ -345,10 +359,8 @@ export class OpenRequests<R> {
     const leads = this.#leadership.isOurs
     if (leads && this.#leaderTasks.mayAsk && !this.#isStopped) this.#addLeaderTask()
     if (!this.#retries.maySeal()) this.#host.schedule()
-    else if (this.#isBatchDue) {
-      this.#buffer.seal()
-      this.#linger.end()
-    } else if (this.#buffer.count > 0) this.#wait()
+    else if (this.#isBatchDue) this.#seal()
+    else if (this.#buffer.count > 0) this.#wait()
     this.#proposeSealed()
     const hasUnproposed = leads && this.#buffer.size > 0
     if (!hasUnproposed) this.#untried?.proposed()
@@ -475,6 +487,7 @@ export class OpenRequests<R> {
   /** Leadership changed, and is noted already. `led`: this replica led until now, in `term`. */
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
+    this.#delayedAcks?.end()
     this.#machine.screen?.reset()
     this.pops?.leaderChanged()
     this.queries.follower.leaderChanged(isKnown)

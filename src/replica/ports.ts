@@ -165,6 +165,8 @@ export interface BlockingCommands<R> {
   endsWithKey(queue: string): boolean
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */
   waits(argv: Argv, clock: { now(): Ms }): Wait | null
+  /** Where the consumer will wait next if `argv` acknowledges all that it has, and enables nothing else. */
+  rejoins(argv: Argv): { readonly key: string; readonly queue: string } | null
   /** What `argv` adds to keys if it is not refused. */
   feeds(argv: Argv): readonly Feed[]
   /** The commands that put back what `argv` took, by its reply, for a client that had left. */

@@ -51,6 +51,63 @@ for (const settings of ['', 'LEASE 30000 CONSUMERTTL 60000'])
     assert.ok(envelopes < 500, `${envelopes} envelopes`)
   })
 
+/** Three consumers that wait, and take their messages in turn. */
+function beginThree(name: string, settings = '') {
+  const all = begin(name, settings)
+  const consumers = [0, 1, 2].map(i => all.connect().send(read('g', `c${i}`)))
+  all.story.pass(50)
+  const deliver = i => {
+    const id = all.admin.ask(`XADD ${KEY} * f v`)
+    assert.ok(consumers[i % 3].hear().flat(9).includes(id))
+    consumers[i % 3].send(`XACK ${KEY} g ${id}`)
+  }
+  const rejoin = i => {
+    assert.equal(consumers[i % 3].hear(), 1)
+    consumers[i % 3].send(read('g', `c${i % 3}`))
+  }
+  return { ...all, consumers, deliver, rejoin }
+}
+
+for (const [settings, expected] of [
+  ['', 101],
+  ['LEASE 30000', 200],
+])
+  test(`an ack shares the entry of the next message, unless deliveries may depend on it (${settings})`, () => {
+    const { story, entriesOf, deliver, rejoin } = beginThree('shared', settings)
+    const entries = entriesOf(() => {
+      for (let i = 0; i < 100; i += 1) {
+        deliver(i)
+        if (i > 0) rejoin(i - 1)
+        story.pass(4)
+      }
+    })
+    assert.equal(entries, expected)
+  })
+
+test('a producer that waits for each ack is delayed once a second', () => {
+  const { story, deliver, rejoin } = beginThree('closed loop')
+  let delayed = 0
+  for (let i = 0, end = story.scheduler.now + 1_500_000; story.scheduler.now < end; i += 1) {
+    deliver(i)
+    const since = story.scheduler.now
+    rejoin(i)
+    assert.ok(story.scheduler.now - since < 15_000)
+    if (story.scheduler.now - since > 9_000) delayed += 1
+  }
+  assert.equal(delayed, 2)
+})
+
+test('a read behind a delayed ack ends its wait, and sees it', () => {
+  const { story, consumers, deliver, rejoin } = beginThree('read behind')
+  deliver(0)
+  rejoin(0)
+  deliver(1)
+  const since = story.scheduler.now
+  consumers[1].send(`XPENDING ${KEY} g`)
+  assert.deepEqual([consumers[1].hear(), consumers[1].hear()[0]], [1, 0])
+  assert.ok(story.scheduler.now - since < 9_000)
+})
+
 test('one entry delivers a message to fifty groups', () => {
   const { story, connect, admin, entriesOf } = begin('fifty groups')
   const readers = Array.from({ length: 50 }, (_, i) => {

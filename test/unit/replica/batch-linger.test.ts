@@ -100,6 +100,22 @@ test('if these clients send nothing for 3 ms, the next entry does not wait for t
   assert.equal(rig.entries, 3)
 })
 
+test('a delivery to a consumer that waits does not wait for those clients', () => {
+  const rig = new Rig()
+  rig.write(rig.leader, 'BLPOP', 'list', '0')
+  rig.incr(10)
+  rig.incr(9)
+  rig.acknowledge()
+  rig.incr(7)
+  rig.acknowledge()
+  const { entries } = rig
+  rig.incr(1)
+  assert.equal(rig.entries, entries)
+  rig.write(rig.leader, 'RPUSH', 'list', 'a')
+  rig.pass(0.5)
+  assert.equal(rig.entries, entries + 1)
+})
+
 test('a slow follower delays commands by 3 ms at most', () => {
   const rig = new Rig()
   rig.incr(5)

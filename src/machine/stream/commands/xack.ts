@@ -51,6 +51,17 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   return integer(count)
 }
 
+/** Whether `argv` is an XACK of as many entries as their consumer has, in a stream where no delivery waits for one. */
+export function isLastAck(state: Keyspace, argv: Argv): boolean {
+  if (argv.count < 4 || !argv.is(0, 'XACK')) return false
+  const stream = state.inspect(argv.key(1))
+  if (stream?.type !== 'stream' || !stream.isPlain) return false
+  const group = stream.groups.get(argv.key(2))
+  const id = parseId(argv, 3)
+  if (group === undefined || id === null || !group.pending.seek(id)) return false
+  return group.ownerHere()?.pendingCount === argv.count - 3
+}
+
 function hasResults(argv: Argv): boolean {
   return argv.is(3, 'RESULTS')
 }
