@@ -49,13 +49,16 @@ async function fillUp({ cluster }: Rig, names: readonly string[], random: Prng):
     keys: random.pick([1, 1, 4]),
     text: 'x'.repeat(random.pick([2_000, 7_000, 20_000])),
   }))
-  for (let n = 0, isFull = false; !isFull; ) {
-    const { name, keys, text } = random.pick(kinds)
+  // Entries move to disk, so after as many bytes as the memory has, a list takes what is left.
+  const ballast = { name: 'lists', keys: 1, text: 'x'.repeat(20_000) }
+  for (let n = 0, bytes = 0, isFull = false; !isFull; ) {
+    const { name, keys, text } = bytes < 64 * MIB ? random.pick(kinds) : ballast
     const key = `${name.replace(' ', '-')}${random.below(keys)}`
     for (const end = n + 8; n < end; n += 1)
       for (const line of KINDS[name]?.(key, n, name === 'streams' ? text.slice(0, 7_000) : text) ??
         []) {
         const reply = await connection.ask(line.split(' '), WITHIN_MS)
+        bytes += line.length
         isFull ||= reply instanceof Refused && reply.word === 'OOM'
       }
   }
