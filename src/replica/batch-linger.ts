@@ -6,7 +6,7 @@
 //
 // Clients that are answered together send their next commands together. So if there are many, an entry waits for most
 // of them. Answers may take long, and clients may have nothing more to send, so all this waiting has a limit.
-// Consumers that wait for each message are no such crowd, so their entry does not wait for one.
+// An entry that mostly delivers to blocked consumers does not wait for more clients.
 
 import type { Ms } from '../base/types.ts'
 import type { Host } from './loop/host.ts'

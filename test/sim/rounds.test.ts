@@ -97,6 +97,31 @@ test('a producer that waits for each ack is delayed once a second', () => {
   assert.equal(delayed, 2)
 })
 
+test('a consumer that acknowledges a batch one by one waits for none but the last', () => {
+  const { story, admin, consumers } = beginThree('one by one')
+  const ids = [1, 2, 3, 4, 5]
+  const take = `XREADGROUP GROUP g c STREAMS ${KEY} >`
+  admin.pipeline('MULTI', ...ids.map(id => `XADD ${KEY} ${id} f v`), take, 'EXEC')
+  for (const id of ids.slice(0, -1)) {
+    const since = story.scheduler.now
+    assert.equal(admin.ask(`XACK ${KEY} g ${id}`), 1)
+    assert.ok(story.scheduler.now - since < 9_000)
+  }
+  assert.ok(consumers.every(({ hasHeard }) => !hasHeard))
+})
+
+test('a delayed ack fails if its leader is cut off meanwhile', () => {
+  const { story, leader, consumers, deliver, rejoin } = beginThree('ack cut off')
+  deliver(0)
+  rejoin(0)
+  deliver(1)
+  story.pass(5)
+  story.cluster.network.filters.push((from, to, envelope) =>
+    from === leader || to === leader ? null : envelope,
+  )
+  assert.match(String(consumers[1].hear()), /^-INDOUBT/)
+})
+
 test('a read behind a delayed ack ends its wait, and sees it', () => {
   const { story, consumers, deliver, rejoin } = beginThree('read behind')
   deliver(0)
