@@ -17,7 +17,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'producer: sequence < 0 ? { id, epoch, sequence } : null,',
       },
     ],
-    caughtBy: { seeds: '1..80', likely: 68 },
+    caughtBy: { seeds: '1..80', likely: 2 },
   },
   {
     name: 'blocked-pop-is-not-done',
@@ -77,7 +77,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'this.#keyspace.shared.begin(this.#at.asked ? this.#at.now + 20 : this.#at.now, this.index)',
       },
     ],
-    caughtBy: { seeds: '1..40', likely: 233 },
+    caughtBy: { seeds: '1..40', likely: 1 },
   },
   {
     name: 'expires-extended-keys',
@@ -89,7 +89,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'state.delete(argv.latin1(i))',
       },
     ],
-    caughtBy: { seeds: '1..200', likely: 605 },
+    caughtBy: { tests: 'test/unit/machine/keys/commands/expire.test.ts' },
   },
   {
     name: 'expiry-not-in-snapshot',

@@ -105,7 +105,7 @@ const raft: readonly Planted[] = [
         to: 'if (!free) {',
       },
     ],
-    caughtBy: { ...WITHIN, likely: 196 },
+    caughtBy: { ...WITHIN, likely: 4 },
   },
   {
     name: 'commit-by-old-term',
@@ -213,7 +213,7 @@ const raft: readonly Planted[] = [
         to: 'this.match = Math.min(this.match, hint)\n      this.next = this.match + 1',
       },
     ],
-    caughtBy: { seeds: '1..120', likely: 758 },
+    caughtBy: { seeds: '1..120', likely: 26 },
   },
   {
     name: 'read-without-round',
@@ -237,7 +237,7 @@ const raft: readonly Planted[] = [
         to: 'serveRead',
       },
     ],
-    caughtBy: { seeds: '1..120', likely: 196 },
+    caughtBy: { seeds: '1..120', likely: 13 },
   },
   {
     name: 'any-echo-confirms',
@@ -411,7 +411,7 @@ const broker: readonly Planted[] = [
         to: 'this.#producers = producers.slice(0, 0)',
       },
     ],
-    caughtBy: { seeds: '1..120', likely: 196 },
+    caughtBy: { seeds: '1..120', likely: 4 },
   },
   {
     name: 'pending-not-in-snapshot',
@@ -459,7 +459,7 @@ const broker: readonly Planted[] = [
         to: 'if (head.watches.length > this.index) return NULL_ARRAY',
       },
     ],
-    caughtBy: { ...WITHIN, likely: 38 },
+    caughtBy: { ...WITHIN, likely: 6 },
   },
   {
     name: 'changes-not-in-snapshot',
@@ -531,7 +531,7 @@ const broker: readonly Planted[] = [
         to: 'if (found.term < 0) {',
       },
     ],
-    caughtBy: { seeds: '1..300', likely: 901 },
+    caughtBy: { seeds: '1..300', likely: 42 },
   },
   {
     name: 'in-doubt-is-not-done',
