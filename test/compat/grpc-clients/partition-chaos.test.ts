@@ -33,6 +33,7 @@ class Workers {
   readonly #path: string
   readonly #commands: readonly Command[]
   readonly #running: ChildProcess[] = []
+  readonly #errors = new Map<ChildProcess, string>()
   readonly languageOfPid = new Map<number, string>()
 
   constructor(path: string, commands: readonly Command[]) {
@@ -51,8 +52,11 @@ class Workers {
     // Unbuffered, Python writes a line and its end apart.
     const env = { ...process.env, PYTHONUNBUFFERED: '' }
     // Dozens of processes would take the CPU from the nodes.
-    const child = spawn('nice', words, { env, stdio: ['pipe', output, 'inherit'] })
+    const child = spawn('nice', words, { env, stdio: ['pipe', output, 'pipe'] })
     closeSync(output)
+    child.stderr.on('data', text =>
+      this.#errors.set(child, `${this.#errors.get(child) ?? ''}${text}`.slice(-2_000)),
+    )
     child.stdin.on('error', () => {})
     child.stdin.write(`${JSON.stringify({ do: 'work', queue: QUEUE, concurrency: 5 })}\n`)
     this.#running.push(child)
@@ -61,15 +65,23 @@ class Workers {
 
   /** Kills the oldest ones, and starts others. */
   replace(count: number): void {
+    this.checkRunning()
     for (const child of this.#running.splice(0, count)) {
-      assert.ok(child.kill('SIGKILL'), 'a worker has ended by itself')
+      child.kill('SIGKILL')
       this.start()
     }
   }
 
-  /** @returns whether all were running */
-  end(): boolean {
-    return this.#running.map(child => child.kill('SIGKILL')).every(Boolean)
+  checkRunning(): void {
+    for (const child of this.#running) {
+      const worker = `a worker in ${this.languageOfPid.get(child.pid)}`
+      const end = child.exitCode ?? child.signalCode
+      assert.equal(end, null, `${worker} has ended with ${end}: ${this.#errors.get(child) ?? ''}`)
+    }
+  }
+
+  end(): void {
+    for (const child of this.#running) child.kill('SIGKILL')
   }
 }
 
@@ -203,7 +215,8 @@ test(`${SIZE.jobs} jobs keep their order through kills and growth`, {
       ])
       await until(async () => (await done()) >= SIZE.jobs, 'all jobs are done', WAIT_MS_MAX, 200)
       assert.deepEqual((await queue.describe()).counts, { ...NONE, done: SIZE.jobs })
-      assert.ok(workers.end(), 'a worker has ended by itself')
+      workers.checkRunning()
+      workers.end()
       await checkStored(admin, added)
       await checkLanguages(admin, workers)
       t.diagnostic(`${checkOrder(workers, added)} attempts were repetitions`)
