@@ -66,7 +66,11 @@ test('two of three logs with flipped bits: refused, planned, recovered, and told
     assert.match(ready, /^ready\n.*the cluster was recovered at/s)
     assert.match(cluster.node(3).log, /the cluster was recovered at/)
     assert.equal((await slotcast('ctl', 'recovery', 'acknowledge', ...address)).code, 0)
-    assert.equal((await slotcast('ctl', 'status', ...address)).code, 0)
+    assert.doesNotMatch((await slotcast('ctl', 'status', ...address)).text, /was recovered/)
+    // A node whose first write was slow is reported for a while, too.
+    await slotcast('ctl', 'health', '--wait', ...address)
+    const cleared = await slotcast('ctl', 'status', ...address)
+    assert.equal(cleared.code, 0, cleared.text)
   })
 })
 
