@@ -366,8 +366,12 @@ test('the first worker of a queue drains a full node', { skip: ONLY_FULL }, asyn
   const limit = bytes => client.command('CONFIG', 'SET', 'maxmemory', bytes)
   t.after(() => limit(/^maxmemory:(\d+)/m.exec(memory)[1]))
   await limit(Number(/^used_memory:(\d+)/m.exec(memory)[1]) + 2 ** 20)
-  const filler = { data: 'x'.repeat(50_000), delayMs: 3_600_000 }
-  await assert.rejects(queue.addMany(Array(2_000).fill(filler), { deadlineMs: 2_000 }), /OOM/)
+  // A list, because jobs would move to disk.
+  const push = ['RPUSH', 'filler', 'x'.repeat(500_000)]
+  t.after(() => client.command('DEL', 'filler'))
+  await assert.rejects(async () => {
+    for (let i = 0; i < 200; i += 1) await client.execute(push, { deadlineMs: 2_000 })
+  }, /OOM/)
   queue.work(() => {}, { concurrency: 10 })
   await eventually(async () => (await queue.describe()).counts.done === 50)
 })
