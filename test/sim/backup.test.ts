@@ -10,6 +10,7 @@ import { firstNeeded, pointName } from '../../src/backup/store/format.ts'
 import { prune } from '../../src/backup/store/retention.ts'
 import { survey } from '../../src/backup/store/survey.ts'
 import { OperationalError } from '../../src/base/errors.ts'
+import { StoreError } from '../../src/objects/object-store.ts'
 import { BackupScenario } from './backup-scenario.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { SHELF } from './fake-disk.ts'
@@ -49,6 +50,24 @@ function startAgent(story: BackupScenario, keepMs: number, bugs: unknown[]) {
   ]).catch(error => bugs.push(error))
   return agent
 }
+
+test('no point is written while the store refuses bases', async t => {
+  const story = new BackupScenario('refused base', { storage })
+  story.ask(story.client(), ['SET', MOVING, 'v'.repeat(64 * KiB)])
+  story.pass(1_000)
+  const agent = story.agent()
+  const { store } = agent.ports
+  const { create } = store
+  const refusing = t.mock.method(store, 'create', (name, bytes) =>
+    name.includes('/bases/') ? Promise.reject(new StoreError('no room')) : create(name, bytes),
+  )
+  await assert.rejects(story.run(agent.round(true)), /no room/)
+  assert.deepEqual(await story.catalog.list('points/'), [])
+  refusing.mock.restore()
+  const time = await story.run(agent.round(true))
+  const { damage, spans } = await verify(story.catalog, true, () => {})
+  assert.deepEqual([damage, spans.map(({ to }) => to)], [[], [time]])
+})
 
 for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1)
   test(`seed ${seed}: each point and 20 random times have what was acknowledged`, async () => {
