@@ -7,6 +7,7 @@ import { entriesOf } from './actor.ts'
 import { ExtentScenario, FOLLOWER, idOf, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
+import { RedisClient } from './redis-client.ts'
 
 const DAMAGED = /TRYAGAIN .*damaged on disk/
 const say = (story, ...args) => formatPlain(story.say(story.line(story.leaderOf(SOURCE)), ...args))
@@ -71,6 +72,25 @@ test('snapshot-with-damage: a header is repaired without the third node', () => 
   expectRepair(story, extent)
   story.end()
 })
+
+for (const part of ['block', 'index', 'end', 'file'])
+  test(`cached-copy: a write in the log needs what the leader has only in memory (${part})`, () => {
+    const story = new ExtentScenario(`cached ${part}`, { extentCacheBytes: 1_000_000 })
+    story.leaveBehind(() => story.append(72))
+    story.run('XRANGE', STREAM, idOf(13), idOf(14))
+    const extent = story.extentsAt(LEADER)[1]
+    story.damage(LEADER, extent, part)
+    story.cluster.crash(OTHER, 'kill')
+    // It commits only after the follower's snapshot, which reveals the damage.
+    new RedisClient(story, LEADER).send(`XDEL ${STREAM} ${idOf(14)}`)
+    story.pass(10)
+    story.model = story.model.filter(number => number !== 14)
+    story.cluster.start(FOLLOWER)
+    story.awaitInstall(FOLLOWER, 8_000)
+    expectWrites(story)
+    expectRepair(story, extent)
+    story.end()
+  })
 
 const read = (group, ...more) => [
   'XREADGROUP',

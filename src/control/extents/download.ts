@@ -75,9 +75,14 @@ export class Download {
     this.#done = done
   }
 
-  /** The own file comes first: most of it is sound, and a read may have failed only once. */
-  begin(): void {
+  /**
+   * The own file comes first: most of it is sound, and a read may have failed only once.
+   *
+   * @param cached what was read of it earlier. Writes in the log may have passed the screen on those blocks
+   */
+  begin(cached: Buffer | null): void {
     const { name, size } = this.extent
+    if (cached !== null) this.#unchecked = [cached]
     this.#ports.storage.extents.read(this.shard, name, 0, size, bytes => {
       if (this.#isOver) return
       const flaws = flawsOf(this.extent, bytes)

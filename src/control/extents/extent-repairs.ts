@@ -5,6 +5,7 @@ import type { Timer } from '../../base/clock.ts'
 import { sizeOfAll } from '../../base/extent.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
+import type { ExtentTable } from '../../machine/stream/extents/extent-table.ts'
 import { Download, type DownloadResult } from './download.ts'
 import type { ExtentMessage } from './message.ts'
 import type { ExtentPorts } from './ports.ts'
@@ -18,6 +19,7 @@ const RETRY_MS_MAX: Ms = 60_000
 /** The replica that lacks an extent. */
 export interface RepairClient {
   readonly shard: ShardId
+  readonly table: Pick<ExtentTable, 'cache'>
   /** The nodes to ask, in order. */
   peers(): readonly NodeId[]
   downloaded(extent: Extent, result: DownloadResult): void
@@ -116,7 +118,7 @@ export class ExtentRepairs {
     this.#urgent.delete(extent)
     this.#due.delete(extent)
     this.#downloads.set(extent, download)
-    download.begin()
+    download.begin(client.table.cache.copyOf(extent))
   }
 
   #retry(extent: Extent): void {

@@ -33,6 +33,8 @@ export class Piece {
   blocks = new Map<number, Block>()
   /** Of the index, or the file; null: it is damaged. */
   content: ExtentIndex | Buffer | null = null
+  /** As they were read. */
+  bytes: Buffer | null = null
   /** `gone`: it has left the cache. */
   state: 'wanted' | 'loading' | 'loaded' | 'gone' = 'wanted'
   pins = 0
@@ -62,6 +64,7 @@ export class Piece {
   /** Checks `bytes`, and keeps what is sound. @returns the damaged parts */
   take(bytes: Buffer): number[] {
     const { extent, index, offset } = this
+    this.bytes = bytes
     if (index === null) {
       const isIndex = this.number === INDEX
       const flaws = isIndex ? [] : flawsOf(extent, bytes)
@@ -135,6 +138,15 @@ export class ExtentCache {
     return this.#pieces.get(extent)?.get(number)?.state === 'loaded'
   }
 
+  /** The file of `extent` as far as it is loaded, with zeros elsewhere; null: nothing is. */
+  copyOf(extent: Extent): Buffer | null {
+    const pieces = this.#pieces.get(extent)
+    if (pieces === undefined) return null
+    const file = Buffer.alloc(extent.size)
+    for (const { bytes, offset } of pieces.values()) bytes?.copy(file, offset)
+    return file
+  }
+
   pin(piece: Piece): void {
     piece.pins += 1
     if (this.#idle.delete(piece)) this.pinnedBytes += piece.memoryBytes
@@ -152,6 +164,7 @@ export class ExtentCache {
       this.#remove(oldest)
       // Former tables of the sets still refer to the piece, and would keep its bytes until a full collection.
       oldest.blocks = new Map()
+      oldest.bytes = null
     }
   }
 
