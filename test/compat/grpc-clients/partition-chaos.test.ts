@@ -22,7 +22,7 @@ const PARTITIONS = partitionKeysOf(QUEUE, 16)
 /** `kills`: of primaries, before and after the growth. `pace`: a batch is that fraction of the jobs that are left. */
 const SIZE = IS_FULL
   ? { jobs: 100_000, keys: 1_000, workers: 40, kills: [3, 3], leaseMs: 10_000, pace: 1 / 400 }
-  : { jobs: 2_000, keys: 100, workers: 4, kills: [1, 0], leaseMs: 3_000, pace: 1 / 60 }
+  : { jobs: 2_000, keys: 100, workers: 5, kills: [1, 0], leaseMs: 3_000, pace: 1 / 60 }
 const BATCH_EVERY_MS = 200
 const WAIT_MS_MAX = IS_FULL ? 600_000 : 60_000
 
@@ -119,7 +119,7 @@ async function disturb(
   workers: Workers,
   goOn: (after: string) => Promise<void>,
 ): Promise<void> {
-  const share = SIZE.workers / 4
+  const share = Math.floor(SIZE.workers / 4)
   const killPrimaries = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i += 1) {
       const node = cluster.node(await cluster.leaderOf(PARTITIONS[i * 5]))
