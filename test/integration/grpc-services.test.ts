@@ -128,6 +128,7 @@ before(
     await new Promise<void>((ready, fail) => {
       running = LocalCluster.run({}, async made => {
         cluster = made
+        await made.awaitHome()
         leader = await made.leaderOf('{jobs}')
         ready()
         await new Promise<void>(resolve => {

@@ -149,6 +149,7 @@ test('an element that is pushed right after a waiting call ended stays in the li
   timeout: 300_000,
 }, async t => {
   await LocalCluster.run({}, async cluster => {
+    await cluster.awaitHome()
     const leader = await cluster.leaderOf('jobs')
     const port = cluster.respPort(leader)
     const listeners = { grpc: port + 100, http: cluster.httpPort(leader) }

@@ -93,6 +93,7 @@ test('an element that is pushed right after a waiting client left stays in the l
   timeout: 300_000,
 }, async t => {
   await LocalCluster.run({}, async cluster => {
+    await cluster.awaitHome()
     const port = cluster.respPort(await cluster.leaderOf('jobs'))
     const witness = await Connection.open(port)
     const pusher = await open(port)
