@@ -92,6 +92,18 @@ for (const part of ['block', 'index', 'end', 'file'])
     story.end()
   })
 
+test('cached-copy: a later read of the whole damaged file does not spoil it', () => {
+  const story = new ExtentScenario('cached whole', { extentCacheBytes: 1_000_000 })
+  story.append(72)
+  story.run('XRANGE', STREAM, idOf(13), idOf(14))
+  const extent = story.extentsAt(LEADER)[1]
+  story.cluster.crash(OTHER, 'kill')
+  for (const node of story.running) story.damage(node, extent, 'block')
+  assert.throws(() => story.machineAt(LEADER).extents.file(extent), /is damaged/)
+  story.pass(1_000)
+  assert.deepEqual(flawsOf(extent, story.disk(LEADER).bytes(story.pathOf(extent))), [])
+})
+
 const read = (group, ...more) => [
   'XREADGROUP',
   'GROUP',

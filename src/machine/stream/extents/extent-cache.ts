@@ -143,7 +143,8 @@ export class ExtentCache {
     const pieces = this.#pieces.get(extent)
     if (pieces === undefined) return null
     const file = Buffer.alloc(extent.size)
-    for (const { bytes, offset } of pieces.values()) bytes?.copy(file, offset)
+    // Where pieces overlap the older one wins, since the file may have gone bad in between.
+    for (const { bytes, offset } of [...pieces.values()].reverse()) bytes?.copy(file, offset)
     return file
   }
 
