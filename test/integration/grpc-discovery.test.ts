@@ -207,7 +207,7 @@ test('a server that stops ends sessions and watches, and then is closed', async 
   await ended
 })
 
-test('a server that stops answers what is under way, and does not wait for ever', async () => {
+test('a server that stops answers what is under way, and does not wait for ever', async t => {
   const slow = new FakeBroker()
   slow.script = () => null
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n4', logger: quiet, stopMs: 50 }
@@ -224,6 +224,8 @@ test('a server that stops answers what is under way, and does not wait for ever'
   left.write(frame)
   while (slow.asked.length < 2) await new Promise(resolve => setImmediate(resolve))
   const first = slow.asked[0]
+  // On a busy machine, real time would run out before the answer is read.
+  t.mock.timers.enable({ apis: ['setTimeout'] })
   const stopped = new Promise<void>(resolve => other.stop(resolve))
   const lost = once(left.resume(), 'error')
   first?.session.client.answer(1, OK)
@@ -232,6 +234,7 @@ test('a server that stops answers what is under way, and does not wait for ever'
   const [bytes] = (await once(answered, 'data')) as [Buffer]
   assert.equal(SessionResponse.decode(bytes).results[0]?.tag, 1n)
   await ended
+  t.mock.timers.tick(options.stopMs)
   await lost
   await stopped
 })

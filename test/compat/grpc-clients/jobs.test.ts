@@ -20,7 +20,8 @@ const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
 
-test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
+// All cases of all languages at once would starve the nodes of a small machine.
+test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
   const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
     Object.entries(jobCommands?.() ?? {}),
   )
