@@ -3,7 +3,7 @@
 // How to read what it prints is told in docs/benchmarks.md. A phase whose rival is
 // not installed says so and is left out.
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
@@ -156,6 +156,11 @@ function readers(text: string): Reader[] {
   )
 }
 
+function program(path: string): string {
+  if (path.endsWith('start.mjs') && existsSync(path)) return path
+  throw new InvalidArgumentError('the path of an existing bin/start.mjs')
+}
+
 function positive(text: string): number {
   const number = Number(text)
   if (!(Number.isFinite(number) && number > 0)) throw new InvalidArgumentError('a number above 0')
@@ -175,11 +180,15 @@ function flagsOf(): Flags {
     .description('our cluster beside Redis, NATS and RabbitMQ, as ratios')
     .option('--only <phase>', `of ${NAMES.join(', ')}; may be repeated`, namesOf(NAMES), [])
     .option('--quick', 'few and short rounds: to see that it runs')
-    .option('--rounds <n>', 'rounds of each measurement', Number)
+    .option('--rounds <n>', 'rounds of each measurement', whole(1, 1000))
     .option('--dir <dir>', 'on the filesystem to be measured', tmpdir())
-    .option('--flows <list>', `of ${FLOW_NAMES.join(', ')}`, namesOf(FLOW_NAMES), [])
+    .option('--flows <list>', `only these of ${FLOW_NAMES.join(', ')}`, namesOf(FLOW_NAMES), [])
     .option('--flows-without <list>', `of ${FLOW_PEERS.join(', ')}`, namesOf(FLOW_PEERS), [])
-    .option('--flows-baseline <file>', 'bin/start.mjs of another checkout, as a further peer')
+    .option(
+      '--flows-baseline <file>',
+      'bin/start.mjs of another checkout, as a further peer',
+      program,
+    )
     .option('--flows-seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
     .option(
       '--flows-warm-up <n>',
