@@ -10,10 +10,11 @@ const SCAN_CURSOR = 'A cursor stays valid after a failover.'
 
 /** The commands of a note, by their full names and separated by spaces, and the note. */
 const NOTES: readonly (readonly [names: string, note: string])[] = [
+  ['xack', 'While other consumers of the group wait, it may take 10 ms longer, to share a commit.'],
   ['xclaim xautoclaim', 'Claims only as many entries as fit in one reply.'],
   [
     'xread',
-    'Without COUNT, returns as many entries as fit in one reply. With BLOCK, and no COUNT of at most 1000, it returns about 128 KiB while entries on disk give way to other clients.',
+    'Without COUNT, returns as many entries as fit in one reply. With BLOCK, and no COUNT of at most 1000, it returns about 128 KiB while entries on disk give way to other clients. A reader that waits sees writes that commit together as one change: it misses an entry that is deleted or trimmed at once, and `+` may return several. So end a stream with EXPIRE rather than DEL.',
   ],
   [
     'xreadgroup',
