@@ -114,6 +114,16 @@ async function produce(
   return numbers
 }
 
+/** The most committed entries that a replica on `node` has yet to apply. */
+async function applyLag(cluster: LocalCluster, node: number): Promise<number> {
+  const metrics = await cluster.metrics(node)
+  const [commit, applied] = ['commit', 'applied'].map(name => [
+    ...metrics.matchAll(new RegExp(`^slotcast_shard_${name}_index\\S+ (\\d+)`, 'gm')),
+  ])
+  assert.ok(commit.length > 0, metrics)
+  return Math.max(...commit.map(([, index], i) => Number(index) - Number(applied[i][1])))
+}
+
 async function disturb(
   cluster: LocalCluster,
   workers: Workers,
@@ -128,6 +138,9 @@ async function disturb(
       await goOn(`n${node.number} is killed`)
       node.start()
       await cluster.awaitReady()
+      // Elected after the next kill, it would answer only once it has replayed its log.
+      const hasReplayed = async () => (await applyLag(cluster, node.number)) < 20
+      await until(hasReplayed, `n${node.number} has applied its log`, WAIT_MS_MAX, 500)
     }
   }
   await goOn('the start')
