@@ -136,7 +136,13 @@ export class JobServiceLoad {
       const { state = 'unknown', result, error } = found ?? {}
       job.hasEnded = ['done', 'dead', 'unknown'].includes(state)
       const isTrue = state === 'done' ? job.results.has(String(result)) : job.reasons.has(error)
-      if (job.hasEnded && !isTrue) this.#violations.push(`${id} is ${state}: ${result} ${error}`)
+      // A full node ends a job without its result or reason.
+      const isDropped =
+        this.#cluster.knobs.memories !== undefined &&
+        error === 'memory was full' &&
+        (state === 'dead' || (job.results.size > 0 && String(result) === ''))
+      if (job.hasEnded && !isTrue && !isDropped)
+        this.#violations.push(`${id} is ${state}: ${result} ${error}`)
       if (job.hasEnded) this.#cluster.invariants.counts.add('job waits ended')
       return job.hasEnded
     })
