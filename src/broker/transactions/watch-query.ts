@@ -1,5 +1,6 @@
 // WATCH as a read: it finds what the keys are now, for EXEC to compare.
 
+import type { Watched } from '../../base/transaction.ts'
 import type { Ms } from '../../base/types.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { OK, type Reply } from '../../machine/replies/reply.ts'
@@ -20,10 +21,13 @@ export function watchQuery(
   watch.expect(session.replies.slot(position), replica.shard)
   const { database } = argv
   const keys = keysOf(command.spec, argv).map(arg => argv.latin1(arg))
+  /** Lazily, so that the work ends at the limit on watched keys. */
+  function* lookUp(now: Ms): Iterable<Watched> {
+    for (const key of keys) yield machine.watch(key, now, database)
+  }
   const run = (now: Ms): Reply => {
     meter.stop(command.spec, -1, null)
-    const known = keys.map(key => machine.watch(key, now, database))
-    return watch.note(known) ? OK : tooManyWatched
+    return watch.note(lookUp(now)) ? OK : tooManyWatched
   }
   return { run: now => session.replyOf(() => run(now)) }
 }

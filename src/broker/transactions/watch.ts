@@ -52,12 +52,15 @@ export class Watch {
    *
    * @returns false: there are too many keys, and none of these is watched
    */
-  note(watched: readonly Watched[]): boolean {
+  note(watched: Iterable<Watched>): boolean {
     this.#noted += 1
-    const added = watched.filter(({ key }) => !this.#known.has(key))
+    const added: Watched[] = []
+    for (const one of watched) {
+      if (!this.#known.has(one.key)) added.push(one)
+      if (this.#known.size + added.length > limits.watchedKeysMax) return false
+    }
     const bytes = added.reduce((sum, { key }) => sum + WATCH_FIXED_BYTES + key.length, this.#bytes)
     if (bytes > limits.watchedBytesMax) return false
-    if (this.#known.size + added.length > limits.watchedKeysMax) return false
     for (const one of added) this.#known.set(one.key, one)
     this.#bytes = bytes
     return true
