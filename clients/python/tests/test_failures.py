@@ -57,6 +57,13 @@ async def test_a_publish_is_repeated_only_if_it_was_refused(outcome: Any) -> Non
         assert len(node.calls) == 3
 
 
+async def test_silence_after_a_redirect_is_not_blamed_on_the_redirect() -> None:
+    async with fake_node() as first, fake_node() as second, connect(first.address, deadline=1) as client:
+        first.outcomes, second.outcomes = [redirect(second.address)], [None]
+        with pytest.raises(InDoubtError, match="no answer came after MOVED"):
+            await client.append("key", {"a": "b"})
+
+
 async def test_a_redirect_is_followed_and_remembered() -> None:
     async with fake_node() as first, fake_node() as second, connect(first.address) as client:
         first.outcomes = [redirect(second.address)]

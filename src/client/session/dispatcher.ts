@@ -392,7 +392,8 @@ export class Dispatcher implements NodeHost {
   /** The error of a call that is given up: in doubt if it may have been done. */
   #unproven(call: Call): SlotcastError | null {
     if (call.reads || !(call.isSent || call.isDoubtful)) return null
-    const why = call.lastError?.message ?? 'no answer came'
+    const last = call.lastError?.message ?? 'no answer came'
+    const why = call.isSent && last.startsWith('MOVED') ? `no answer came after ${last}` : last
     return new InDoubtError(`gave up while the outcome was unknown: ${why}`, call.lastError)
   }
 

@@ -41,6 +41,16 @@ test('a node that hangs delays its calls by one timeout, and later ones not at a
   })
 })
 
+test('silence after a redirect is not blamed on the redirect', async () => {
+  await PlayedCluster.run(2, async cluster => {
+    const client = await cluster.client()
+    assert.equal(await client.command('SET', 'k', 'v'), 'n1')
+    cluster.node(1).redirectTo = 'n2'
+    cluster.node(2).isMute = true
+    await assert.rejects(client.execute(['SET', 'k', 'v'], { deadlineMs: 1_000 }), /no answer came/)
+  })
+})
+
 test('a former leader costs one redirect, and later calls none', async () => {
   await PlayedCluster.run(2, async cluster => {
     const client = await cluster.client()

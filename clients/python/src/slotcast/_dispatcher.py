@@ -154,6 +154,8 @@ class Dispatcher:
                 result = None if attempt.outcome.cancelled() else attempt.outcome.result()
                 if attempt.is_sent and not isinstance(result, CallResult | ReplyError):
                     progress.doubt()
+                if attempt.is_sent and result is None and progress.last_failure.startswith("MOVED"):
+                    progress.last_failure = f"no answer came after {progress.last_failure}"
                 if result is not None:
                     delay = max(delay, self._take(progress, result, address))
         return delay
