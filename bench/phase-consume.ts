@@ -7,12 +7,15 @@ import type { Leader } from './cluster.ts'
 import { compete, cpuOf, type Driven, perSecond } from './contender.ts'
 import { acknowledge, ENTRIES, fillStream, GROUP, idsIn, KEY } from './phase-groups.ts'
 import { command, Pipe } from './pipe.ts'
+import { pause } from './processes.ts'
 import { ask, hasRedis } from './redis.ts'
 import { least, makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const IN_FLIGHT = 256
 const CONSUMER = 'worker'
+/** The backlog is in extents, whose readers are paced until no node has seen another client for two seconds. */
+const ALONE_MS = 2_600
 const READS = { consume, group: readGroup }
 
 export async function consumePhase(context: Context): Promise<void> {
@@ -51,6 +54,7 @@ export function backlogDrive(through: keyof typeof READS) {
     if ((await ask(leader.resp, ['EXISTS', KEY])).startsWith(':0')) await fillStream(leader.resp)
     await ask(leader.resp, ['XGROUP', 'DESTROY', KEY, GROUP])
     await ask(leader.resp, ['XGROUP', 'CREATE', KEY, GROUP, '0'])
+    await pause(ALONE_MS)
     const from = performance.now()
     const commands = await read(from + seconds * 1_000, leader)
     return { commands, seconds: (performance.now() - from) / 1_000 }
