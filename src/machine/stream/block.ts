@@ -241,6 +241,10 @@ export class BlockCursor {
   #wordBytes = 0
   /** Bounds of the names. Computed when first needed. */
   #names: number[] | null = null
+  /** No entry before `#markAt` is after the ID of the last `skipTo`. -1: there was none in this block. */
+  #markAt = -1
+  #markMs: Half = 0
+  #markSeq: Half = 0
 
   /** Moves before the first entry of `block`. */
   open(block: Block): void {
@@ -252,6 +256,7 @@ export class BlockCursor {
     this.#namePairs = readLength(block.bytes, 0)
     this.#nameWords = lengthEnd
     this.#names = null
+    this.#markAt = -1
     this.#limit = block.end
     this.end = block.start
   }
@@ -272,6 +277,28 @@ export class BlockCursor {
     if (this.#block !== block || this.at < 0 || isBefore(ms, seq, this.ms, this.seq)) return false
     this.#limit = block.end
     return true
+  }
+
+  /**
+   * Moves to the first entry of `block` after ms-seq. Many readers begin at the same ID, so it can go back to where the
+   * last one began. @returns false: there is none
+   */
+  skipTo(block: Block, ms: Half, seq: Half): boolean {
+    if (!this.resume(block, ms, seq)) {
+      const isMarked = this.#block === block && this.#markAt >= 0
+      if (isMarked && !isBefore(ms, seq, this.#markMs, this.#markSeq)) {
+        this.#limit = block.end
+        this.end = this.#markAt
+      } else this.open(block)
+    }
+    while (this.next()) {
+      if (!isBefore(ms, seq, this.ms, this.seq)) continue
+      this.#markAt = this.at
+      this.#markMs = ms
+      this.#markSeq = seq
+      return true
+    }
+    return false
   }
 
   /** Moves to the entry that begins at `at`. */

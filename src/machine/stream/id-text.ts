@@ -70,13 +70,8 @@ export function parseId(argv: Argv, i: number, missing: Half = 0): StreamId | nu
 }
 
 /** Words `from` to `to`, `to` excluded, as full IDs. Fills and returns `ids`; null: one is malformed. */
-export function parseIds(
-  argv: Argv,
-  from: number,
-  to: number = argv.count,
-  ids: StreamId[] = [],
-): StreamId[] | null {
-  ids.length = 0
+export function parseIds(argv: Argv, from: number, to: number = argv.count): StreamId[] | null {
+  const ids: StreamId[] = []
   for (let i = from; i < to; i += 1) {
     const id = parseId(argv, i)
     if (id === null) return null

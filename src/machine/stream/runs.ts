@@ -393,7 +393,9 @@ function countAfterIn(
     if (compareIds(id, lowest) < 0) return countFrom(i)
     if (compareIds(id, highest) >= 0) return countFrom(i + 1)
   }
-  const ids = idsIn(run.at(i))
+  const block = run.at(i)
+  if (compareIds(id, block.last) >= 0) return countFrom(i + 1)
+  const ids = idsIn(block)
   const first = ids.findIndex(other => compareIds(other, id) > 0)
   return (first < 0 ? 0 : ids.length - first) + countFrom(i + 1)
 }

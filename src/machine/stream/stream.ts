@@ -325,9 +325,8 @@ export class Stream implements Value {
     const { ms, seq } = id
     this.runs.from(nextId(id) ?? id, (block, run) => {
       const cursor = run instanceof StoredRun ? new BlockCursor() : this.#ownCursor()
-      if (!cursor.resume(block, ms, seq)) cursor.open(block)
-      while (cursor.next())
-        if (isBefore(ms, seq, cursor.ms, cursor.seq) && !visit(cursor)) return false
+      for (let more = cursor.skipTo(block, ms, seq); more; more = cursor.next())
+        if (!visit(cursor)) return false
       return true
     })
   }

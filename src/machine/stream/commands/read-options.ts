@@ -33,9 +33,9 @@ export class ReadArgs<A> {
   withLease = false
   /** Ms since the last delivery of pending entries to claim; null: claims none. */
   minIdle: number | null = null
-  readonly keys: string[] = []
+  keys: string[] = []
   /** Per key. An error is returned only when the command runs: Redis reports problems with keys first. */
-  readonly after: (A | ErrorReply)[] = []
+  after: (A | ErrorReply)[] = []
 
   reset(): void {
     this.count = Number.POSITIVE_INFINITY
@@ -48,8 +48,6 @@ export class ReadArgs<A> {
     this.peeks = false
     this.withLease = false
     this.minIdle = null
-    this.keys.length = 0
-    this.after.length = 0
   }
 }
 
@@ -151,7 +149,9 @@ export function parseRead<A, T extends ReadArgs<A>>(
   const streams = (argv.count - first) / 2
   if (!Number.isInteger(streams)) return form.unbalanced
   if (form.isGroup && !args.hasGroup) return missingGroup
-  for (let k = first; k < first + streams; k += 1) {
+  args.keys = [argv.key(first)]
+  args.after = [form.parseAfter(argv, first + streams)]
+  for (let k = first + 1; k < first + streams; k += 1) {
     args.keys.push(argv.key(k))
     args.after.push(form.parseAfter(argv, k + streams))
   }

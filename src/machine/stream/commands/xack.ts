@@ -24,9 +24,6 @@ import type { StreamId } from '../stream-id.ts'
 
 const resultTooLarge = fail(`ERR the result of a job has at most ${RESULT_BYTES_MAX} bytes`)
 
-/** Reused by each call. */
-const ids: StreamId[] = []
-
 /**
  * The IDs are parsed here, because a missing key or group comes before a malformed ID. One malformed
  * ID acknowledges nothing.
@@ -39,7 +36,8 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (stream === null || group === undefined) return ZERO
   if (at.level >= JOBS_LEVEL && hasResults(argv))
     return ackWithResults(stepOn(state, argv.key(1), stream, at), group, argv)
-  if (parseIds(argv, 3, argv.count, ids) === null) return invalidStreamId
+  const ids = parseIds(argv, 3)
+  if (ids === null) return invalidStreamId
   let count = 0
   if (stream.isPlain) {
     for (const id of ids) if (group.settle(id, at.now)) count += 1

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../../src/base/argv.ts'
 import { Writer } from '../../../../src/base/bytes.ts'
+import { BlockCursor } from '../../../../src/machine/stream/block.ts'
 import { BLOCK_ENTRIES, SLAB_BLOCKS_MIN, Stream } from '../../../../src/machine/stream/stream.ts'
 import { StreamBuilder } from '../../../../src/machine/stream/stream-builder.ts'
 import {
@@ -188,6 +189,9 @@ class Model {
     this.#checkAfter(one.id, this.rows.slice(i + 1, i + 6))
     const next = this.rows[i + 1]
     if (next !== undefined) this.#checkAfter(next.id, this.rows.slice(i + 2, i + 7))
+    // Other groups begin at the same ID, and at an earlier one.
+    if (next !== undefined) this.#checkAfter(next.id, this.rows.slice(i + 2, i + 7))
+    this.#checkAfter(one.id, this.rows.slice(i + 1, i + 6))
     assert.deepEqual(
       rows(stream, MIN_ID, one.id, 5, true),
       this.rows.slice(Math.max(0, i - 4), i + 1).reverse(),
@@ -210,6 +214,17 @@ class Model {
     assert.deepEqual(found, expected)
   }
 }
+
+test('readers at the same ID do not search its block again, nor does counting what follows the last', t => {
+  const stream = new Stream()
+  for (let ms = 1; ms <= 20; ms += 1) append(stream, { ms, seq: 0 }, ['f', 'v'])
+  const after = (ms: number): Half | undefined => stream.idAfter({ ms, seq: 0 })?.ms
+  assert.equal(after(19), 20)
+  const { mock } = t.mock.method(BlockCursor.prototype, 'next')
+  for (let i = 0; i < 50; i += 1) assert.equal(after(19), 20)
+  assert.equal(stream.countAfter({ ms: 20, seq: 0 }), 0)
+  assert.equal(mock.callCount(), 50)
+})
 
 test('a stream equals an array of its entries', () => {
   fc.assert(
