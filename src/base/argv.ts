@@ -171,6 +171,15 @@ export class Argv {
     return this.latin1(i).toUpperCase()
   }
 
+  /** Whether `other` has the same bytes and database. */
+  equals(other: Argv): boolean {
+    const length = this.end - this.start
+    if (other.end - other.start !== length || other.database !== this.database) return false
+    for (let k = 0; k < length; k += 1)
+      if (this.buffer[this.start + k] !== other.buffer[other.start + k]) return false
+    return true
+  }
+
   /** A copy that owns its offsets and bytes, for a command that has to wait. */
   copy(): Argv {
     const copy = new Argv()

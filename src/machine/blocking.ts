@@ -5,6 +5,7 @@
 
 import type { Argv } from '../base/argv.ts'
 import { bareKey, databaseOf, qualifiedKey } from '../base/database.ts'
+import { optionAt } from '../base/read-options.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import {
@@ -79,7 +80,9 @@ export class Blocking {
   }
 
   asksHint(argv: Argv): 'local' | 'remote' | null {
-    const reader = argv.count === 0 ? null : readerOf(argv)
+    const mayPeek =
+      argv.count > 0 && argv.is(0, 'XREADGROUP') && optionAt(argv, 'PEEK', argv.count) > 0
+    const reader = mayPeek ? readerOf(argv) : null
     if (!reader?.peeks) return null
     return reader.consumer === LOCAL_PEEKER ? 'local' : 'remote'
   }

@@ -208,9 +208,10 @@ export class ProposalBatch<R> {
 
   /** Removes commands that waited and whose clients are gone: what they take would be lost. */
   #dropGone(): void {
-    const gone = new Set(this.#again.filter(i => this.#requesters[i]?.closed))
+    const closed = this.#again.filter(i => this.#requesters[i]?.closed)
     this.#again = []
-    if (gone.size === 0) return
+    if (closed.length === 0) return
+    const gone = new Set(closed)
     const count = this.#requesters.length
     let kept = 0
     let used = PAYLOAD_HEADER_BYTES

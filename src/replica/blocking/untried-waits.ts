@@ -10,6 +10,7 @@ import type { Raft } from '../../raft/raft.ts'
 import type { Host } from '../loop/host.ts'
 import type { BlockingCommands, Requester } from '../ports.ts'
 import type { Reads } from '../reads.ts'
+import type { BlockedWrite } from './blocked-write.ts'
 import type { Hints } from './hints.ts'
 import type { Waiter, Waiters } from './waiters.ts'
 
@@ -24,12 +25,17 @@ type Ports<R> = {
   propose(waiter: Waiter<R>): void
 }
 
+/** A longer command is not kept beyond its wait. */
+const KEPT_BYTES_MAX = 512
+
 export class UntriedWaits<R> {
   /** The term of the last entry that was applied. */
   appliedTerm: Term = 0
   readonly #ports: Ports<R>
   /** The last entry that may add data; infinite until it is in the log. */
   #growsAt: Index = 0
+  /** What each client last waited with. */
+  readonly #lastWrites = new WeakMap<Requester<R>, BlockedWrite>()
 
   constructor(ports: Ports<R>) {
     this.#ports = ports
@@ -53,11 +59,20 @@ export class UntriedWaits<R> {
     if (!isFree && !this.#mayOvertake(requester)) return false
     const wait = blocking.waits(argv, host.clock)
     if (wait === null || (!isFree && this.#mayBeFed(wait))) return false
-    const waiter = waiters.add(requester, tag, wait, { argv: argv.copy(), producer: null })
+    const waiter = waiters.add(requester, tag, wait, this.#writeOf(requester, argv))
     if (waiter === null) return true
     if (asker !== null) hints?.arrived(waiter, asker === 'local')
     else waiter.isUntried = true
     return true
+  }
+
+  /** A consumer repeats its command, and a copy takes two buffers outside the heap. */
+  #writeOf(requester: Requester<R>, argv: Argv): BlockedWrite {
+    const last = this.#lastWrites.get(requester)
+    if (last?.argv.equals(argv)) return last
+    const write = { argv: argv.copy(), producer: null }
+    if (argv.end - argv.start <= KEPT_BYTES_MAX) this.#lastWrites.set(requester, write)
+    return write
   }
 
   /** Whether the writes in flight are those of other clients, and nobody can have seen their effect. */

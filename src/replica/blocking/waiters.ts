@@ -125,7 +125,8 @@ export class Waiter<R> implements Requester<R> {
 export class Waiters<R> {
   readonly queues = new WaitQueues<Waiter<R>>()
   readonly #clock: Clock
-  readonly #byRequester = new Map<Requester<R>, Set<Waiter<R>>>()
+  /** Most requesters have one waiter. */
+  readonly #byRequester = new Map<Requester<R>, Waiter<R> | Set<Waiter<R>>>()
   readonly #serveDue: (waiter: Waiter<R>) => void
   readonly #timeOutUntried: (waiter: Waiter<R>) => void
   /** Waiters in `#byRequester`. */
@@ -194,7 +195,7 @@ export class Waiters<R> {
     )
     for (const queue of queues) queue.add(waiter)
     waiter.queues = queues
-    append(this.#byRequester, requester, waiter)
+    this.#attach(waiter)
     this.#count += 1
     requester.blocks?.(tag)
     if (wait.timeout > 0) {
@@ -203,6 +204,25 @@ export class Waiters<R> {
     }
     if (waiter.write !== null) this.setAlarm(waiter, wait.dueAt)
     return waiter
+  }
+
+  #attach(waiter: Waiter<R>): void {
+    const others = this.#byRequester.get(waiter.requester)
+    if (others instanceof Set) others.add(waiter)
+    else this.#byRequester.set(waiter.requester, others ? new Set([others, waiter]) : waiter)
+  }
+
+  /** @returns whether it was there */
+  #detach(waiter: Waiter<R>): boolean {
+    const own = this.#byRequester.get(waiter.requester)
+    if (own instanceof Set ? !own.delete(waiter) : own !== waiter) return false
+    if (!(own instanceof Set) || own.size === 0) this.#byRequester.delete(waiter.requester)
+    return true
+  }
+
+  #of(requester: Requester<R>): Iterable<Waiter<R>> {
+    const own = this.#byRequester.get(requester) ?? []
+    return own instanceof Waiter ? [own] : own
   }
 
   #arm(waiter: Waiter<R>, timeout: Ms): void {
@@ -229,7 +249,7 @@ export class Waiters<R> {
 
   /** Removes a waiter from all its queues. Does nothing if it has left before. */
   remove(waiter: Waiter<R>): void {
-    if (!detach(this.#byRequester, waiter.requester, waiter)) return
+    if (!this.#detach(waiter)) return
     for (const queue of waiter.queues) this.queues.leave(queue, waiter)
     waiter.queues = NO_QUEUES
     this.#count -= 1
@@ -241,7 +261,7 @@ export class Waiters<R> {
 
   /** The client is gone: its waits end without an answer. */
   forget(requester: Requester<R>): void {
-    for (const waiter of [...(this.#byRequester.get(requester) ?? [])]) this.remove(waiter)
+    for (const waiter of [...this.#of(requester)]) this.remove(waiter)
   }
 
   /** Ends one wait as if its time were over. @returns false: there is none */
@@ -254,14 +274,13 @@ export class Waiters<R> {
 
   /** The waiter of one request; undefined: it does not wait. */
   find(requester: Requester<R>, tag: number): Waiter<R> | undefined {
-    for (const waiter of this.#byRequester.get(requester) ?? [])
-      if (waiter.tag === tag) return waiter
+    for (const waiter of this.#of(requester)) if (waiter.tag === tag) return waiter
     return undefined
   }
 
   /** Every waiter, once. */
   all(): readonly Waiter<R>[] {
-    return [...this.#byRequester.values()].flatMap(waiters => [...waiters])
+    return [...this.#byRequester.keys()].flatMap(requester => [...this.#of(requester)])
   }
 
   /** Leadership was lost. Reads that any copy may answer wait on. The others are told by `leaderKnown`. */
@@ -348,18 +367,4 @@ export class Waiters<R> {
 type Ended<R> = {
   readonly waiter: Pick<Waiter<R>, 'requester' | 'tag'>
   readonly why: FailureReason
-}
-
-function append<K, V>(map: Map<K, Set<V>>, key: K, value: V): void {
-  const set = map.get(key)
-  if (set === undefined) map.set(key, new Set([value]))
-  else set.add(value)
-}
-
-/** @returns whether it was there */
-function detach<K, V>(map: Map<K, Set<V>>, key: K, value: V): boolean {
-  const set = map.get(key)
-  if (set === undefined || !set.delete(value)) return false
-  if (set.size === 0) map.delete(key)
-  return true
 }

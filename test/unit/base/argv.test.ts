@@ -2,6 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv, lowerByte } from '../../../src/base/argv.ts'
 
+test('commands are equal in their bytes and their database', () => {
+  const argv = Argv.of('BLPOP', 'a', '0')
+  assert.ok(argv.equals(argv.copy()))
+  assert.ok(!argv.equals(Argv.of('BLPOP', 'b', '0')))
+  assert.ok(!argv.equals(Argv.of('BLPOP', 'a', '0', '')))
+  assert.ok(!argv.equals(Object.assign(argv.copy(), { database: 1 })))
+})
+
 test('arguments are read as views or text, and compared without case', () => {
   const argv = Argv.of('xAdd', Buffer.from([0xff, 0x00]), '')
   assert.equal(argv.count, 3)
