@@ -16,7 +16,7 @@ import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../broker/sessions/session-options.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
-import { readDirectly, writeDirectly } from './direct-io.ts'
+import { DirectOutput, readDirectly } from './direct-io.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
 import { Permits } from './permits.ts'
 import { encodePublication } from './publications.ts'
@@ -74,11 +74,12 @@ const now = (): number => performance.now()
 
 export class RespConnection implements SessionClient {
   readonly #socket: Socket
+  readonly #direct: DirectOutput
   readonly #server: ConnectionHost
   readonly #session: Session
   readonly #decoder: Decoder
   readonly #permits: Permits
-  /** Replies are collected in one buffer while the other is written. */
+  /** If a write has to wait, replies are collected in the other buffer meanwhile. */
   #output = new Encoder()
   #spare = new Encoder()
   /** Bytes of the current write that the socket has not taken. */
@@ -116,8 +117,9 @@ export class RespConnection implements SessionClient {
 
   constructor(socket: Socket, server: ConnectionHost) {
     this.#socket = socket
+    this.#direct = new DirectOutput(socket)
     this.#server = server
-    const written = (): void => this.#written()
+    const written = (): void => this.#written(this.#spare)
     const partsWritten = (): void => this.#partsWritten()
     this.#onWritten = () => this.#try(written)
     this.#onPartsWritten = () => this.#try(partsWritten)
@@ -271,19 +273,21 @@ export class RespConnection implements SessionClient {
       if (this.#ending) this.#endSocket()
       return
     }
+    this.#session.bytesOut += full.length
+    const hasParts = full.parts.length > 0
+    const taken = hasParts ? 0 : this.#direct.write(full.buffer, full.length)
+    if (taken === full.length) {
+      this.#written(full)
+      return
+    }
     this.#output = this.#spare
     this.#spare = full
     this.#writing = true
     this.#writingBytes = full.length
-    this.#session.bytesOut += this.#writingBytes
-    if (full.parts.length > 0) {
+    if (hasParts) {
       this.#parts = full.takeParts().reverse()
       this.#writeParts()
-      return
-    }
-    const taken = writeDirectly(this.#socket, full.buffer, full.length)
-    if (taken === full.length) this.#written()
-    else this.#socket.write(full.last().subarray(taken), this.#onWritten)
+    } else this.#socket.write(full.last().subarray(taken), this.#onWritten)
   }
 
   /** Gives the socket a limited number of bytes at once. This shows whether a slow client reads at all. */
@@ -364,12 +368,12 @@ export class RespConnection implements SessionClient {
     this.#server.dirty(this)
   }
 
-  #written(): void {
+  #written(output: Encoder): void {
     this.#writing = false
     this.#writingBytes = 0
     this.#givenBytes = 0
     this.#writingSince = 0
-    this.#spare.clear(this.#server.keptBytes)
+    output.clear(this.#server.keptBytes)
     if (this.#closed) return
     this.#returnBudget()
     if (this.#onAllWritten !== null && this.#output.length === 0) {

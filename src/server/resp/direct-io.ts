@@ -56,18 +56,28 @@ export function readDirectly(socket: Socket, take: (chunk: Buffer) => void): voi
   handle.useUserBuffer(input)
 }
 
-/**
- * Writes as many of the first `length` bytes as the system takes at once. The stream must have no write under way.
- *
- * @returns how many. The caller gives the rest to the stream, which waits for room or reports the error
- */
-export function writeDirectly(socket: Socket, bytes: Buffer, length: number): number {
-  // Asked each time, because the number of a closed socket may belong to a file by now.
-  const descriptor = handleOf(socket)?.fd ?? -1
-  if (descriptor < 0) return 0
-  try {
-    return writeSync(descriptor, bytes, 0, length)
-  } catch {
-    return 0
+export class DirectOutput {
+  readonly #socket: Socket
+  /** Asking the handle for it takes a call into Node.js. -1: there is none. */
+  readonly #descriptor: number
+
+  constructor(socket: Socket) {
+    this.#socket = socket
+    this.#descriptor = handleOf(socket)?.fd ?? -1
+  }
+
+  /**
+   * Writes as many of the first `length` bytes as the system takes at once. The stream must have no write under way.
+   *
+   * @returns how many. The caller gives the rest to the stream, which waits for room or reports the error
+   */
+  write(bytes: Buffer, length: number): number {
+    // The number of a closed socket may belong to a file by now.
+    if (this.#descriptor < 0 || this.#socket.destroyed) return 0
+    try {
+      return writeSync(this.#descriptor, bytes, 0, length)
+    } catch {
+      return 0
+    }
   }
 }

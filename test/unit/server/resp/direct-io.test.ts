@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { readDirectly, writeDirectly } from '../../../../src/server/resp/direct-io.ts'
+import { DirectOutput, readDirectly } from '../../../../src/server/resp/direct-io.ts'
 
 async function pair(t: TestContext) {
   const server = createServer().listen(0, '127.0.0.1')
@@ -65,12 +65,13 @@ test('a paused socket notices that its client is gone', async t => {
 
 test('a write tells how much the system took, which is nothing when the socket is full or closed', async t => {
   const { client, socket } = await pair(t)
+  const output = new DirectOutput(socket)
   const bytes = randomBytes(1_000_003)
   const written: Buffer[] = []
-  do written.push(bytes.subarray(0, writeDirectly(socket, bytes, bytes.length)))
+  do written.push(bytes.subarray(0, output.write(bytes, bytes.length)))
   while (written.at(-1)?.length !== 0)
   assert.ok(written.length > 1)
   socket.destroy()
-  assert.equal(writeDirectly(socket, bytes, 1), 0)
+  assert.equal(output.write(bytes, 1), 0)
   assert.ok((await buffer(client)).equals(Buffer.concat(written)))
 })
