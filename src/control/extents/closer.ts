@@ -105,6 +105,7 @@ export class Closer {
     const visible = databases[0]?.states.visible
     const level = this.#shard.machine.clusterLevel()
     let left = MEASURES_MAX
+    let hasNews = false
     for (const keyspace of databases) {
       const { all, changed, tails, unchecked } = keyspace.table.longStreams
       if (visible !== this.#visible || level !== this.#level)
@@ -114,14 +115,16 @@ export class Closer {
         left -= 1
         changed.delete(key)
         const stream = closableAt({ keyspace, key }, level)
-        tails.set(key, stream === null ? 0 : closableBytes(stream, this.#leastBytes))
+        // Most appends seal no block.
+        if (tails.set(key, stream === null ? 0 : closableBytes(stream, this.#leastBytes)))
+          hasNews = true
         if (stream !== null && stream.runs.size > 1) unchecked.add(key)
       }
     }
     this.#visible = visible
     this.#level = level
     if (!this.isLeader) this.#pass = null
-    return left < MEASURES_MAX || this.#pass !== null || load.state.open !== null
+    return hasNews || this.#pass !== null || load.state.open !== null
   }
 
   /** The bytes of the tails that may be closed, by the class of their size. */

@@ -9,7 +9,7 @@ import { MemoryPressure } from './memory-pressure.ts'
 import type { ExtentPorts } from './ports.ts'
 
 const LOOK_MS: Ms = 10
-/** While no stream changes and nothing is to be closed. */
+/** While no tail changes and nothing is to be closed. */
 const RESTING_LOOK_MS: Ms = 250
 /** Beside many streams, memory may be full with this part of the small files. */
 const NEAR_FILES_SHARE = 2 / 3

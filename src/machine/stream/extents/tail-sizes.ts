@@ -15,16 +15,17 @@ export class TailSizes {
   readonly classes = new Map<number, SizeClass>()
   readonly #sizes = new Map<string, number>()
 
-  /** @param bytes 0: it has nothing to move */
-  set(key: string, bytes: number): void {
+  /** @param bytes 0: it has nothing to move. @returns whether its size has changed */
+  set(key: string, bytes: number): boolean {
     const before = this.#sizes.get(key) ?? 0
-    if (bytes === before) return
+    if (bytes === before) return false
     if (before > 0) this.#count(key, before, -1)
     if (bytes === 0) this.#sizes.delete(key)
     else {
       this.#sizes.set(key, bytes)
       this.#count(key, bytes, 1)
     }
+    return true
   }
 
   #count(key: string, bytes: number, sign: 1 | -1): void {
