@@ -1,4 +1,4 @@
-// What a node does at the end of every turn, in order. Like `beforeSleep` in Redis.
+// What a node does at the end of every whole turn, in order. Like `beforeSleep` in Redis.
 
 import type { NodeParts } from './parts.ts'
 

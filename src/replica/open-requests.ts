@@ -195,7 +195,7 @@ export class OpenRequests<R> {
 
   /** Commands were added to the batch. If they only gather, the end of a write or an answer runs a turn. */
   #gathered(): void {
-    if (this.#isBatchDue || this.#buffer.next() !== null) this.#host.schedule()
+    if (this.#isBatchDue || this.#buffer.next() !== null) this.#host.wake()
     else if (this.#buffer.count > 0) this.#wait()
   }
 
@@ -337,6 +337,10 @@ export class OpenRequests<R> {
     )
   }
 
+  get mayAnswer(): boolean {
+    return this.queries.size > 0 || this.#retries.hasReady
+  }
+
   /** Whether the next batch waits for extents, or for the entries before it. */
   get #isScreening(): boolean {
     return this.#machine.screen?.isWaiting(this.#raft.applied === this.#raft.lastIndex) === true
@@ -358,7 +362,7 @@ export class OpenRequests<R> {
     this.queries.beginTurn()
     const leads = this.#leadership.isOurs
     if (leads && this.#leaderTasks.mayAsk && !this.#isStopped) this.#addLeaderTask()
-    if (!this.#retries.maySeal()) this.#host.schedule()
+    if (!this.#retries.maySeal()) this.#host.wake()
     else if (this.#isBatchDue) this.#seal()
     else if (this.#buffer.count > 0) this.#wait()
     this.#proposeSealed()

@@ -12,6 +12,7 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../base/payload.ts'
 import { nodeOf, type ReplicaId } from '../base/replica-id.ts'
 import {
   type Index,
+  META_SHARD,
   type Ms,
   NO_NODE,
   type NodeId,
@@ -32,6 +33,7 @@ import { Raft } from '../raft/raft.ts'
 import type { Damage } from '../storage/shard-state.ts'
 import type { ShardWrite } from '../storage/storage.ts'
 import { AppliedState } from './applied-state.ts'
+import { CommitBatches } from './commit-batches.ts'
 import { EagerElection } from './eager-election.ts'
 import { FastFollowers } from './fast-followers.ts'
 import { Leadership } from './leadership.ts'
@@ -65,6 +67,7 @@ export class Replica<R> {
   readonly #persistence: Persistence
   readonly #eagerElection: EagerElection
   readonly #fastFollowers: FastFollowers
+  readonly #commitBatches: CommitBatches
   #isStopped = false
   /** The snapshot that was offered since the last `Ready`. */
   #offered: SnapshotMeta | null = null
@@ -109,6 +112,7 @@ export class Replica<R> {
     this.#persistence = new Persistence(host, shard, hardState, messages => this.#release(messages))
     this.#eagerElection = new EagerElection(host, this.raft, options)
     this.#fastFollowers = new FastFollowers(raft, host.clock)
+    this.#commitBatches = new CommitBatches(host.clock)
     const voteTicks = 2 * options.raft.electionTicks
     this.repairState = new RepairState(this.raft, damage, voteTicks, () => this.#foundSound())
   }
@@ -392,6 +396,15 @@ export class Replica<R> {
     return this.raft.hasReady() || this.#state.isReady || this.requests.isReady
   }
 
+  get mayApply(): boolean {
+    return this.#state.hasWork
+  }
+
+  /** Whether a client may be waiting for the stages after `gather`. */
+  get mayAnswer(): boolean {
+    return (this.isLeader && this.mayApply) || this.requests.mayAnswer
+  }
+
   /** Hands to Raft what clients asked for since the last turn. */
   submit(): void {
     this.#noteLeader()
@@ -531,12 +544,18 @@ export class Replica<R> {
 
   #send(message: Message): void {
     const { type, context, to } = message
-    if (type === 'append') this.#host.send(this.shard, message, this.#fastFollowers.paceOf(to))
+    if (type === 'append') this.#sendAppend(message)
     else if (type === 'snapshot') this.#host.sendSnapshot(this.shard, message)
     else if (type === 'timeout-now') this.#host.send(this.shard, this.takeover.explain(message))
     else if (type === 'heartbeat' && context === null && this.raft.hasAll(to))
       this.#host.sendHeartbeat(this.shard, message)
     else this.#host.send(this.shard, message)
+  }
+
+  #sendAppend(append: Message): void {
+    const pace = this.#fastFollowers.paceOf(append.to)
+    const isBatched = pace === 'fast' && this.shard !== META_SHARD
+    this.#host.send(this.shard, isBatched ? this.#commitBatches.withhold(append) : append, pace)
   }
 
   /** What `messages` rest on is durable: they go to this node's own Raft, or into the next envelope. */

@@ -20,8 +20,8 @@ test('a key that expires is removed on every replica, though nobody asks for it'
   const client = scenario.client()
   scenario.add(client)
   assert.equal(scenario.ask(client, ['PEXPIRE', KEY, '500']).reply, 1)
-  // A spare follower gets entries later.
-  scenario.pass(20)
+  // Followers get entries and their commits in batches.
+  scenario.pass(50)
   assert.deepEqual(sizes(scenario), [1, 1, 1])
   scenario.until(
     'the key is gone everywhere',

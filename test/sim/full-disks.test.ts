@@ -236,10 +236,17 @@ test('a full node that has lost its slot map holds up no shard', () => {
   cluster.machine(FOLLOWER).damaged = true
   cluster.invariants.damaged(FOLLOWER)
   cluster.start(FOLLOWER)
+  // Or the map might arrive just when the node has freed some space.
+  cluster.network.filters.push((_from, to, envelope) =>
+    to === FOLLOWER
+      ? { ...envelope, chunks: envelope.chunks.filter(({ shard }) => shard !== 0) }
+      : envelope,
+  )
   story.crowd(FOLLOWER, 0)
   story.crowd(FOLLOWER, 0)
   assert.equal(story.node(FOLLOWER).map().epoch, 0)
   assert.equal(story.attempt('RPUSH', LIST, 'v'), '1')
+  cluster.network.filters.pop()
   story.mendAndEnd()
 })
 

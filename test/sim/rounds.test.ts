@@ -51,6 +51,43 @@ for (const settings of ['', 'LEASE 30000 CONSUMERTTL 60000'])
     assert.ok(envelopes < 500, `${envelopes} envelopes`)
   })
 
+/** The commit indexes that followers get with entries, while `count` values are appended 4 ms apart. */
+function commitsTold(name: string, count: number, value: string) {
+  const { story, leader, admin } = begin(name)
+  const shard = story.ownerOf(KEY)
+  const told = new Set()
+  story.cluster.network.filters.push((_from, _to, envelope) => {
+    for (const each of envelope.messages)
+      if (each.shard === shard && each.message.entries.length > 0) told.add(each.message.commit)
+    return envelope
+  })
+  for (let i = 0; i < count; i += 1) {
+    story.pass(4)
+    admin.ask(`XADD ${KEY} * f ${value}`)
+  }
+  story.pass(35)
+  const { applied } = story.replica(leader, shard)
+  for (const node of [1, 2, 3]) assert.equal(story.replica(node, shard).applied, applied)
+  return told.size
+}
+
+test('followers apply small entries in batches and large ones singly, and soon have applied all', () => {
+  const small = commitsTold('small commits', 100, 'v')
+  assert.ok(small > 15 && small < 60, `${small} commit indexes`)
+  assert.ok(commitsTold('large commits', 20, 'v'.repeat(5_000)) >= 20)
+})
+
+test('a consumer waits with the command that it has sent, also if the last was as long', () => {
+  const { connect, admin } = begin('other command')
+  const consumer = connect()
+  for (const list of ['a', 'a', 'b', 'a']) {
+    consumer.send(`BLPOP {${KEY}}${list} 0`)
+    admin.ask('PING')
+    admin.ask(`RPUSH {${KEY}}${list} v`)
+    assert.deepEqual(consumer.hear(), [`{${KEY}}${list}`, 'v'])
+  }
+})
+
 /** Three consumers that wait, and take their messages in turn. */
 function beginThree(name: string, settings = '') {
   const all = begin(name, settings)

@@ -330,8 +330,11 @@ test('marked-at-a-stop: a leader that stops does not mark what it has failed to 
   const followers = scenario.followers().map(id => replicaOn(scenario, id))
   const index = replicaOn(scenario, first).raft.lastIndex + 1
   begin(scenario, 'BRPOP jobs 0', 0)
+  // Or the leader might answer the pop before the spare follower has it.
+  cluster.network.filters.push((_from, to, envelope) => (to === first ? null : envelope))
   scenario.until('both have the pop', () => followers.every(({ raft }) => raft.lastIndex >= index))
   const restart = kill(scenario, first)
+  cluster.network.filters.pop()
   const puttingBack = () => followers.find(({ requests }) => requests.pops?.redelivered === 1)
   scenario.until('one puts it back', () => puttingBack() !== undefined)
   const second = puttingBack()?.leader ?? 0

@@ -12,7 +12,7 @@ import type { Pace } from '../fast-followers.ts'
 /** While entries are rare, and for a follower that serves reads. */
 const DELAY_MS: Ms = 2
 /** The delay while entries come at shorter intervals than this. */
-const BUSY_DELAY_MS: Ms = 25
+export const BUSY_DELAY_MS: Ms = 25
 /** An entry that is not committed after so long leaves, because a fast follower may have stalled. */
 const OVERDUE_MS: Ms = 10
 /** A larger append is not delayed, since that would save little more. */

@@ -26,6 +26,8 @@ export interface Host {
   lastHeard(peer: NodeId): Ms | null
   /** There is work: run a turn soon. */
   schedule(): void
+  /** The replica has become ready: runs a turn soon, with the stages that it needs. */
+  wake(): void
   /** Queues a write for this turn's batch, or the next one's if the disk is busy. */
   persist(work: PersistWork): void
   /** Puts a message into this turn's envelope. @param pace of the follower, for an append */

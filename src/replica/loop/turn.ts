@@ -6,6 +6,9 @@
 //
 //   inbox -> tick -> submit -> gather -> send -> persist -> apply -> afterTurn
 //
+// A turn that only passes entries on ends after `persist`, because a commit would wait for the later stages. For the
+// same reason a follower acknowledges new entries before it applies the older ones.
+//
 // Only this file decides which of these stages overlap. At most one write is in flight. Appends to followers leave
 // beside the leader's own write; acknowledgements and votes leave after it.
 
@@ -38,6 +41,8 @@ type Driven = Member &
     | 'receive'
     | 'tryIdleHeartbeat'
     | 'isReady'
+    | 'mayApply'
+    | 'mayAnswer'
     | 'isSteady'
     | 'silence'
     | 'peerDown'
@@ -56,7 +61,7 @@ export type TurnPorts = StatusPorts & {
   readonly logger: Logger
   readonly metrics: Metrics
   readonly network: (listener: NetworkListener) => Network
-  /** Runs at the end of each turn, and when the turn is stopped (node/after-turn.ts). */
+  /** Runs at the end of each whole turn, and when the turn is stopped (node/after-turn.ts). */
   readonly afterTurn: () => void
   /** Ends the process: the disk cannot be trusted any more. */
   readonly exit: (code: number, reason: string) => void
@@ -87,7 +92,7 @@ export class Turn implements Host, NetworkListener {
   readonly #status: StatusExchange
   readonly #heartbeats: Heartbeats
   /** What peers sent since the last turn, in order. With `heardAt` it has waited, and its status is taken. */
-  readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
+  #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
   /** Takes and streams snapshots. Null until `useSnapshots`. */
   #snapshots: SnapshotTraffic | null = null
   /** Take the data of peers that is not for Raft. Empty until `useChannels`. */
@@ -96,15 +101,19 @@ export class Turn implements Host, NetworkListener {
   readonly #sendPubSub: (to: NodeId, bytes: Buffer) => void
   /** The next turn is waiting to run. */
   #isScheduled = false
-  /** There is work for all stages of the next turn. Otherwise it ends after the ticks if no replica has work. */
+  /** There is work for all stages of the next turn. Otherwise it has only those that the replicas need. */
   #isDue = false
+  /** This turn has done more than pass entries on. */
+  #hasNews = false
+  /** A follower has entries to apply after its write. They wait for no second one. */
+  #hasPutOff = false
   #isRunning = false
   /** The next turn is for all replicas: each looks now and then whether it has something to propose. */
   #isSweep = false
   /** The replicas that the current turn is for. */
-  readonly #active: Driven[] = []
+  #active: Driven[] = []
   readonly #share = new ApplyShare(() => this.clock.monotonic())
-  /** `schedule` was called within the turn that runs: another one follows. */
+  /** A turn was asked for within the one that runs: another one follows. */
   #again = false
   #isStopped = false
   /** Ticks that the replicas have not had yet. */
@@ -239,7 +248,7 @@ export class Turn implements Host, NetworkListener {
     this.#inbox.push({ from, envelope, heardAt: null })
     // Every peer repeats its status. The next sweep is soon enough to act on that.
     const parts = this.#status.isNews(from, envelope) ? RAFT_PARTS : RAFT_PARTS | PART.status
-    if (hasOnly(envelope, parts)) this.#runSoon()
+    if (hasOnly(envelope, parts)) this.wake()
     else this.schedule()
   }
 
@@ -274,10 +283,10 @@ export class Turn implements Host, NetworkListener {
 
   schedule(): void {
     this.#isDue = true
-    this.#runSoon()
+    this.wake()
   }
 
-  #runSoon(): void {
+  wake(): void {
     if (this.#isRunning) this.#again = true
     if (this.#isScheduled || this.#isRunning || this.#isStopped) return
     this.#isScheduled = true
@@ -304,6 +313,7 @@ export class Turn implements Host, NetworkListener {
   }
 
   sendSnapshot(shard: ShardId, message: Message): void {
+    this.#hasNews = true
     this.#snapshots?.send(shard, message)
   }
 
@@ -324,6 +334,7 @@ export class Turn implements Host, NetworkListener {
   leaderChanged(shard: ShardId, leader: NodeId, term: Term): void {
     this.#ports.leaders.set(shard, leader, term)
     this.#status.announceSoon()
+    this.#hasNews = true
   }
 
   // ── the turn ────────────────────────────────────────────────────────────────
@@ -338,21 +349,25 @@ export class Turn implements Host, NetworkListener {
     this.#choose()
     if (this.#isDue || this.#active.length > 0) this.#runStages()
     this.#isRunning = false
-    if (this.#again) this.schedule()
+    if (this.#again) this.wake()
   }
 
   #runStages(): void {
+    this.#hasNews = this.#isDue
     this.#isDue = false
     this.#turns.add()
     // What is due now leaves in the same envelope as the heartbeats.
     this.#status.announce()
     for (const replica of this.#active) replica.submit()
+    const wasWriting = this.diskBusy
+    let worked = this.#passOn()
+    if (this.#mayEndEarly(!wasWriting && this.diskBusy)) return
+    this.#hasPutOff = false
     this.#share.begin()
-    let rounds = 0
-    let worked = true
-    while (worked && rounds < ROUNDS_MAX) {
-      worked = this.#round()
-      rounds += 1
+    worked = this.#share.run(this.#active) || worked
+    for (let rounds = 1; worked && rounds < ROUNDS_MAX; rounds += 1) {
+      worked = this.#passOn()
+      worked = this.#share.run(this.#active) || worked
     }
     this.#snapshots?.slice()
     this.#status.announce()
@@ -363,9 +378,22 @@ export class Turn implements Host, NetworkListener {
     if (worked || this.#share.isOver) this.schedule()
   }
 
+  /** @param writes this turn has begun a write, whose end runs another one if entries are left to apply */
+  #mayEndEarly(writes: boolean): boolean {
+    if (this.#hasNews || this.#isDue) return false
+    let putsOff = false
+    for (const replica of this.#active) {
+      if (replica.mayAnswer) return false
+      putsOff ||= replica.mayApply
+    }
+    if (putsOff && (!writes || this.#hasPutOff)) return false
+    this.#hasPutOff ||= putsOff
+    return true
+  }
+
   /** Chooses the replicas that the stages of this turn are for. Most have nothing to do between two ticks. */
   #choose(): void {
-    this.#active.length = 0
+    this.#active = []
     // Only leaders propose anything by themselves, so an idle node leaves the others out.
     const isForAll = this.#isSweep && !this.#plan.isAsleep
     for (const replica of this.#replicas.values())
@@ -397,7 +425,7 @@ export class Turn implements Host, NetworkListener {
       for (const chunk of chunks) this.#snapshots?.receiveChunk(from, chunk)
       for (const ack of acks) this.#snapshots?.receiveAck(from, ack)
     }
-    this.#inbox.length = 0
+    if (this.#inbox.length > 0) this.#inbox = []
     if (isAsleep) this.#catchUp(now)
   }
 
@@ -431,26 +459,23 @@ export class Turn implements Host, NetworkListener {
     }
   }
 
-  /** @returns whether another round may find work */
-  #round(): boolean {
+  /** Gathers, sends and persists. @returns whether another round may find work */
+  #passOn(): boolean {
     let worked = false
     for (const replica of this.#active) worked = replica.gather() || worked
     this.outbox.flush()
-    const hasReleased = this.#commit.write()
-    if (hasReleased) {
-      worked = true
-      this.outbox.flush()
-    }
-    worked = this.#share.run(this.#active) || worked
+    if (!this.#commit.write()) return worked
+    this.outbox.flush()
     // A replica that this turn is not for may have got its own pre-vote.
-    if (hasReleased && this.#isAnyReady()) this.#again = true
-    return worked
+    if (this.#isAnyReady()) this.wake()
+    return true
   }
 
   /** A write of the log has ended. What waited for it leaves at once. A turn runs only if there is more to do. */
   #onWritten(): void {
     this.outbox.flush()
-    if (this.#commit.isWaiting || this.#isAnyReady()) this.schedule()
+    if (this.#commit.isWaiting) this.schedule()
+    else if (this.#isAnyReady()) this.wake()
   }
 
   #onTick(): void {
@@ -468,7 +493,7 @@ export class Turn implements Host, NetworkListener {
     )
     const delay = this.#plan.next(this.ticks + due, this.#isAtRest(), () => this.#silence() + due)
     this.#timer = this.clock.after(delay, () => this.#onTick())
-    this.#runSoon()
+    this.wake()
   }
 
   /** Whether nothing needs the next tick at its time. */

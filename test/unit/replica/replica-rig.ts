@@ -73,6 +73,8 @@ export class ReplicaRig implements Host {
 
   schedule(): void {}
 
+  wake(): void {}
+
   lastHeard(): number {
     return this.clock.monotonic()
   }

@@ -191,6 +191,47 @@ test('an acknowledgement leaves when the disk is done, and one without news runs
   assert.equal(turns, 0)
 })
 
+test('a turn that only passes an entry on ends after its write has begun', () => {
+  const rig = new TurnRig()
+  const replica = rig.add(1)
+  replica.seekLeader(0)
+  rig.pass(501)
+  rig.disk.faults.latency = () => 1
+  const heard: number[] = []
+  rig.afterTurn = () => heard.push(rig.client.heard.length)
+  rig.write(replica, 'INCR', 'n')
+  rig.pass(0.5)
+  assert.equal(rig.storage.busy, true)
+  rig.pass(5)
+  assert.deepEqual(heard, [1])
+})
+
+test('a follower acknowledges before it applies, and no entry waits for a second write', () => {
+  const rig = new TurnRig()
+  const replica = rig.add(1, [1, 2, 3])
+  const append = (index: number): void => {
+    const entries = [{ term: 1, index, kind: 'normal' as const, data: Buffer.alloc(0) }]
+    const before = { index: index - 1, logTerm: Math.min(index - 1, 1), commit: index - 1 }
+    const messages = [{ shard: 1, message: message('append', 2, { term: 1, entries, ...before }) }]
+    rig.turn.receive(2, { ...EMPTY, messages })
+  }
+  append(1)
+  rig.pass(2 * TICK_MS + 1)
+  rig.disk.faults.latency = () => 0.2
+  const applied: number[] = []
+  // The next entry comes as soon as the disk is free, so it is never idle at the end of a turn.
+  rig.send = (_to, { messages }) => {
+    for (const { message: answer } of messages) {
+      applied.push(replica.applied)
+      if (answer.index < 5) append(answer.index + 1)
+    }
+    return true
+  }
+  append(2)
+  rig.pass(18)
+  assert.deepEqual(applied, [0, 2, 2, 4])
+})
+
 test('a pre-vote that is won while the disk writes a vote makes a candidate when the write ends', () => {
   const rig = new TurnRig()
   const replica = rig.add(1, [1, 2])
