@@ -221,7 +221,8 @@ export class Calls implements ConsumeCallHost {
       if (!isNews) this.#clusterMap.refresh()
       return
     }
-    const { retryDelay, text = 'ERR the stream ended' } = reason?.value ?? {}
+    const { code, retryDelay, text = 'ERR the stream ended' } = reason?.value ?? {}
+    if (code === 'CLUSTERDOWN') this.#clusterMap.refresh()
     if (retryDelay === undefined) this.#host.fail(new ReplyError(text))
     else this.#lost(stream, msOf(retryDelay))
   }

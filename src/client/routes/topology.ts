@@ -1,5 +1,5 @@
 // Keeps the slot cache up to date. One node at a time pushes the map. If the map seems to be wrong, another node is
-// asked once.
+// asked once. If that one knows more, it pushes the map from then on, because the first may be cut off.
 //
 // While a node pushes the map, a missing leader is normally not asked for: the node reports it as soon as there is one.
 // The delay before each further attempt or question is random and grows, so that two thousand clients of a failed node
@@ -55,8 +55,8 @@ export class TopologyWatch {
   #hasAskFailed = false
   #askNotBefore = 0
   #askedAt = 0
-  /** The node that pushes the map has sent it. */
-  #isPushed = false
+  /** The last map of the node that pushes it. */
+  #pushed: Topology | null = null
   #askTimer: NodeJS.Timeout | null = null
   #isClosed = false
   /** Why the last attempt to watch failed. */
@@ -85,6 +85,10 @@ export class TopologyWatch {
   /** The node that pushes the map; empty if there is none. */
   get address(): string {
     return this.#watched?.address ?? ''
+  }
+
+  get #isPushed(): boolean {
+    return this.#pushed !== null
   }
 
   /** A leader is missing, or seems to be wrong: asks one node, if possible not the one that pushes the map. */
@@ -118,9 +122,7 @@ export class TopologyWatch {
   /** Ends the watch until the next `start`. */
   close(): void {
     this.#isClosed = true
-    this.#isPushed = false
-    this.#watched?.end()
-    this.#watched = null
+    this.#unwatch()
     if (this.#watchTimer !== null) clearTimeout(this.#watchTimer)
     if (this.#askTimer !== null) clearTimeout(this.#askTimer)
     this.#askTimer = null
@@ -160,7 +162,7 @@ export class TopologyWatch {
       clearTimeout(first)
       this.#failures = 0
       this.refusal = null
-      this.#isPushed = true
+      this.#pushed = topology
       // If the map is still wrong after that, it is asked for again.
       if (this.#askTimer !== null) clearTimeout(this.#askTimer)
       this.#askTimer = null
@@ -170,11 +172,15 @@ export class TopologyWatch {
     stream.on('end', () => lost(new Error(`${address} ended the watch`)))
   }
 
-  #lost(error: Error): void {
-    const gone = this.#watched?.address ?? ''
+  #unwatch(): void {
     this.#watched?.end()
     this.#watched = null
-    this.#isPushed = false
+    this.#pushed = null
+  }
+
+  #lost(error: Error): void {
+    const gone = this.#watched?.address ?? ''
+    this.#unwatch()
     this.lastError = error
     this.refusal = refusalOf(error) ?? this.refusal
     if (this.#isClosed) return
@@ -191,7 +197,8 @@ export class TopologyWatch {
     this.#isAsking = true
     // The node that pushes the map may be the only one that can be reached from here.
     const asksWatched = this.#hasAskFailed && this.#isPushed
-    const client = this.#dial(asksWatched ? this.address : this.#pick(this.address))
+    const address = asksWatched ? this.address : this.#pick(this.address)
+    const client = this.#dial(address)
     const { path, responseDeserialize } = ClusterServiceService.getTopology
     const deadline = Date.now() + this.#options.silenceMs
     const empty = (): Buffer => Buffer.alloc(0)
@@ -216,10 +223,18 @@ export class TopologyWatch {
         const jitter = fullJitter(this.#asks, ASK_BASE_MS, ASK_CAP_MS, this.#options.chance)
         this.#askNotBefore = performance.now() + base + jitter
         if (this.#isClosed) return
-        if (response?.topology !== undefined) this.#take(response.topology)
+        if (response?.topology !== undefined) this.#takeAnswer(address, response.topology)
         else this.#changed()
       },
     )
+  }
+
+  #takeAnswer(address: string, topology: Topology): void {
+    if (this.#pushed !== null && knowsMore(topology, this.#pushed)) {
+      this.#unwatch()
+      this.#watch(address)
+    }
+    this.#take(topology)
   }
 
   #take(topology: Topology): void {
@@ -243,4 +258,11 @@ export class TopologyWatch {
     const from = others.length > 0 ? others : pool
     return from[Math.floor(chance() * from.length)] ?? (seeds[0] as string)
   }
+}
+
+function knowsMore(one: Topology, other: Topology): boolean {
+  if (one.configEpoch !== other.configEpoch) return one.configEpoch > other.configEpoch
+  const leaders = ({ shards }: Topology): number =>
+    shards.filter(({ leaderNodeId }) => leaderNodeId !== '').length
+  return leaders(one) > leaders(other)
 }

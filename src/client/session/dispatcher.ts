@@ -309,6 +309,8 @@ export class Dispatcher implements NodeHost {
       else this.#fail(call, new InDoubtError(text))
     } else if (retryDelay !== undefined) {
       call.lastError = new ReplyError(text, true)
+      // The node may be cut off, and then cannot name its successor.
+      if (code === 'CLUSTERDOWN') this.topology.refresh()
       this.#again(call, Number(retryDelay.seconds) * 1_000 + retryDelay.nanos / 1e6)
     } else {
       const error = text.startsWith(STALE_EPOCH) ? new FencedError(text) : new ReplyError(text)

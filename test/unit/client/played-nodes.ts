@@ -57,6 +57,8 @@ export class PlayedNode {
   readonly #unsaid: (() => void)[] = []
   /** The node that commands are sent to instead. */
   redirectTo = ''
+  /** Commands get `CLUSTERDOWN`. */
+  isCutOff = false
   /** The error with which every call ends that begins from now on. */
   refusal = ''
   refused = 0
@@ -183,6 +185,12 @@ export class PlayedNode {
   }
 
   #answer(call: CommandStream, calls: SessionRequest['calls']): void {
+    if (this.isCutOff) {
+      const value = { code: 'CLUSTERDOWN', text: 'CLUSTERDOWN', retryDelay: { nanos: 1e7 } }
+      const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'error' as const, value } }))
+      call.write(SessionResponse.fromPartial({ results, configEpoch: 1n }))
+      return
+    }
     const kind = { $case: 'simple' as const, value: this.name }
     const moved = this.redirectTo === '' ? null : this.#place(this.redirectTo)
     const outcome: CallResult['outcome'] =

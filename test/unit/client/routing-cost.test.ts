@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
 const SILENCE_MS = 300
@@ -80,12 +81,40 @@ test('a client that is pushed the map does not ask for it while there is no lead
     // Nor afterwards.
     await new Promise(resolve => setTimeout(resolve, 1_100))
     assert.equal(client.stats.questions, 0)
+    assert.equal(client.stats.watches, 1)
     // A push that never comes is not waited for.
     await lead(cluster, '')
     cluster.leader = 'n1'
     assert.equal(await client.command('SET', 'k', 'v'), 'n1')
     assert.equal(client.stats.questions, 1)
+  })
+})
+
+test('a client leaves the node that pushes its map for one that knows more leaders', async () => {
+  await PlayedCluster.run(2, async cluster => {
+    const client = await cluster.client({ deadlineMs: 5_000 })
+    const watches = () => cluster.nodes.map(node => node.watches)
+    await until(() => watches().includes(1), 'a node pushes the map')
+    await lead(cluster, '')
+    const call = client.command('SET', 'k', 'v')
+    await until(() => cluster.nodes.some(node => node.questions > 0), 'the other node is asked')
+    await new Promise(resolve => setTimeout(resolve, 100))
     assert.equal(client.stats.watches, 1)
+    cluster.leader = 'n2'
+    assert.equal(await call, 'n2')
+    assert.equal(client.stats.watches, 2)
+    await until(() => watches().join() === '1,1', 'the other node pushes the map')
+  })
+})
+
+test('a leader that is cut off does not keep a client whose map still names it', async () => {
+  await PlayedCluster.run(2, async cluster => {
+    const client = await cluster.client({ deadlineMs: 5_000 })
+    await until(() => cluster.nodes.some(node => node.watches > 0), 'a node pushes the map')
+    assert.equal(await client.command('SET', 'k', 'v'), 'n1')
+    cluster.node(1).isCutOff = true
+    cluster.leader = 'n2'
+    assert.equal(await client.command('SET', 'k', 'v'), 'n2')
   })
 })
 
