@@ -175,3 +175,17 @@ test('a loop that ends with an error of one stream stops its consumer', async ()
     assert.deepEqual(getEventListeners(signal, 'abort'), [])
   })
 })
+
+test('a leader that is cut off does not keep a consumer whose map still names it', async () => {
+  await PlayedCluster.run(2, async cluster => {
+    const node = cluster.node(1)
+    const client = await cluster.client()
+    await until(() => cluster.nodes.some(each => each.watches > 0), 'a node pushes the map')
+    client.consume({ ...plain, streams: ['s'] })
+    await until(() => node.consumed.length === 1, 'it began')
+    cluster.leader = 'n2'
+    const value = { code: 'CLUSTERDOWN', text: 'CLUSTERDOWN', retryDelay: { seconds: 2n } }
+    say(node, { ended: [{ key: Buffer.from('s'), reason: { $case: 'error', value } }] })
+    await until(() => cluster.node(2).consumed.length > 0, 'it reads at the new leader')
+  })
+})
