@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
+import { expectExit } from '../test/support/node-exits.ts'
 import { freePortBase } from '../test/support/ports.ts'
 import { PROGRAM } from '../test/support/program.ts'
 import { pause, Service } from './processes.ts'
@@ -138,6 +139,8 @@ export class Cluster {
   }
 
   async kill(): Promise<void> {
+    // `slotcast dev` fails when no node is left.
+    expectExit(this.#service.child, 1)
     for (const pid of this.pids()) process.kill(pid, 'SIGKILL')
     await this.#service.ended
   }

@@ -185,7 +185,7 @@ async function weighRecords(context: Context, queue: Queue, { resp }: Leader): P
 }
 
 async function weighWorker(context: Context, { grpc }: Leader): Promise<void> {
-  const count = context.plan.rounds < 5 ? MILLION / 20 : MILLION
+  const count = context.isQuick ? MILLION / 20 : MILLION
   const args = ['--expose-gc', join(import.meta.dirname, 'worker-memory.ts'), `127.0.0.1:${grpc}`]
   const { stdout } = await promisify(execFile)(process.execPath, [...args, String(count)])
   const samples: NodeJS.MemoryUsage[] = JSON.parse(stdout)
