@@ -69,7 +69,7 @@ export function parseId(argv: Argv, i: number, missing: Half = 0): StreamId | nu
   return readId(argv.buffer, argv.from(i), argv.to(i), missing)
 }
 
-/** Words `from` to `to`, `to` excluded, as full IDs. Fills and returns `ids`; null: one is malformed. */
+/** Words `from` to `to`, `to` excluded, as full IDs. Null: one is malformed. */
 export function parseIds(argv: Argv, from: number, to: number = argv.count): StreamId[] | null {
   const ids: StreamId[] = []
   for (let i = from; i < to; i += 1) {

@@ -87,6 +87,7 @@ test('a client that is pushed the map does not ask for it while there is no lead
     cluster.leader = 'n1'
     assert.equal(await client.command('SET', 'k', 'v'), 'n1')
     assert.equal(client.stats.questions, 1)
+    assert.equal(client.stats.watches, 2)
   })
 })
 
