@@ -2,9 +2,9 @@
 // cluster grows from three nodes to five. No job is lost or added twice, and each key keeps its order.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { closeSync, globSync, openSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { entryIn, partitionKeysOf } from '../../../src/base/partitions.ts'
@@ -23,6 +23,7 @@ const PARTITIONS = partitionKeysOf(QUEUE, 16)
 const SIZE = IS_FULL
   ? { jobs: 100_000, keys: 1_000, workers: 40, kills: [3, 3], leaseMs: 10_000, pace: 1 / 400 }
   : { jobs: 2_000, keys: 100, workers: 5, kills: [1, 0], leaseMs: 3_000, pace: 1 / 60 }
+const STARTS_AT_ONCE = 5
 const BATCH_EVERY_MS = 200
 const WAIT_MS_MAX = IS_FULL ? 600_000 : 60_000
 
@@ -46,13 +47,25 @@ class Workers {
     return lines.slice(0, -1).map(line => JSON.parse(line))
   }
 
-  start(): void {
+  /** Dozens of workers would take the CPU from the nodes. They give way once connected, or a JVM starves as it loads. */
+  async start(count: number): Promise<void> {
+    const pids = Array.from({ length: count }, () => this.#spawn())
+    const areConnected = (): boolean => {
+      this.checkRunning()
+      return readFileSync(this.#path, 'latin1').split('"ready"').length > this.languageOfPid.size
+    }
+    await until(areConnected, 'the workers have connected', WAIT_MS_MAX, 500)
+    // On Linux each thread has its own priority.
+    const threads = globSync(pids.map(pid => `/proc/${pid}/task/*`)).map(path => basename(path))
+    spawnSync('renice', ['10', '-p', ...pids.map(String), ...threads])
+  }
+
+  #spawn(): number {
     const [language, words] = this.#commands[this.languageOfPid.size % this.#commands.length]
     const output = openSync(this.#path, 'a')
     // Unbuffered, Python writes a line and its end apart.
     const env = { ...process.env, PYTHONUNBUFFERED: '' }
-    // Dozens of processes would take the CPU from the nodes.
-    const child = spawn('nice', words, { env, stdio: ['pipe', output, 'pipe'] })
+    const child = spawn(words[0], words.slice(1), { env, stdio: ['pipe', output, 'pipe'] })
     closeSync(output)
     child.stderr.on('data', text =>
       this.#errors.set(child, `${this.#errors.get(child) ?? ''}${text}`.slice(-2_000)),
@@ -61,15 +74,14 @@ class Workers {
     child.stdin.write(`${JSON.stringify({ do: 'work', queue: QUEUE, concurrency: 5 })}\n`)
     this.#running.push(child)
     this.languageOfPid.set(child.pid, language)
+    return child.pid
   }
 
   /** Kills the oldest ones, and starts others. */
-  replace(count: number): void {
+  async replace(count: number): Promise<void> {
     this.checkRunning()
-    for (const child of this.#running.splice(0, count)) {
-      child.kill('SIGKILL')
-      this.start()
-    }
+    for (const child of this.#running.splice(0, count)) child.kill('SIGKILL')
+    await this.start(count)
   }
 
   checkRunning(): void {
@@ -134,8 +146,7 @@ async function disturb(
     for (let i = 0; i < count; i += 1) {
       const node = cluster.node(await cluster.leaderOf(PARTITIONS[i * 5]))
       await node.kill()
-      workers.replace(share)
-      await goOn(`n${node.number} is killed`)
+      await Promise.all([workers.replace(share), goOn(`n${node.number} is killed`)])
       node.start()
       await cluster.awaitReady()
       // Elected after the next kill, it would answer only once it has replayed its log.
@@ -146,8 +157,7 @@ async function disturb(
   await goOn('the start')
   await killPrimaries(SIZE.kills[0])
   await grow(cluster, 2)
-  workers.replace(share)
-  await ctl(cluster, 'rebalance --apply --timeout 5m')
+  await Promise.all([workers.replace(share), ctl(cluster, 'rebalance --apply --timeout 5m')])
   const isSpread = async (): Promise<boolean> =>
     new Set(await Promise.all(PARTITIONS.map(key => cluster.leaderOf(key)))).size === 5
   await until(isSpread, 'each node leads partitions', WAIT_MS_MAX, 200)
@@ -216,9 +226,8 @@ test(`${SIZE.jobs} jobs keep their order through kills and growth`, {
     }
     try {
       await queue.configure({ leaseMs: SIZE.leaseMs, maxDeliveries: 0, keepFinished: Infinity })
-      for (let i = 0; i < SIZE.workers; i += 1) workers.start()
       await Promise.all(commands.map(async each => producers.push(await JobProgram.start(...each))))
-      await until(() => workers.events.length >= SIZE.workers, 'the workers', WAIT_MS_MAX, 100)
+      for (let i = 0; i < SIZE.workers; i += STARTS_AT_ONCE) await workers.start(STARTS_AT_ONCE)
       let isDisturbed = true
       const [added] = await Promise.all([
         produce(producers, () => isDisturbed),
