@@ -13,7 +13,7 @@ const HEAP_SHARE = 0.8
 const DATA_SHARE = 0.75
 const MiB = 1024 * 1024
 const HEAP_MIB_MIN = 256
-/** Memory for code, stacks and the C library. A node without data has a resident memory of 90 MiB. */
+/** Memory for code, stacks and the C library. It covers the resident memory of an empty node. */
 const FIXED_BYTES = 128 * MiB
 /** A smaller node would have too little by that rule. It gets this share, within bounds (decision 50). */
 const SMALL_NODE_BYTES = 384 * MiB

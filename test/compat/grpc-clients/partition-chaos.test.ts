@@ -47,7 +47,7 @@ class Workers {
     return lines.slice(0, -1).map(line => JSON.parse(line))
   }
 
-  /** Dozens of workers would take the CPU from the nodes. They give way once connected, or a JVM starves as it loads. */
+  /** Workers get a low priority to spare the nodes, but only once connected: a starting JVM would starve. */
   async start(count: number): Promise<void> {
     const pids = Array.from({ length: count }, () => this.#spawn())
     const areConnected = (): boolean => {
