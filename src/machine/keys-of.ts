@@ -58,6 +58,14 @@ export class KeyRange {
     this.step = find.step
     return this.last >= first && this.last < argv.count
   }
+
+  /** The list is allocated once, because growing it is slow for many keys. */
+  positions(): number[] {
+    const { first, last, step } = this
+    const words = new Array<number>(Math.floor((last - first) / step) + 1)
+    for (let i = 0; i < words.length; i += 1) words[i] = first + i * step
+    return words
+  }
 }
 
 const range = new KeyRange()
@@ -68,12 +76,12 @@ const range = new KeyRange()
  * @returns an empty list if the words do not tell where the keys are
  */
 export function keysOf(spec: CommandInfo, argv: Argv): readonly number[] {
-  const words: number[] = []
+  let words: number[] = []
   for (const keys of spec.keys) {
     // PFMERGE needs no sources.
     if (words.length > 0 && 'index' in keys.begin && keys.begin.index === argv.count) break
     if (!range.find(keys, argv)) return NONE
-    for (let i = range.first; i <= range.last; i += range.step) words.push(i)
+    words = words.length === 0 ? range.positions() : words.concat(range.positions())
   }
   for (const word of spec.moreKeys?.(argv) ?? NONE) words.push(word)
   return words

@@ -331,9 +331,10 @@ function storedBySort(argv: Argv, size: number): number {
 /** Memory that a command with the trait `copies` adds. */
 export function copiedBytes(state: Keyspace, spec: CommandSpec, argv: Argv): number {
   if (spec.combinesStrings) {
-    const sources = keysOf(spec, argv).slice(1)
-    const values = sources.map(word => state.inspect(argv.key(word)))
-    return values.reduce((most, value) => Math.max(most, value?.memoryBytes(SAMPLES) ?? 0), 0)
+    let most = 0
+    for (const word of keysOf(spec, argv).slice(1))
+      most = Math.max(most, state.inspect(argv.key(word))?.memoryBytes(SAMPLES) ?? 0)
+    return most
   }
   if (!spec.combinesSets) return bytesOf(state.peek(argv.latin1(1)))
   return combinationBy(spec, argv, amountsOf(state, spec, argv))?.bytes ?? 0

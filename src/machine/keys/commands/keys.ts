@@ -24,8 +24,8 @@ import type { Keyspace } from '../keyspace.ts'
 import { deleteKey } from './deletion.ts'
 
 function keyWords(argv: Argv): string[] {
-  const keys: string[] = []
-  for (let i = 1; i < argv.count; i += 1) keys.push(argv.latin1(i))
+  const keys = new Array<string>(argv.count - 1)
+  for (let i = 1; i < argv.count; i += 1) keys[i - 1] = argv.latin1(i)
   return keys
 }
 
@@ -58,7 +58,11 @@ export const keyCommands: readonly CommandSpec[] = [
   command('del', { parse: keyWords, apply: deleteKeys }),
   command('exists', {
     parse: keyWords,
-    query: (state, keys) => integer(keys.filter(key => state.noteRead(key)).length),
+    query(state, keys) {
+      let found = 0
+      for (const key of keys) if (state.noteRead(key)) found += 1
+      return integer(found)
+    },
   }),
   command('flushall', { parse: parseFlush, apply: state => flush(state.databases) }),
   command('flushdb', { parse: parseFlush, apply: state => flush([state]) }),
@@ -103,9 +107,13 @@ export const keyCommands: readonly CommandSpec[] = [
   command('touch', {
     parse: keyWords,
     query(state, keys) {
-      const found = keys.filter(key => state.noteRead(key))
-      for (const key of found) state.leaveIdle(key, 0)
-      return integer(found.length)
+      let found = 0
+      for (const key of keys) {
+        if (!state.noteRead(key)) continue
+        state.leaveIdle(key, 0)
+        found += 1
+      }
+      return integer(found)
     },
   }),
   command('type', {
