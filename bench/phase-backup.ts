@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { PROGRAM } from '../test/support/program.ts'
 import { type Context, startCluster } from './bench-context.ts'
 import type { Cluster } from './cluster.ts'
-import { pause, peakMiBOf, Service } from './processes.ts'
+import { cpuSeconds, pause, peakMiBOf, Service } from './processes.ts'
 import { least, makeRow, most, type RowFacts } from './report.ts'
 import { quantileOf, ratios } from './statistics.ts'
 import { HEX_BYTES, StreamWriter } from './stream-writer.ts'
@@ -55,7 +55,7 @@ export async function backupPhase(context: Context): Promise<void> {
   report(
     await onCluster('writes', async site => [
       ...(await costOfAgent(site, sizes, context)),
-      await largestAge(site, sizes),
+      ...(await underSteadyWrites(site, sizes)),
     ]),
   )
   const lengths = await onCluster('source', site => fillAndBackUp(site, sizes))
@@ -72,14 +72,18 @@ async function succeeded(tool: Service): Promise<void> {
 }
 
 /** Runs `work` from just after a round of an agent that has nothing to catch up on. */
-async function withAgent<T>(site: Site, sizes: Sizes, work: () => Promise<T>): Promise<T> {
+async function withAgent<T>(
+  site: Site,
+  sizes: Sizes,
+  work: (agent: Service) => Promise<T>,
+): Promise<T> {
   // This also drops the pins, which would otherwise burden the rounds without an agent.
   const catchUp = () => succeeded(startTool(site, 'backup now', '--sparse'))
   await catchUp()
   const flags = ['--every', `${sizes.intervalMs}ms`, '--verify-every', '0']
   const agent = startTool(site, 'backup run', ...flags)
   await agent.until(() => agent.output.includes('can restore'), START_SECONDS)
-  const result = await work()
+  const result = await work(agent)
   await agent.stop()
   // An agent that does not do its work costs little.
   if (/failed|gap|could not/.test(agent.output)) throw new Error(`the agent says:\n${agent.output}`)
@@ -137,8 +141,9 @@ async function costOfAgent(site: Site, sizes: Sizes, { plan }: Context): Promise
   ]
 }
 
-function largestAge(site: Site, sizes: Sizes): Promise<Figure> {
-  return withAgent(site, sizes, async () => {
+function underSteadyWrites(site: Site, sizes: Sizes): Promise<Figure[]> {
+  return withAgent(site, sizes, async agent => {
+    const cpuBefore = cpuSeconds(agent.pid)
     const from = performance.now()
     const elapsed = (): number => performance.now() - from
     const ms = 3 * sizes.intervalMs * WITH_ROUND
@@ -157,13 +162,17 @@ function largestAge(site: Site, sizes: Sizes): Promise<Figure> {
         ages.push(...(await site.cluster.metric('slotcast_backup_age_seconds')))
     }
     await Promise.all([writing, sample()])
-    return {
-      what: `largest age at ${WRITES_A_SECOND} writes a second`,
-      unit: 's',
-      ours: [Math.max(...ages)],
-      bound: most(15),
-      note: `${Math.round((written * 1000) / elapsed())} a second were written`,
-    }
+    const percent = (100 * (cpuSeconds(agent.pid) - cpuBefore)) / (elapsed() / 1000)
+    return [
+      {
+        what: `largest age at ${WRITES_A_SECOND} writes a second`,
+        unit: 's',
+        ours: [Math.max(...ages)],
+        bound: most(15),
+        note: `${Math.round((written * 1000) / elapsed())} a second were written`,
+      },
+      { what: 'CPU time of the agent at that rate', unit: '%', ours: [percent] },
+    ]
   })
 }
 
