@@ -15,7 +15,7 @@ export const sickBugs: readonly Planted[] = [
         to: 'this.planted ??= this.broker.makeObserver()',
       },
     ],
-    caughtBy: { ...SEEDS, likely: 13 },
+    caughtBy: { ...SEEDS, likely: 43 },
   },
   {
     name: 'full-voter-is-not-paused',

@@ -113,7 +113,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'if (record.number < 0) this.#early.keep(record)',
       },
     ],
-    caughtBy: { seeds: '1..200', likely: 714 },
+    caughtBy: { seeds: '1..200', likely: 13 },
   },
   {
     name: 'set-is-no-change',

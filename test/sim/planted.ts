@@ -165,7 +165,7 @@ const raft: readonly Planted[] = [
         to: 'if (!entry || entry.index <= this.#committed) continue',
       },
     ],
-    caughtBy: { seeds: '1..80', likely: 756 },
+    caughtBy: { seeds: '1..80', likely: 6 },
   },
   {
     name: 'apply-before-durable',
@@ -237,7 +237,7 @@ const raft: readonly Planted[] = [
         to: 'serveRead',
       },
     ],
-    caughtBy: { seeds: '1..120', likely: 13 },
+    caughtBy: { seeds: '1..120', likely: 1 },
   },
   {
     name: 'any-echo-confirms',
@@ -411,7 +411,7 @@ const broker: readonly Planted[] = [
         to: 'this.#producers = producers.slice(0, 0)',
       },
     ],
-    caughtBy: { seeds: '1..120', likely: 4 },
+    caughtBy: { seeds: '1..120', likely: 28 },
   },
   {
     name: 'pending-not-in-snapshot',
@@ -531,7 +531,7 @@ const broker: readonly Planted[] = [
         to: 'if (found.term < 0) {',
       },
     ],
-    caughtBy: { seeds: '1..300', likely: 42 },
+    caughtBy: { seeds: '1..300', likely: 20 },
   },
   {
     name: 'in-doubt-is-not-done',
@@ -543,7 +543,7 @@ const broker: readonly Planted[] = [
         to: "proposal.term < term, 'moved')",
       },
     ],
-    caughtBy: { seeds: '1..200', likely: 513 },
+    caughtBy: { seeds: '1..200', likely: 6 },
   },
 ]
 
