@@ -16,7 +16,10 @@ const REST_TICKS_MAX = 200
 const SPACE_EVERY_MS: Ms = 1_000
 
 export type GroupCommitPorts = {
-  readonly storage: Pick<Storage, 'busy' | 'failed' | 'hasChanges' | 'write' | 'checkSpace'>
+  readonly storage: Pick<
+    Storage,
+    'busy' | 'failed' | 'isBlocked' | 'hasChanges' | 'write' | 'checkSpace'
+  >
   readonly conditions: Pick<Conditions, 'wasSlow'>
   /** There is work for a turn. */
   readonly schedule: () => void
@@ -125,9 +128,9 @@ export class GroupCommit {
       // A change of storage may be the mark of a damaged shard. After a crash without it this node would vote for it.
       if (!storage.hasChanges) return
     }
-    // A slow disk is tried at most once a second, and not while the log rests. Without writes this node would never see
-    // that it is well again.
-    const isTrial = this.#spaceCheckedAt === now && conditions.wasSlow
+    // A slow or full disk is tried at most once a second, and not while the log rests. Without writes this node would
+    // never see that it is well again.
+    const isTrial = this.#spaceCheckedAt === now && (conditions.wasSlow || storage.isBlocked)
     const batch = commits()
     if (batch.length === 0 && !this.#isMarkDue && !storage.hasChanges && !isTrial) return
     // This write carries the mark of the batch before it. It needs none itself if it only has commit indexes and what

@@ -18,6 +18,7 @@ function rig() {
   let done: ((error: DiskError | null) => void) | null = null
   const storage = {
     failed: false,
+    isBlocked: false,
     hasChanges: false,
     get busy(): boolean {
       return done !== null
@@ -166,4 +167,17 @@ test('nothing is released after a stop', () => {
   commit.stop()
   end()
   assert.deepEqual(take(), ['write 1'])
+})
+
+test('a log that has found no room is tried once a second, although no work waits', () => {
+  const { commit, storage, end, take } = rig()
+  storage.isBlocked = true
+  commit.tick(1_000, () => [])
+  assert.deepEqual(take(), ['space', 'write '])
+  end()
+  commit.tick(1_050, () => [])
+  assert.deepEqual(take(), [])
+  storage.isBlocked = false
+  commit.tick(2_000, () => [])
+  assert.deepEqual(take(), ['space'])
 })
