@@ -70,6 +70,15 @@ fullTest('a leader that waits for a lost block resumes the paused voter that it 
   assert.equal(result.failure, null, explain(result))
 })
 
+for (const [seed, what] of [
+  [970751, 'a follower whose idle write has found the disk full takes entries again'],
+  [970650, 'workers leave a node that has lost its data'],
+])
+  fullTest(what, () => {
+    const result = runSeed(seed)
+    assert.equal(result.failure, null, explain(result))
+  })
+
 fullTest('the seeds have had every kind of event', () => {
   for (const what of MUST_HAPPEN) assert.ok((totals.get(what) ?? 0) > 0, `no ${what} in all seeds`)
 })
