@@ -13,26 +13,25 @@ const WIRE_US = 300
 const REOPEN_US = 100_000
 const FIRST_SILENCE_MS = 2_000
 
-/** The default user, as a new connection would get it. */
+/** The default user, or the refusal that a gRPC call without a login gets. */
 function callerAt(broker, database = 0) {
   const address = '127.0.0.1:1'
-  const session = broker.connect(
-    { answer() {}, resume() {}, close() {} },
-    { server: 'grpc', ordered: false, address, localAddress: '' },
-  )
-  broker.disconnect(session)
-  return { account: session.account, address, database }
+  const source = { object: 'GRPC', client: `addr=${address}`, address, server: 'grpc' }
+  const account = broker.access.identify({ credentials: null, certificateUser: null, ...source })
+  return 'kind' in account ? account : { account, address, database }
 }
 
 /** `done` is not called if the node is down or dies. */
 export function callJobs(cluster: Cluster, node: number, method: string, request, done): void {
   const { process, broker } = cluster.front(node) ?? {}
-  // A released build has no such service.
-  process?.deliver(WIRE_US, method, () =>
-    broker.jobs?.[method](callerAt(broker, request.database), request, outcome =>
-      cluster.scheduler.after(WIRE_US, 0, method, () => done(outcome)),
-    ),
-  )
+  const answer = outcome => cluster.scheduler.after(WIRE_US, 0, method, () => done(outcome))
+  process?.deliver(WIRE_US, method, () => {
+    // A released build has no such service.
+    if (broker.jobs === undefined) return
+    const caller = callerAt(broker, request.database)
+    if (isError(caller)) answer(caller)
+    else broker.jobs[method](caller, request, answer)
+  })
 }
 
 export const done = (result = ''): Outcome => ({ kind: 'done', result: Buffer.from(result) })
@@ -88,7 +87,9 @@ export class SimWorker {
     this.#expect(process ? FIRST_SILENCE_MS * 1000 : REOPEN_US)
     process?.deliver(WIRE_US, 'work', () => {
       const open = { ...this.#open, held, resumes: this.isReady }
-      const session = broker.jobs?.work(callerAt(broker, open.database), open, client)
+      if (broker.jobs === undefined) return
+      const caller = callerAt(broker, open.database)
+      const session = isError(caller) ? caller : broker.jobs.work(caller, open, client)
       if (isError(session)) client.end(session)
       else call.session = session
     })

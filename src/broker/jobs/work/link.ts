@@ -94,9 +94,7 @@ export class QueueLink {
     this.#failingSince ??= now
     const lasted = now - this.#failingSince
     if (lasted >= QUIET_MS || !(isFailover(error) || isUnset(error))) this.warnOf(error)
-    // A node that has lost its data says LOADING until it is readmitted.
-    const mayBeThisNode = isFailover(error) || error.text.startsWith('LOADING ')
-    if (lasted >= QUIET_MS && mayBeThisNode) this.host.stalled(error)
+    if (lasted >= QUIET_MS && isFailover(error)) this.host.stalled(error)
     return Math.min(RETRY_MS + lasted / 8, RETRY_MS_MAX)
   }
 
