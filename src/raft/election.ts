@@ -104,8 +104,11 @@ function commitToTell({ log, options }: Core): Partial<Pick<Message, 'commit' | 
   return typeof commitTerm === 'number' ? { commit: log.committed, commitTerm } : {}
 }
 
-/** Takes the commit index from a refused vote or pre-vote. Its term does not matter: a committed entry stays so. */
-export function learnCommit(core: Core, { commit, commitTerm }: Message): void {
+/** Takes the commit index from a refused vote or pre-vote, or from the host. Any term will do: a committed entry stays so. */
+export function learnCommit(
+  core: Core,
+  { commit, commitTerm }: Pick<Message, 'commit' | 'commitTerm'>,
+): void {
   const { log } = core
   if (core.role === 'leader' || commit <= log.committed || !log.matches(commit, commitTerm)) return
   log.commitTo(commit)

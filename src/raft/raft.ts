@@ -12,7 +12,7 @@ import type { Random } from '../base/random.ts'
 import { type Index, NO_NODE, type NodeId, type Term } from '../base/types.ts'
 import { encodeConfChange } from './conf-change.ts'
 import { Core, makeMessage } from './core.ts'
-import { hup, tickElection } from './election.ts'
+import { hup, learnCommit, tickElection } from './election.ts'
 import { entriesBytes } from './entry-size.ts'
 import { type Proposal, propose, takeRead, tickLeader } from './leader.ts'
 import type {
@@ -188,6 +188,11 @@ export class Raft {
     core.electionElapsed = 0
     core.log.commitTo(commit)
     return true
+  }
+
+  /** The host has proof that the entry of `term` at `index` is committed. */
+  learnCommit(index: Index, term: Term): void {
+    learnCommit(this.#core, { commit: index, commitTerm: term })
   }
 
   /** For leaders: the last entry that `peer` has acknowledged. Null: it is probed, or gets a snapshot. */

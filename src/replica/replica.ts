@@ -24,6 +24,7 @@ import { isVoter, membersOf, votersOf } from '../raft/membership.ts'
 import {
   APPEND_THREAD,
   APPLY_THREAD,
+  type Entry,
   type LogStorage,
   type Message,
   type SnapshotMeta,
@@ -290,6 +291,14 @@ export class Replica<R> {
     return true
   }
 
+  /** The next of the entries `first` to `last` that the disk has; null: they are being read, and a turn follows. */
+  durableEntries(first: Index, last: Index, bytesMax: number): readonly Entry[] | null {
+    const high = Math.min(last, this.#log.lastIndex()) + 1
+    const entries = first < high ? this.#log.entries(first, high, bytesMax) : []
+    if (entries === 'not-now') return null
+    return typeof entries === 'string' ? [] : entries
+  }
+
   /** The disk read entries that Raft asked for. */
   entriesFetched(): void {
     this.raft.entriesFetched()
@@ -554,7 +563,9 @@ export class Replica<R> {
 
   #sendAppend(append: Message): void {
     const pace = this.#fastFollowers.paceOf(append.to)
-    const isBatched = pace === 'fast' && this.shard !== META_SHARD
+    // A move counts on followers to store the commit index with the next entry.
+    const isBatched =
+      pace === 'fast' && this.shard !== META_SHARD && !this.machine.ownership?.importing
     this.#host.send(this.shard, isBatched ? this.#commitBatches.withhold(append) : append, pace)
   }
 

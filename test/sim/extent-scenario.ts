@@ -55,14 +55,18 @@ export class ExtentScenario extends MoveScenario {
     return reply
   }
 
-  /** Appends `count` entries, and leaves the leader time to close them. */
-  append(count: number): void {
+  appendOnly(count: number): void {
     const transaction = Array.from({ length: count }, () => {
       this.#last += 1
       this.model.push(this.#last)
       return ['XADD', STREAM, idOf(this.#last), 'v', this.#valueOf(this.#last)]
     })
     assert.equal(this.ask(this.user, ['EXEC'], { key: STREAM, transaction }).outcome, 'ok')
+  }
+
+  /** Appends `count` entries, and leaves the leader time to close them. */
+  append(count: number): void {
+    this.appendOnly(count)
     for (let known = -1; known !== this.machineAt(this.leaderOf(this.shard)).extents.serial; ) {
       known = this.machineAt(this.leaderOf(this.shard)).extents.serial
       this.pass(600)

@@ -7,6 +7,7 @@ const KEEPER = 'src/control/extents/replica-extents.ts'
 const EXTENTS = 'src/machine/stream/extents'
 const CRASHES = 'test/sim/extents-crashes.test.ts'
 const DAMAGE = 'test/sim/extents-damage.test.ts'
+const LAST_COPY = 'test/sim/extents-last-copy.test.ts'
 const LOST = 'test/sim/extents-lost.test.ts'
 const TRANSFERS = 'test/sim/extents-transfers.test.ts'
 
@@ -25,6 +26,21 @@ export const extentBugs: readonly Planted[] = [
       to: 'extent.isLostForGood',
     },
   ),
+  bug('last-copy-replaced', 'a damaged snapshot replaces the log with the last copy', LAST_COPY, {
+    file: KEEPER,
+    from: 'flawed.length === 0 || this.#replica === null',
+    to: 'true',
+  }),
+  bug('waiting-log-replaced', 'the same, while that log waits for a repair', LAST_COPY, {
+    file: KEEPER,
+    from: "state === 'busy' ? null : false",
+    to: "state === 'busy' ? null : true",
+  }),
+  bug('move-ends-early', 'a move ends while only one replica knows of its extents', LAST_COPY, {
+    file: 'src/control/moves/target.ts',
+    from: 'machine.extents.known.size === 0',
+    to: 'true',
+  }),
   bug('writes-not-screened', 'a write that needs a lost block gets into the log', LOST, {
     file: `${EXTENTS}/write-screen.ts`,
     from: 'return refusals ?? NONE',

@@ -138,7 +138,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     const review = new FileReview(this.#ports, extents, shard.replica, this.#fullBytes)
     this.#hosted.set(extents.shard, { extents, shard, review })
     this.#reviewAt = 0
-    extents.start()
+    extents.start(shard.replica)
   }
 
   dropped({ machine, replica }: MovingShard): void {

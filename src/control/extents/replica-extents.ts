@@ -17,9 +17,11 @@ import type { Extent } from '../../machine/stream/extents/extent.ts'
 import { HEADER, INDEX } from '../../machine/stream/extents/extent-file.ts'
 import type { ExtentFiles, ExtentTable } from '../../machine/stream/extents/extent-table.ts'
 import type { ExtentStore } from '../../storage/extent-store.ts'
+import type { MovingShard } from '../moves/ports.ts'
 import type { DownloadResult } from './download.ts'
 import type { ExtentRepairs, RepairClient } from './extent-repairs.ts'
 import type { ExtentWriter } from './extent-writer.ts'
+import { LogSalvage } from './log-salvage.ts'
 import type { ExtentPorts } from './ports.ts'
 
 /** Snapshots that are not recorded yet: an own one, one that is installed, and one that arrives. */
@@ -32,10 +34,14 @@ type Waiting<Done> = { readonly left: Extent[]; readonly done: Done }
 type WrittenDone = (error: Error | null) => void
 type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly from: NodeId
+  readonly index: Index
   /** Those that only this snapshot needs. */
   readonly asked: Set<Extent>
   /** Those that it does without for now, because no replica that is up has them whole. */
   readonly excused: Set<Extent>
+  /** Those that have left `left` although they are not whole. */
+  readonly flawed: Extent[]
+  salvage?: LogSalvage
 }
 
 export type FileSum = { readonly count: number; readonly bytes: number }
@@ -57,6 +63,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   readonly #ports: ExtentPorts
   readonly #parts: SharedParts
   readonly #store: ExtentStore
+  #replica: MovingShard['replica'] | null = null
   #recorded: Manifest = { extents: [], serial: 0 }
   readonly #candidates = new Map<Index, Manifest>()
   #taking: Waiting<WrittenDone> | null = null
@@ -75,7 +82,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   /** The machine has the state of its snapshot, and has applied nothing yet. */
-  start(): void {
+  start(replica: MovingShard['replica']): void {
+    this.#replica = replica
     const { shard, table } = this
     const store = this.#store
     this.recordedIndex = this.#indexInLog
@@ -167,7 +175,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const all = extents as readonly Extent[]
     const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
     const asked = new Set(lacking.filter(({ flaws }) => flaws === null))
-    const arrival = { from, left: all.toReversed(), asked, excused: new Set<Extent>(), done }
+    const left = all.toReversed()
+    const arrival: Arrival = { from, index, left, asked, excused: new Set(), flawed: [], done }
     this.#arrival = arrival
     if (!this.#makeRoom(sizeOfAll(lacking), all)) {
       this.#endArrival()
@@ -217,19 +226,37 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
    * A voter may lack what the sender lacks, because the shard may need it for a majority. A new replica takes the
    * place of one that may have the last sound copy, so it may lack only what all have lost.
    */
-  #checkArrival({ left, asked, excused, done }: Arrival): void {
+  #checkArrival(arrival: Arrival): void {
+    const { left, asked, excused, flawed, done } = arrival
     const { writer } = this.#parts
     const mayLack = (extent: Extent): boolean => extent.isLostForGood || excused.has(extent)
     const isHere = (extent: Extent): boolean =>
       !writer.has(extent) && (extent.flaws === null || mayLack(extent))
-    while (left.length > 0 && isHere(left.at(-1) as Extent)) left.pop()
+    while (left.length > 0 && isHere(left.at(-1) as Extent)) {
+      const extent = left.pop() as Extent
+      if (extent.flaws !== null) flawed.push(extent)
+    }
     const next = left.at(-1)
     const hasFailed = writer.failure !== null || (next?.isLost === true && !mayLack(next))
     if (next !== undefined && !hasFailed) return
+    const isTaken = next === undefined && this.#salvage(arrival)
+    if (isTaken === null) return
     // Their repairs go on.
-    if (next === undefined) asked.clear()
+    if (isTaken) asked.clear()
     this.#endArrival()
-    done(next === undefined)
+    done(isTaken)
+  }
+
+  /** @returns whether the snapshot may replace the log; null: ask again */
+  #salvage(arrival: Arrival): boolean | null {
+    const { flawed, index } = arrival
+    const { writer } = this.#parts
+    if (flawed.length === 0 || this.#replica === null) return true
+    arrival.salvage ??= new LogSalvage(this.#replica, index, flawed, this.#ports.schedule)
+    const state = arrival.salvage.advance()
+    if (state !== 'done') return state === 'busy' ? null : false
+    if (!flawed.some(extent => writer.has(extent))) return true
+    return writer.failure === null ? null : false
   }
 
   #endArrival(): void {

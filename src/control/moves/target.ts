@@ -1,11 +1,12 @@
 // The leader of a move's target: begins attempts until the slots have arrived whole, and asks for the decision.
 
-import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
+import { moveCommand } from '../../base/move-steps.ts'
+import { type Index, type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import type { Move } from '../../topology/slot-map.ts'
 import { CopyAttempt } from './copy-attempt.ts'
 import type { MoveMessage } from './message.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
-import type { StepProposer } from './step-proposer.ts'
+import { requesterOf, type StepProposer } from './step-proposer.ts'
 
 const ATTEMPTS_MAX = 3
 
@@ -16,6 +17,9 @@ export class MoveTarget {
   readonly #steps: StepProposer
   /** Null: this leader has none. It never continues the attempt of another. */
   #attempt: CopyAttempt | null = null
+  /** The end of the log when this leader found the import complete. */
+  #wholeAt: Index | null = null
+  #isRepeating = false
 
   constructor(context: MoveContext, shard: MovingShard, steps: StepProposer, move: Move) {
     this.move = move
@@ -33,7 +37,7 @@ export class MoveTarget {
     const { importing } = this.#shard.machine.ownership
     if (importing !== null && importing.move !== move) return
     if (importing?.phase === 'whole') {
-      this.#context.ask({ kind: 'COMMIT', move })
+      if (this.#spreadCommit(importing.attempt)) this.#context.ask({ kind: 'COMMIT', move })
       return
     }
     const attempt = this.#attempt
@@ -44,6 +48,27 @@ export class MoveTarget {
     if (made >= ATTEMPTS_MAX || attempt?.isLast === true)
       this.#context.ask({ kind: 'ABORT', move, reason })
     else this.#begin(made + 1, reason, now)
+  }
+
+  /**
+   * A follower writes the extents of a fill only once it knows that the fill is committed. So before the source drops
+   * its files, a majority stores that with one more entry: a repeated step, which changes nothing.
+   *
+   * @returns whether that is done
+   */
+  #spreadCommit(attempt: number): boolean {
+    const { machine, replica } = this.#shard
+    this.#wholeAt ??= replica.raft.lastIndex
+    if (machine.extents.known.size === 0 || replica.commit > this.#wholeAt) return true
+    if (this.#isRepeating) return false
+    const { id: move, ranges } = this.move
+    const step = moveCommand({ kind: 'arrive', move, attempt, ranges })
+    const requester = requesterOf(() => {
+      this.#isRepeating = false
+    })
+    this.#isRepeating = replica.requests.propose(requester, 0, step, null, false) === null
+    if (this.#isRepeating) replica.requests.sealNow()
+    return false
   }
 
   #begin(number: number, reason: string, now: Ms): void {

@@ -30,6 +30,11 @@ export function closeCommand(key: string, id: string, bytes: number): Argv {
   return Argv.of(CLOSE, Buffer.from(key, 'latin1'), id, String(bytes))
 }
 
+/** The id in a `slotcast.close`; null: it is another command. */
+export function closedIdOf(argv: Argv): string | null {
+  return argv.count === 4 && argv.latin1(0) === CLOSE ? argv.latin1(2) : null
+}
+
 export function rewriteCommand(key: string, name: string): Argv {
   return Argv.of(REWRITE, Buffer.from(key, 'latin1'), name)
 }

@@ -1,0 +1,80 @@
+// One node has a bad disk, and the last sound copy of an extent is in another node's log (docs/internals/extents.md).
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM } from './extent-scenario.ts'
+import { SOURCE, TARGET } from './move-scenario.ts'
+
+/** `node` gets a snapshot, and the running nodes drop their logs. */
+function goOnWith(story, node) {
+  story.until('it is installed', () => story.replica(node, story.shard)?.installed > 0)
+  story.run('INCR', `${STREAM}count`)
+  story.pass(500)
+  story.save()
+}
+
+function endAfterReturn(story, node) {
+  story.cluster.start(node)
+  story.pass(10_000)
+  story.end()
+}
+
+for (const part of ['block', 'index', 'file'])
+  for (const cacheBytes of [1, 1_000_000])
+    test(`a follower has not heard that an extent is closed (${part}, log cache of ${cacheBytes})`, () => {
+      const story = new ExtentScenario(`unheard ${part}`, { cacheBytes })
+      story.cluster.crash(FOLLOWER, 'kill')
+      const watch = () => {
+        if (story.extentsAt(LEADER).length > 0) story.cluster.crash(OTHER, 'power')
+        else story.scheduler.after(20, 0, 'watch', watch)
+      }
+      watch()
+      story.appendOnly(48)
+      story.pass(1_000)
+      assert.deepEqual(story.filesAt(OTHER), [])
+      story.save()
+      for (const extent of story.extentsAt(LEADER)) story.damage(LEADER, extent, part)
+      story.cluster.start(FOLLOWER)
+      goOnWith(story, FOLLOWER)
+      endAfterReturn(story, OTHER)
+    })
+
+test('a follower that waits for one extent keeps the log with the next', () => {
+  const story = new ExtentScenario('waiting')
+  story.append(72)
+  story.save()
+  const old = story.extentsAt(LEADER)
+  story.cluster.crash(OTHER, 'kill')
+  // Until the leader's files are damaged, the follower's repair hangs.
+  let isCut = true
+  story.cluster.network.filters.push((_from, _to, envelope) =>
+    isCut ? { ...envelope, extents: null } : envelope,
+  )
+  story.damage(FOLLOWER, old[1], 'block')
+  story.delete([14])
+  story.append(48)
+  story.save([LEADER])
+  for (const extent of [old[1], ...story.extentsAt(LEADER).slice(old.length)])
+    story.damage(LEADER, extent, 'block')
+  isCut = false
+  story.pass(15_000)
+  story.run('INCR', `${STREAM}count`)
+  endAfterReturn(story, OTHER)
+})
+
+test('a follower has not heard that the fills of a move are committed', () => {
+  const story = new ExtentScenario('unheard fills')
+  story.append(48)
+  const feed = story.starve(TARGET, [LEADER])
+  story.begin()
+  story.reach('committed')
+  story.cluster.crash(FOLLOWER, 'power')
+  story.pass(1_000)
+  story.save()
+  const extents = story.machineAt(OTHER, TARGET).namedExtents()
+  assert.ok(extents.length > 0 && story.machineAt(LEADER, SOURCE).namedExtents().length === 0)
+  for (const extent of extents) story.damage(OTHER, extent, 'block')
+  feed()
+  goOnWith(story, LEADER)
+  endAfterReturn(story, FOLLOWER)
+})
