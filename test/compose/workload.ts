@@ -148,11 +148,26 @@ export class Workload {
     while (open.length > 0) {
       assert.deepEqual(this.#notes.surprises.slice(0, 10), [], `${when}: clients failed`)
       const missing = open.map(({ what }) => what).join('; ')
-      assert.ok(performance.now() < end, `${when}: not within ${msMax} ms: ${missing}`)
+      if (performance.now() >= end)
+        assert.fail(`${when}: not within ${msMax} ms: ${missing}\n${this.#describeRespClients()}`)
       await sleep(POLL_MS)
       const met = await Promise.all(open.map(goal => goal.isMet()))
       open = open.filter((_, i) => !met[i])
     }
+  }
+
+  /** Tells a client that hangs from one that is slow or refused. */
+  #describeRespClients(): string {
+    const ago = (at: number): string => `${Math.round(performance.now() - at)} ms ago`
+    const lines = [...this.#writers, ...this.#consumers].map(({ client }) => {
+      const ops = this.#notes.history.filter(op => op.process === client.process).slice(-3)
+      return [
+        `client ${client.process}`,
+        ...ops.map(({ op, key, outcome, t0 }) => `${op} ${key} ${outcome} ${ago(t0)}`),
+        ...client.seen.slice(-1).map(({ word, node, at }) => `${word} of n${node} ${ago(at)}`),
+      ].join(', ')
+    })
+    return lines.join('\n')
   }
 
   /** Stops the producers, and waits until the rest has arrived. */
