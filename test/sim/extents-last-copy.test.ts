@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { META_SHARD } from '../../src/base/types.ts'
 import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE, TARGET } from './move-scenario.ts'
 
-/** `node` gets a snapshot, and the running nodes drop their logs. */
+/** `node` gets a snapshot and the lead. Then nobody knows how much of the third node's log is committed. */
 function goOnWith(story, node) {
   story.until('it is installed', () => story.replica(node, story.shard)?.installed > 0)
+  story.lead(story.shard, node)
   story.run('INCR', `${STREAM}count`)
   story.pass(500)
   story.save()
@@ -64,17 +66,28 @@ test('a follower that waits for one extent keeps the log with the next', () => {
 
 test('a follower has not heard that the fills of a move are committed', () => {
   const story = new ExtentScenario('unheard fills')
-  story.append(48)
+  story.append(30)
+  story.lead(META_SHARD, OTHER)
   const feed = story.starve(TARGET, [LEADER])
   story.begin()
+  story.reach('arrived')
+  // The follower gets all fills at once, and no other write stores its commit index.
+  const others = [META_SHARD, SOURCE].map(shard => story.starve(shard, [FOLLOWER]))
+  const fill = story.starve(TARGET, [FOLLOWER])
+  story.reach('fenced')
+  story.pass(20)
+  fill()
   story.reach('committed')
   story.cluster.crash(FOLLOWER, 'power')
-  story.pass(1_000)
+  story.until(
+    'the source is empty',
+    () => story.machineAt(LEADER, SOURCE).namedExtents().length === 0,
+  )
   story.save()
   const extents = story.machineAt(OTHER, TARGET).namedExtents()
-  assert.ok(extents.length > 0 && story.machineAt(LEADER, SOURCE).namedExtents().length === 0)
+  assert.ok(extents.length > 0)
   for (const extent of extents) story.damage(OTHER, extent, 'block')
-  feed()
+  for (const end of [feed, ...others]) end()
   goOnWith(story, LEADER)
   endAfterReturn(story, FOLLOWER)
 })

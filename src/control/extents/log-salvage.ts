@@ -1,7 +1,7 @@
 // Applies the rest of a replica's log before a snapshot with damaged extents replaces it (docs/internals/extents.md).
 //
-// The log may have the last sound copy of their entries, also past the commit index that this replica knows. An extent's
-// id is drawn for one entry. So if a snapshot names the extent, that entry is committed.
+// The log may have the last sound copy of their entries, also past the commit index that this replica knows. An
+// extent's id is drawn for one entry. So if a snapshot names the extent, that entry is committed.
 
 import type { Argv } from '../../base/argv.ts'
 import { payloadCount } from '../../base/payload.ts'
