@@ -104,7 +104,7 @@ function commitToTell({ log, options }: Core): Partial<Pick<Message, 'commit' | 
   return typeof commitTerm === 'number' ? { commit: log.committed, commitTerm } : {}
 }
 
-/** Takes the commit index from a refused vote or pre-vote, or the host. Any term will do: a committed entry stays so. */
+/** Takes the commit index from a refused vote or pre-vote, or the host. A committed entry stays so in any term. */
 export function learnCommit(
   core: Core,
   { commit, commitTerm }: Pick<Message, 'commit' | 'commitTerm'>,
