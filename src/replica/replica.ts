@@ -198,6 +198,11 @@ export class Replica<R> {
     return this.raft.committed
   }
 
+  /** The last entry that the disk has. */
+  get durableIndex(): Index {
+    return this.#log.lastIndex()
+  }
+
   /** The digest of the state after the entry at `index`; null: it is not known any more. */
   digestAt(index: Index): number | null {
     return this.#state.digestAt(index)
@@ -293,7 +298,7 @@ export class Replica<R> {
 
   /** The next of the entries `first` to `last` that the disk has; null: they are being read, and a turn follows. */
   durableEntries(first: Index, last: Index, bytesMax: number): readonly Entry[] | null {
-    const high = Math.min(last, this.#log.lastIndex()) + 1
+    const high = Math.min(last, this.durableIndex) + 1
     const entries = first < high ? this.#log.entries(first, high, bytesMax) : []
     if (entries === 'not-now') return null
     return typeof entries === 'string' ? [] : entries

@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Argv } from '../../src/base/argv.ts'
 import { META_SHARD } from '../../src/base/types.ts'
+import { requesterOf } from '../../src/control/moves/step-proposer.ts'
 import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE, TARGET } from './move-scenario.ts'
 
@@ -15,6 +17,24 @@ function goOnWith(story, node) {
   story.save()
 }
 
+/** Only the log of OTHER, which is down, has the newest extents whole. */
+function leaveLastCopy(story, part) {
+  const old = story.extentsAt(LEADER).length
+  story.cluster.crash(FOLLOWER, 'kill')
+  const watch = () => {
+    if (story.extentsAt(LEADER).length > old) story.cluster.crash(OTHER, 'power')
+    else story.scheduler.after(20, 0, 'watch', watch)
+  }
+  watch()
+  story.appendOnly(48)
+  story.pass(1_000)
+  assert.ok(!story.filesAt(OTHER).includes(story.pathOf(story.extentsAt(LEADER)[old])))
+  story.save()
+  for (const extent of story.extentsAt(LEADER).slice(old)) story.damage(LEADER, extent, part)
+  story.cluster.start(FOLLOWER)
+  goOnWith(story, FOLLOWER)
+}
+
 function endAfterReturn(story, node) {
   story.cluster.start(node)
   story.pass(10_000)
@@ -25,21 +45,63 @@ for (const part of ['block', 'index', 'file'])
   for (const cacheBytes of [1, 1_000_000])
     test(`a follower has not heard that an extent is closed (${part}, log cache of ${cacheBytes})`, () => {
       const story = new ExtentScenario(`unheard ${part}`, { cacheBytes })
-      story.cluster.crash(FOLLOWER, 'kill')
-      const watch = () => {
-        if (story.extentsAt(LEADER).length > 0) story.cluster.crash(OTHER, 'power')
-        else story.scheduler.after(20, 0, 'watch', watch)
-      }
-      watch()
-      story.appendOnly(48)
-      story.pass(1_000)
-      assert.deepEqual(story.filesAt(OTHER), [])
-      story.save()
-      for (const extent of story.extentsAt(LEADER)) story.damage(LEADER, extent, part)
-      story.cluster.start(FOLLOWER)
-      goOnWith(story, FOLLOWER)
+      leaveLastCopy(story, part)
       endAfterReturn(story, OTHER)
     })
+
+test('that follower returns with a copy of its data directory', () => {
+  const story = new ExtentScenario('old')
+  story.save()
+  leaveLastCopy(story, 'block')
+  story.cluster.start(OTHER)
+  story.cluster
+    .machine(OTHER)
+    .process.run(() => story.replica(OTHER, SOURCE).markDamaged('old', 'copied'))
+  endAfterReturn(story, OTHER)
+})
+
+test('the extent is not given up while that follower is behind', () => {
+  const story = new ExtentScenario('behind')
+  leaveLastCopy(story, 'block')
+  const feed = story.starve(SOURCE, [OTHER])
+  let isCut = true
+  story.cluster.network.filters.push((_from, _to, envelope) =>
+    isCut ? { ...envelope, chunks: [] } : envelope,
+  )
+  story.cluster.start(OTHER)
+  story.pass(3_000)
+  const reply = story.say(story.line(FOLLOWER), 'XRANGE', STREAM, '-', '+')
+  assert.equal(reply.word, 'TRYAGAIN')
+  feed()
+  isCut = false
+  story.pass(20_000)
+  story.end()
+})
+
+test('that follower has room for the snapshot only without a file that its log needs', () => {
+  const story = new ExtentScenario('room', { extentBytes: 20_000 })
+  story.valueBytes = 2_000
+  story.append(240)
+  story.save()
+  // An XDEL shares the entry that closes the extent.
+  const { requests } = story.replica(LEADER, SOURCE)
+  const propose = requests.propose.bind(requests)
+  const xdel = Argv.of('XDEL', STREAM, '14-1')
+  const requester = requesterOf(() => {})
+  requests.propose = (...args) => {
+    if (args[2].latin1(0) === 'slotcast.close') propose(requester, 0, xdel, null, false)
+    return propose(...args)
+  }
+  leaveLastCopy(story, 'block')
+  story.trim(100)
+  story.append(130)
+  story.save()
+  story.fillDisk(OTHER, 220_000)
+  story.cluster.start(OTHER)
+  story.awaitInstall(OTHER)
+  story.disk(OTHER).faults.quotaBytes = Infinity
+  endAfterReturn(story, OTHER)
+})
 
 test('a follower that waits for one extent keeps the log with the next', () => {
   const story = new ExtentScenario('waiting')

@@ -28,13 +28,18 @@ export const extentBugs: readonly Planted[] = [
   ),
   bug('last-copy-replaced', 'a damaged snapshot replaces the log with the last copy', LAST_COPY, {
     file: KEEPER,
-    from: 'flawed.length === 0 || this.#replica === null',
+    from: 'extents.length === 0 || this.#replica === null',
     to: 'true',
   }),
   bug('waiting-log-replaced', 'the same, while that log waits for a repair', LAST_COPY, {
     file: KEEPER,
     from: "state === 'busy' ? null : false",
     to: "state === 'busy' ? null : true",
+  }),
+  bug('room-before-salvage', 'files make room although the log needs them', LAST_COPY, {
+    file: KEEPER,
+    from: 'fits || this.#salvage(arrival, lacking)',
+    to: 'true',
   }),
   bug('move-ends-early', 'a move ends while only one replica knows of its extents', LAST_COPY, {
     file: 'src/control/moves/target.ts',

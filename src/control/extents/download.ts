@@ -26,7 +26,7 @@ export type DownloadResult = {
   readonly exhausted: readonly NodeId[]
   /** Whether all other replicas have answered. */
   readonly isFinal: boolean
-  /** The newest snapshot for which a peer has removed the file; 0: none has. */
+  /** The newest snapshot for which a peer has removed the file, or after which it may write it; 0: none. */
   readonly droppedAt: Index
 }
 

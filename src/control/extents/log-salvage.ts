@@ -4,6 +4,7 @@
 // extent's id is drawn for one entry. So if a snapshot names the extent, that entry is committed.
 
 import type { Argv } from '../../base/argv.ts'
+import { readMoveStep } from '../../base/move-steps.ts'
 import { payloadCount } from '../../base/payload.ts'
 import { visitCommands } from '../../base/payload-commands.ts'
 import type { Index, Term } from '../../base/types.ts'
@@ -22,6 +23,8 @@ export class LogSalvage {
   readonly #schedule: () => void
   /** The entries that close lacking extents. */
   readonly #found = new Map<Extent, Index>()
+  /** The last fill of a slot move, which may bring any of them. */
+  #lastFill: Index = 0
   #searched: Index = 0
 
   constructor(
@@ -36,14 +39,16 @@ export class LogSalvage {
     this.#schedule = schedule
   }
 
-  /** @returns `blocked`: the log has one of the extents, behind an entry that waits for a replica that is down */
+  /** @returns `blocked`: the log may have one of the extents, behind an entry that waits for a replica that is down */
   advance(): 'busy' | 'done' | 'blocked' {
     const replica = this.#replica
-    if (replica.isDamaged) return 'done'
-    const isCaughtUp = hasApplied(replica, Math.min(replica.commit, this.#snapshotIndex))
-    if (!(isCaughtUp || replica.lacksExtent) || !this.#search()) return 'busy'
-    for (const [extent, index] of this.#found)
+    if (replica.isDamaged && replica.damage !== 'old') return 'done'
+    const last = Math.min(replica.commit, replica.durableIndex, this.#snapshotIndex)
+    if (!(hasApplied(replica, last) || replica.lacksExtent) || !this.#search()) return 'busy'
+    for (const extent of replica.lacksExtent ? this.#lacking.values() : []) {
+      const index = this.#found.get(extent) ?? this.#lastFill
       if (!hasApplied(replica, index) && extent.isLost && !extent.isLostForGood) return 'blocked'
+    }
     return 'done'
   }
 
@@ -65,6 +70,7 @@ export class LogSalvage {
   #inspect(data: Uint8Array, index: Index, term: Term): void {
     const payload = Buffer.from(data.buffer, data.byteOffset, data.length)
     visitCommands(payload, payloadCount(payload), argv => {
+      if (readMoveStep(argv)?.kind === 'fill') this.#lastFill = index
       const extent = this.#lacking.get(extentIdOf(argv) ?? '')
       if (extent === undefined) return
       this.#found.set(extent, index)

@@ -17,7 +17,8 @@ const HEAD_BYTES = 64
  * - `request`: asks for part `number`.
  * - `part`: has what the sender's disk returns for it. Only the receiver checks that.
  * - `busy`: the part must be asked for again later.
- * - `absent`: the sender has no such file. If it has removed it, `number` is the index of its snapshot, else 0.
+ * - `absent`: the sender has no such file. If it has removed it or may yet write it, `number` is the index of its
+ *   snapshot and at least 1, else 0.
  * - `damaged`: the copy that the receiver has sent is not sound. Builds that do not know this kind ignore it.
  */
 const KINDS = ['request', 'part', 'busy', 'absent', 'damaged'] as const

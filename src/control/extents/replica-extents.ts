@@ -41,7 +41,8 @@ type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly excused: Set<Extent>
   /** Those that have left `left` although they are not whole. */
   readonly flawed: Extent[]
-  salvage?: LogSalvage
+  isCopying: boolean
+  salvage: LogSalvage | null
 }
 
 export type FileSum = { readonly count: number; readonly bytes: number }
@@ -172,24 +173,19 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#endArrival()
     this.beginSnapshot(index, extents)
     this.#expectedAfter = Infinity
-    const all = extents as readonly Extent[]
-    const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
-    const asked = new Set(lacking.filter(({ flaws }) => flaws === null))
-    const left = all.toReversed()
-    const arrival: Arrival = { from, index, left, asked, excused: new Set(), flawed: [], done }
+    const left = (extents as readonly Extent[]).toReversed()
+    const arrival: Arrival = {
+      from,
+      index,
+      left,
+      asked: new Set(),
+      excused: new Set(),
+      flawed: [],
+      isCopying: false,
+      salvage: null,
+      done,
+    }
     this.#arrival = arrival
-    if (!this.#makeRoom(sizeOfAll(lacking), all)) {
-      this.#endArrival()
-      done(false)
-      return () => {}
-    }
-    for (const extent of lacking) extent.flaws = new Set([INDEX])
-    for (const extent of all) if (!this.#hasWhole(extent)) this.check(extent)
-    for (const extent of all.filter(({ flaws }) => flaws !== null)) {
-      Object.assign(extent, { isLost: false, isLostForGood: false })
-      this.#parts.repairs.cancel(extent)
-      this.#parts.repairs.want(this, extent, false)
-    }
     this.#checkArrival(arrival)
     return () => {
       if (this.#arrival === arrival) this.#endArrival()
@@ -222,11 +218,40 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     done(left.length > 0 ? writer.failure : null)
   }
 
+  /** Asks for what a snapshot lacks, or refuses it. @returns whether it has asked */
+  #beginCopy(arrival: Arrival): boolean {
+    const all = arrival.left.toReversed()
+    const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
+    const bytes = sizeOfAll(lacking)
+    // The rest of the log may need the files that make room.
+    const fits = bytes === 0 || bytes <= this.#ports.storage.freeBytes
+    const isSalvaged = fits || this.#salvage(arrival, lacking)
+    if (isSalvaged === null) return false
+    if (!fits && !(isSalvaged && this.#makeRoom(bytes, all))) {
+      this.#endArrival()
+      arrival.done(false)
+      return false
+    }
+    Object.assign(arrival, { isCopying: true, salvage: null })
+    for (const extent of lacking) {
+      if (extent.flaws === null) arrival.asked.add(extent)
+      extent.flaws = new Set([INDEX])
+    }
+    for (const extent of all) if (!this.#hasWhole(extent)) this.check(extent)
+    for (const extent of all.filter(({ flaws }) => flaws !== null)) {
+      Object.assign(extent, { isLost: false, isLostForGood: false })
+      this.#parts.repairs.cancel(extent)
+      this.#parts.repairs.want(this, extent, false)
+    }
+    return true
+  }
+
   /**
    * A voter may lack what the sender lacks, because the shard may need it for a majority. A new replica takes the
    * place of one that may have the last sound copy, so it may lack only what all have lost.
    */
   #checkArrival(arrival: Arrival): void {
+    if (!arrival.isCopying && !this.#beginCopy(arrival)) return
     const { left, asked, excused, flawed, done } = arrival
     const { writer } = this.#parts
     const mayLack = (extent: Extent): boolean => extent.isLostForGood || excused.has(extent)
@@ -239,24 +264,24 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const next = left.at(-1)
     const hasFailed = writer.failure !== null || (next?.isLost === true && !mayLack(next))
     if (next !== undefined && !hasFailed) return
-    const isTaken = next === undefined && this.#salvage(arrival)
-    if (isTaken === null) return
+    const isSalvaged = next === undefined && this.#salvage(arrival, flawed)
+    if (isSalvaged === null) return
+    const isTaken = isSalvaged && !flawed.some(extent => writer.has(extent))
     // Their repairs go on.
     if (isTaken) asked.clear()
     this.#endArrival()
     done(isTaken)
   }
 
-  /** @returns whether the snapshot may replace the log; null: ask again */
-  #salvage(arrival: Arrival): boolean | null {
-    const { flawed, index } = arrival
+  /** @returns whether the log has given all that it has of `extents`; null: ask again */
+  #salvage(arrival: Arrival, extents: readonly Extent[]): boolean | null {
     const { writer } = this.#parts
-    if (flawed.length === 0 || this.#replica === null) return true
-    arrival.salvage ??= new LogSalvage(this.#replica, index, flawed, this.#ports.schedule)
+    if (extents.length === 0 || this.#replica === null) return true
+    arrival.salvage ??= new LogSalvage(this.#replica, arrival.index, extents, this.#ports.schedule)
     const state = arrival.salvage.advance()
     if (state !== 'done') return state === 'busy' ? null : false
-    if (!flawed.some(extent => writer.has(extent))) return true
-    return writer.failure === null ? null : false
+    const isWriting = [arrival.left, extents].some(list => list.some(each => writer.has(each)))
+    return isWriting && writer.failure === null ? null : true
   }
 
   #endArrival(): void {
@@ -278,7 +303,6 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   #makeRoom(bytes: number, needed: readonly Extent[]): boolean {
     const { logger, storage } = this.#ports
     const { shard, table } = this
-    if (bytes === 0 || bytes <= storage.freeBytes) return true
     const kept = new Set([needed, ...table.holds].flat().map(({ name }) => name))
     const others = [...this.#store.filesOf(shard)].filter(([name]) => !kept.has(name))
     const room = others.reduce((sum, [, size]) => sum + size, storage.freeBytes)

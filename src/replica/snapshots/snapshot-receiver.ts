@@ -125,6 +125,7 @@ export class SnapshotReceiver {
     const meta = message.snapshot
     if (meta === null || replica?.id !== message.to) return
     if (meta.index <= replica.applied) {
+      if (receiving?.durable && receiving.index <= replica.applied) this.#abort(shard, receiving)
       replica.receive(message)
       return
     }
