@@ -64,6 +64,8 @@ class Load {
     const producer = { id: 'p', epoch: 1, sequence: first + 1 }
     const timer = scheduler.after(2_000_000, 0, 'again', () => this.produce())
     callJobs(cluster, this.#anyNode(), 'add', { queue: 'q', jobs, producer }, added => {
+      // A node that has just joined refuses the login.
+      if (added.text?.startsWith('LOADING The node does not know its users')) return
       if (added.text) return assert.match(added.text, /^CLUSTERDOWN/)
       if (timer.run === null || !added.every(({ entry }) => entry)) return
       scheduler.cancel(timer)
