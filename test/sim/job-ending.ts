@@ -21,6 +21,8 @@ const WAIT_MS = 15_000
 /** Without any progress. An operator's work may bring further elections. */
 const STUCK_MS = 60_000
 const ANSWER_US = 120_000_000
+/** Without a cache, the whole history may take longer to read than an impatient client waits. */
+const AUDIT_PAGE = 50
 
 export class JobEnding {
   readonly #cluster: Cluster
@@ -98,10 +100,13 @@ export class JobEnding {
   #audit(): void {
     if (!this.#site.isAudited) return
     this.#ask(`XREADGROUP GROUP audit x STREAMS ${JOBS.key} >`)
-    const entries = deliveredOf(this.#ask(`XREADGROUP GROUP audit x STREAMS ${JOBS.key} 0`).answer)
-    this.#audited.push(...entries)
-    if (entries.length > 0)
-      this.#ask(`XACK ${JOBS.key} audit ${entries.map(({ id }) => id).join(' ')}`)
+    const page = `XREADGROUP GROUP audit x COUNT ${AUDIT_PAGE} STREAMS ${JOBS.key} 0`
+    for (let count = AUDIT_PAGE; count === AUDIT_PAGE; ) {
+      const entries = deliveredOf(this.#ask(page).answer)
+      count = entries.length
+      this.#audited.push(...entries)
+      if (count > 0) this.#ask(`XACK ${JOBS.key} audit ${entries.map(({ id }) => id).join(' ')}`)
+    }
   }
 
   #drain(): string[] {
