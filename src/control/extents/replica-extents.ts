@@ -39,7 +39,7 @@ type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly asked: Set<Extent>
   /** Those that it does without for now, because no replica that is up has them whole. */
   readonly excused: Set<Extent>
-  /** Those that have left `left` although they are not whole. */
+  /** Those that it has stopped waiting for, although they are damaged. */
   readonly flawed: Extent[]
   isCopying: boolean
   salvage: LogSalvage | null
