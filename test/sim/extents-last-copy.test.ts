@@ -4,7 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import { META_SHARD } from '../../src/base/types.ts'
+import { decodeMessage } from '../../src/control/extents/message.ts'
 import { requesterOf } from '../../src/control/moves/step-proposer.ts'
+import { EXTENTS_DIR } from './extent-invariants.ts'
 import { ExtentScenario, FOLLOWER, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE, TARGET } from './move-scenario.ts'
 
@@ -78,7 +80,8 @@ test('the extent is not given up while that follower is behind', () => {
   story.end()
 })
 
-test('that follower has room for the snapshot only without a file that its log needs', () => {
+/** OTHER has room for the snapshot only without a file that its log needs. */
+function leaveLittleRoom() {
   const story = new ExtentScenario('room', { extentBytes: 20_000 })
   story.valueBytes = 2_000
   story.append(240)
@@ -97,11 +100,76 @@ test('that follower has room for the snapshot only without a file that its log n
   story.append(130)
   story.save()
   story.fillDisk(OTHER, 220_000)
+  return story
+}
+
+test('that follower has room for the snapshot only without a file that its log needs', () => {
+  const story = leaveLittleRoom()
   story.cluster.start(OTHER)
   story.awaitInstall(OTHER)
   story.disk(OTHER).faults.quotaBytes = Infinity
   endAfterReturn(story, OTHER)
 })
+
+test('it cannot write the last copy either, and is killed once it has made room', () => {
+  const story = leaveLittleRoom()
+  const { faults } = story.disk(OTHER)
+  const old = story.filesAt(OTHER)
+  faults.fails = (_operation, path) => path.startsWith(EXTENTS_DIR) && path.endsWith('.tmp')
+  story.cluster.start(OTHER)
+  story.until('it has made room', () => story.filesAt(OTHER).length <= old.length - 15, 60_000)
+  story.cluster.crash(OTHER, 'kill')
+  Object.assign(faults, { fails: null, quotaBytes: Infinity })
+  endAfterReturn(story, OTHER)
+})
+
+test('the extent is not given up while that follower copies the others', () => {
+  const story = new ExtentScenario('copying')
+  leaveLastCopy(story, 'block')
+  let isCut = true
+  const isRequest = bytes => decodeMessage(bytes).kind === 'request'
+  story.cluster.network.filters.push((from, _to, envelope) =>
+    isCut && from === OTHER
+      ? { ...envelope, extents: envelope.extents?.filter(each => !isRequest(each)) }
+      : envelope,
+  )
+  story.cluster.start(OTHER)
+  story.pass(4_000)
+  const reply = story.say(story.line(FOLLOWER), 'XRANGE', STREAM, '-', '+')
+  assert.equal(reply.word, 'TRYAGAIN')
+  isCut = false
+  story.pass(20_000)
+  story.end()
+})
+
+for (const isDamaged of [true, false])
+  test(`a follower that waits for an extent ${isDamaged ? 'keeps its files for the last copy' : 'makes room for a sound snapshot'}`, () => {
+    const story = new ExtentScenario('waiting for room', { extentBytes: 20_000 })
+    story.valueBytes = 2_000
+    story.append(48)
+    story.save()
+    story.cluster.crash(OTHER, 'kill')
+    story.append(192)
+    story.save()
+    let isCut = true
+    story.cluster.network.filters.push((_from, _to, envelope) =>
+      isCut ? { ...envelope, extents: null, chunks: [] } : envelope,
+    )
+    // OTHER has the extent of the first XDEL. After the trim only FOLLOWER has that of the second.
+    story.damage(FOLLOWER, story.extentsAt(LEADER)[1], 'block')
+    story.delete([14])
+    story.delete([110])
+    story.append(144)
+    story.trim(144)
+    story.save([LEADER])
+    if (isDamaged) story.damage(LEADER, story.extentsAt(LEADER)[1], 'block')
+    story.fillDisk(FOLLOWER, 220_000)
+    isCut = false
+    story.pass(20_000)
+    assert.equal(story.replica(FOLLOWER, SOURCE).lacksExtent, isDamaged)
+    story.disk(FOLLOWER).faults.quotaBytes = Infinity
+    endAfterReturn(story, OTHER)
+  })
 
 test('a follower that waits for one extent keeps the log with the next', () => {
   const story = new ExtentScenario('waiting')

@@ -38,7 +38,12 @@ export const extentBugs: readonly Planted[] = [
   }),
   bug('room-before-salvage', 'files make room although the log needs them', LAST_COPY, {
     file: KEEPER,
-    from: 'fits || this.#salvage(arrival, lacking)',
+    from: 'this.#salvage(arrival, lacking) === null',
+    to: 'false',
+  }),
+  bug('room-before-check', 'the same, for an extent that is not written yet', LAST_COPY, {
+    file: KEEPER,
+    from: 'this.#canSpareLog(arrival)',
     to: 'true',
   }),
   bug('move-ends-early', 'a move ends while only one replica knows of its extents', LAST_COPY, {

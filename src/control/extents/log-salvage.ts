@@ -45,11 +45,16 @@ export class LogSalvage {
     if (replica.isDamaged && replica.damage !== 'old') return 'done'
     const last = Math.min(replica.commit, replica.durableIndex, this.#snapshotIndex)
     if (!(hasApplied(replica, last) || replica.lacksExtent) || !this.#search()) return 'busy'
-    for (const extent of replica.lacksExtent ? this.#lacking.values() : []) {
-      const index = this.#found.get(extent) ?? this.#lastFill
-      if (!hasApplied(replica, index) && extent.isLost && !extent.isLostForGood) return 'blocked'
-    }
-    return 'done'
+    return this.unreached().some(each => each.isLost && !each.isLostForGood) ? 'blocked' : 'done'
+  }
+
+  /** The extents that the log may have behind an entry that waits for a repair. */
+  unreached(): Extent[] {
+    const replica = this.#replica
+    if (!replica.lacksExtent) return []
+    return [...this.#lacking.values()].filter(
+      extent => !hasApplied(replica, this.#found.get(extent) ?? this.#lastFill),
+    )
   }
 
   /** @returns whether no entry was left */

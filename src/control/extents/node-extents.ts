@@ -2,14 +2,13 @@
 
 import { EXTENTS_LEVEL } from '../../base/level.ts'
 import type { Histogram } from '../../base/metrics.ts'
-import type { Index, Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import type { ExtentOwner } from '../../machine/stream/extents/extent.ts'
 import { ExtentCache } from '../../machine/stream/extents/extent-cache.ts'
 import type { PeerChannel } from '../../replica/loop/channels.ts'
 import { READS_MAX } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
-import { hasApplied } from '../moves/step-proposer.ts'
 import { FILES_PER_EXTENT } from './closer.ts'
 import { Closers } from './closers.ts'
 import { ExtentRepairs } from './extent-repairs.ts'
@@ -264,8 +263,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     const size = storage.extents.sizeOf(shard, name) ?? extent?.image?.length
     const offset = number * PART_BYTES
     const length = Math.max(0, Math.min(PART_BYTES, (extent?.size ?? size ?? 0) - offset))
-    if (size === undefined)
-      reply({ kind: 'absent', number: extent === undefined ? this.#absentAt(shard) : 0 })
+    if (size === undefined) reply({ kind: 'absent', number: extents?.absentAt(name) ?? 0 })
     else if (this.#serving >= SERVED_MAX || !admits(shard, peer, length)) reply({ kind: 'busy' })
     else if (extent?.image)
       reply({ kind: 'part', bytes: extent.image.subarray(offset, offset + length) })
@@ -277,14 +275,6 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
         reply({ kind: 'part', bytes })
       })
     }
-  }
-
-  /** For an extent that is unknown here. Not 0 while the log may have it, or the peer would give it up. */
-  #absentAt(id: ShardId): Index {
-    const hosted = this.#hosted.get(id)
-    if (hosted === undefined) return 0
-    const { replica } = hosted.shard
-    return hosted.extents.recordedIndex || Number(!hasApplied(replica, replica.durableIndex))
   }
 
   // ── own steps ───────────────────────────────────────────────────────────────

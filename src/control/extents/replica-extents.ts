@@ -18,6 +18,8 @@ import { HEADER, INDEX } from '../../machine/stream/extents/extent-file.ts'
 import type { ExtentFiles, ExtentTable } from '../../machine/stream/extents/extent-table.ts'
 import type { ExtentStore } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
+import { hasApplied } from '../moves/step-proposer.ts'
+import { CopyCheck } from './copy-check.ts'
 import type { DownloadResult } from './download.ts'
 import type { ExtentRepairs, RepairClient } from './extent-repairs.ts'
 import type { ExtentWriter } from './extent-writer.ts'
@@ -43,6 +45,7 @@ type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly flawed: Extent[]
   isCopying: boolean
   salvage: LogSalvage | null
+  copyCheck: CopyCheck | null
 }
 
 export type FileSum = { readonly count: number; readonly bytes: number }
@@ -104,6 +107,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   stop(): void {
     this.table.files = null
     this.#taking?.done(new Error('the replica has stopped'))
+    this.#arrival?.copyCheck?.cancel()
     for (const extent of this.table.known.values()) this.#forget(extent)
   }
 
@@ -183,6 +187,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       flawed: [],
       isCopying: false,
       salvage: null,
+      copyCheck: null,
       done,
     }
     this.#arrival = arrival
@@ -220,14 +225,14 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   /** Asks for what a snapshot lacks, or refuses it. @returns whether it has asked */
   #beginCopy(arrival: Arrival): boolean {
+    if (arrival.copyCheck?.result === null || arrival.salvage?.advance() === 'busy') return false
     const all = arrival.left.toReversed()
     const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
     const bytes = sizeOfAll(lacking)
-    // The rest of the log may need the files that make room.
     const fits = bytes === 0 || bytes <= this.#ports.storage.freeBytes
-    const isSalvaged = fits || this.#salvage(arrival, lacking)
-    if (isSalvaged === null) return false
-    if (!fits && !(isSalvaged && this.#makeRoom(bytes, all))) {
+    const hasRoom = fits || this.#makeRoom(arrival, lacking)
+    if (hasRoom === null) return false
+    if (!hasRoom) {
       this.#endArrival()
       arrival.done(false)
       return false
@@ -284,7 +289,17 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     return isWriting && writer.failure === null ? null : true
   }
 
+  /** @returns whether no last copy depends on a replay of the log; null: ask again */
+  #canSpareLog(arrival: Arrival): boolean | null {
+    arrival.copyCheck ??= new CopyCheck(this.#parts.repairs, this, [
+      ...(arrival.salvage?.unreached() ?? []),
+      ...arrival.left.filter(({ image }) => image !== null),
+    ])
+    return arrival.copyCheck.result
+  }
+
   #endArrival(): void {
+    this.#arrival?.copyCheck?.cancel()
     for (const extent of this.#arrival?.asked ?? []) {
       if (extent.isLostForGood) continue
       this.#parts.repairs.cancel(extent)
@@ -296,20 +311,26 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   /**
    * If only the files of the present state stand in the way, they go first. The snapshot is a later committed state, so
-   * nothing in them is needed any more, and a capped stream could otherwise never use more than half of the disk.
+   * only the log may still need them, and a capped stream could otherwise never use more than half of the disk.
    *
-   * @returns whether `bytes` fit
+   * @returns whether `lacking` fit; null: ask again
    */
-  #makeRoom(bytes: number, needed: readonly Extent[]): boolean {
+  #makeRoom(arrival: Arrival, lacking: readonly Extent[]): boolean | null {
+    if (this.#salvage(arrival, lacking) === null) return null
     const { logger, storage } = this.#ports
     const { shard, table } = this
-    const kept = new Set([needed, ...table.holds].flat().map(({ name }) => name))
+    const bytes = sizeOfAll(lacking)
+    const kept = new Set([arrival.left, ...table.holds].flat().map(({ name }) => name))
     const others = [...this.#store.filesOf(shard)].filter(([name]) => !kept.has(name))
     const room = others.reduce((sum, [, size]) => sum + size, storage.freeBytes)
     if (bytes > room) {
       logger.warn({ shard, bytes, room }, 'a snapshot cannot be received: its extents do not fit')
       return false
     }
+    const canSpare = this.#canSpareLog(arrival)
+    if (canSpare === false)
+      logger.warn({ shard }, 'a snapshot cannot be received: making room could lose a last copy')
+    if (canSpare !== true) return canSpare
     for (const [name] of others) {
       this.#store.remove(shard, name)
       const extent = table.known.get(name)
@@ -364,6 +385,17 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#store.mark(shard, extent.name, 'partial')
     if (isBetter) this.#parts.writer.add({ shard, extent, bytes: file, done })
     else done()
+  }
+
+  /** The `number` of an `absent` answer. Not 0 while the log may have the extent, or the peer would give it up. */
+  absentAt(name: string): Index {
+    const replica = this.#replica
+    const hasRest = replica !== null && !hasApplied(replica, replica.durableIndex)
+    if (!this.table.known.has(name)) return this.recordedIndex || Number(hasRest)
+    // Learners and stalled replicas wait for final answers themselves.
+    if (!hasRest || replica.lacksExtent || !this.#isVoter) return 0
+    const isOffered = [...this.#candidates.keys()].some(index => index > replica.applied)
+    return Number(isOffered || this.#expectedAfter !== Infinity)
   }
 
   /** Has the file checked, and repaired if need be. Commands read it meanwhile. */
