@@ -52,23 +52,19 @@ async function whySkip(): Promise<string | false> {
 const skip = await whySkip()
 const patience = { skip, timeout: 600_000 }
 
+function removeCluster(): void {
+  const profiles = ['grow', 'backup', 'jobs'].flatMap(name => ['--profile', name])
+  compose(...profiles, 'down', '-v', '--timeout', '6')
+}
+
 before(() => {
-  if (skip === false) compose('up', '-d', '--build')
+  if (skip !== false) return
+  // A run that was interrupted has left its volumes.
+  removeCluster()
+  compose('up', '-d', '--build')
 }, patience)
 after(() => {
-  if (skip === false)
-    compose(
-      '--profile',
-      'grow',
-      '--profile',
-      'backup',
-      '--profile',
-      'jobs',
-      'down',
-      '-v',
-      '--timeout',
-      '6',
-    )
+  if (skip === false) removeCluster()
 }, patience)
 
 afterEach(() => {
