@@ -67,10 +67,11 @@ test('two of three logs with flipped bits: refused, planned, recovered, and told
     assert.match(cluster.node(3).log, /the cluster was recovered at/)
     assert.equal((await slotcast('ctl', 'recovery', 'acknowledge', ...address)).code, 0)
     assert.doesNotMatch((await slotcast('ctl', 'status', ...address)).text, /was recovered/)
-    // A node whose first write was slow is reported for a while, too.
-    await slotcast('ctl', 'health', '--wait', ...address)
-    const cleared = await slotcast('ctl', 'status', ...address)
-    assert.equal(cleared.code, 0, cleared.text)
+    // A slow first write is reported for a while, too, and so is the election that gives n3 its shard back.
+    await said(async () => {
+      const { code, text } = await slotcast('ctl', 'status', ...address)
+      return `${code} ${text}`
+    }, /^0 The cluster is healthy/)
   })
 })
 
