@@ -57,7 +57,7 @@ export interface ExtentKeeper {
   /** Calls `done` once `extents` are durable, or with the error of the disk. */
   whenWritten(extents: readonly ExtentName[], done: (error: Error | null) => void): void
   /** A snapshot begins to arrive. Its extents are kept until `receive`. @returns what ends that earlier */
-  expect(): () => void
+  expect(index: Index): () => void
   /**
    * Copies what this node lacks of the `extents` of a snapshot that it has received.
    *

@@ -37,6 +37,11 @@ function leaveLastCopy(story, part) {
   goOnWith(story, FOLLOWER)
 }
 
+function withoutRequests(envelope) {
+  const extents = envelope.extents?.filter(each => decodeMessage(each).kind !== 'request')
+  return { ...envelope, extents }
+}
+
 function endAfterReturn(story, node) {
   story.cluster.start(node)
   story.pass(10_000)
@@ -127,11 +132,8 @@ test('the extent is not given up while that follower copies the others', () => {
   const story = new ExtentScenario('copying')
   leaveLastCopy(story, 'block')
   let isCut = true
-  const isRequest = bytes => decodeMessage(bytes).kind === 'request'
   story.cluster.network.filters.push((from, _to, envelope) =>
-    isCut && from === OTHER
-      ? { ...envelope, extents: envelope.extents?.filter(each => !isRequest(each)) }
-      : envelope,
+    isCut && from === OTHER ? withoutRequests(envelope) : envelope,
   )
   story.cluster.start(OTHER)
   story.pass(4_000)
@@ -168,6 +170,15 @@ for (const isDamaged of [true, false])
     story.pass(20_000)
     assert.equal(story.replica(FOLLOWER, SOURCE).lacksExtent, isDamaged)
     story.disk(FOLLOWER).faults.quotaBytes = Infinity
+    // OTHER has left its old state behind before FOLLOWER gets to ask for the file.
+    let isLate = true
+    story.cluster.network.filters.push((from, to, envelope) =>
+      isLate && from === FOLLOWER && to === OTHER ? withoutRequests(envelope) : envelope,
+    )
+    story.cluster.start(OTHER)
+    story.awaitInstall(OTHER)
+    story.pass(1_000)
+    isLate = false
     endAfterReturn(story, OTHER)
   })
 

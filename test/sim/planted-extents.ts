@@ -43,8 +43,13 @@ export const extentBugs: readonly Planted[] = [
   }),
   bug('room-before-check', 'the same, for an extent that is not written yet', LAST_COPY, {
     file: KEEPER,
-    from: 'this.#canSpareLog(arrival)',
+    from: 'this.#canDropLog(arrival)',
     to: 'true',
+  }),
+  bug('swept-too-soon', 'a returning replica drops the file that a peer waits for', LAST_COPY, {
+    file: KEEPER,
+    from: 'isTaken && this.#awaitsAny(flawed)',
+    to: 'false',
   }),
   bug('move-ends-early', 'a move ends while only one replica knows of its extents', LAST_COPY, {
     file: 'src/control/moves/target.ts',

@@ -74,6 +74,12 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   #arrival: Arrival | null = null
   /** The table's serial when a snapshot began to arrive whose list of extents is not complete yet. */
   #expectedAfter = Infinity
+  /** Of the last snapshot that began to arrive. */
+  #offeredIndex: Index = 0
+  /** The extent at which the last copy check failed. The next one begins there, to fail as early. */
+  #unsound: string | null = null
+  /** The files from before a damaged snapshot. A peer's log may need them to rebuild the `flawed` extents. */
+  #spared: { readonly flawed: readonly Extent[]; readonly release: () => void } | null = null
   #isSweepDue = false
 
   constructor(ports: ExtentPorts, parts: SharedParts, shard: ShardId, machine: Machine) {
@@ -116,6 +122,11 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#noteRecord()
     if (this.#taking !== null) this.#checkTaking(this.#taking)
     if (this.#arrival !== null) this.#checkArrival(this.#arrival)
+    if (
+      this.#spared !== null &&
+      (this.#ports.storage.full || !this.#awaitsAny(this.#spared.flawed))
+    )
+      this.#releaseSpared()
     if (this.#isSweepDue) this.#sweep()
   }
 
@@ -161,7 +172,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#checkTaking(this.#taking)
   }
 
-  expect(): () => void {
+  expect(index: Index): () => void {
+    this.#offeredIndex = index
     this.#expectedAfter = this.table.serial
     return () => {
       this.#expectedAfter = Infinity
@@ -274,8 +286,23 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const isTaken = isSalvaged && !flawed.some(extent => writer.has(extent))
     // Their repairs go on.
     if (isTaken) asked.clear()
+    if (isTaken && this.#awaitsAny(flawed)) this.#spareFiles(flawed)
     this.#endArrival()
     done(isTaken)
+  }
+
+  #awaitsAny(extents: readonly Extent[]): boolean {
+    return extents.some(each => this.table.damaged.has(each) && !each.isLostForGood)
+  }
+
+  #spareFiles(flawed: readonly Extent[]): void {
+    const sound = [...this.table.known.values()].filter(({ flaws }) => flaws === null)
+    this.#spared ??= { flawed, release: this.table.hold(sound) }
+  }
+
+  #releaseSpared(): void {
+    this.#spared?.release()
+    this.#spared = null
   }
 
   /** @returns whether the log has given all that it has of `extents`; null: ask again */
@@ -290,11 +317,13 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   /** @returns whether no last copy depends on a replay of the log; null: ask again */
-  #canSpareLog(arrival: Arrival): boolean | null {
-    arrival.copyCheck ??= new CopyCheck(this.#parts.repairs, this, [
+  #canDropLog(arrival: Arrival): boolean | null {
+    const onlyInLog = [
       ...(arrival.salvage?.unreached() ?? []),
       ...arrival.left.filter(({ image }) => image !== null),
-    ])
+    ]
+    arrival.copyCheck ??= new CopyCheck(this.#parts.repairs, this, onlyInLog, this.#unsound)
+    this.#unsound = arrival.copyCheck.unsound
     return arrival.copyCheck.result
   }
 
@@ -319,6 +348,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     if (this.#salvage(arrival, lacking) === null) return null
     const { logger, storage } = this.#ports
     const { shard, table } = this
+    this.#releaseSpared()
     const bytes = sizeOfAll(lacking)
     const kept = new Set([arrival.left, ...table.holds].flat().map(({ name }) => name))
     const others = [...this.#store.filesOf(shard)].filter(([name]) => !kept.has(name))
@@ -327,10 +357,13 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       logger.warn({ shard, bytes, room }, 'a snapshot cannot be received: its extents do not fit')
       return false
     }
-    const canSpare = this.#canSpareLog(arrival)
-    if (canSpare === false)
-      logger.warn({ shard }, 'a snapshot cannot be received: making room could lose a last copy')
-    if (canSpare !== true) return canSpare
+    const canDrop = this.#canDropLog(arrival)
+    if (canDrop === false)
+      logger.warn(
+        { shard, extent: this.#unsound },
+        'a snapshot cannot be received: making room could lose a last copy',
+      )
+    if (canDrop !== true) return canDrop
     for (const [name] of others) {
       this.#store.remove(shard, name)
       const extent = table.known.get(name)
@@ -350,7 +383,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   downloaded(extent: Extent, result: DownloadResult): void {
-    const { file, flaws, isBetter, exhausted, isFinal, droppedAt } = result
+    const { file, flaws, isBetter, exhausted, isFinal } = result
     const { shard } = this
     const { logger } = this.#ports
     if (file !== null && flaws.length === 0) {
@@ -360,7 +393,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       this.#write(extent, file)
       return
     }
-    const isLostForGood = isFinal && droppedAt === 0
+    extent.isAnswered = isFinal
+    const isLostForGood = this.isLastWord(result)
     const fields = { shard, extent: extent.name }
     if (isLostForGood && !extent.isLostForGood)
       logger.error(fields, 'an extent is damaged on all replicas')
@@ -387,15 +421,19 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     else done()
   }
 
+  /** Whether no replica can still get the extent of a download that has failed. */
+  isLastWord({ isFinal, droppedAt }: DownloadResult): boolean {
+    return isFinal && droppedAt === 0 && this.machine.lostExtent?.isAnswered !== false
+  }
+
   /** The `number` of an `absent` answer. Not 0 while the log may have the extent, or the peer would give it up. */
   absentAt(name: string): Index {
     const replica = this.#replica
     const hasRest = replica !== null && !hasApplied(replica, replica.durableIndex)
     if (!this.table.known.has(name)) return this.recordedIndex || Number(hasRest)
-    // Learners and stalled replicas wait for final answers themselves.
-    if (!hasRest || replica.lacksExtent || !this.#isVoter) return 0
-    const isOffered = [...this.#candidates.keys()].some(index => index > replica.applied)
-    return Number(isOffered || this.#expectedAfter !== Infinity)
+    // Learners, and replicas that no peer can repair, wait for final answers themselves.
+    if (!hasRest || this.machine.lostExtent?.isAnswered === true || !this.#isVoter) return 0
+    return Number(this.#offeredIndex > replica.applied)
   }
 
   /** Has the file checked, and repaired if need be. Commands read it meanwhile. */

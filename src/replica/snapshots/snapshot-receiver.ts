@@ -198,7 +198,7 @@ export class SnapshotReceiver {
       keeper,
       isWhole: false,
       isSkimmed: false,
-      endCopy: keeper?.expect() ?? null,
+      endCopy: keeper?.expect(index) ?? null,
       offset: 0,
       queue: [],
       writing: false,

@@ -42,6 +42,8 @@ export class Extent implements ExtentFacts, ExtentName {
   /** It has flaws, and the last attempt to repair them has failed. */
   isLost = false
   /** That attempt has had an answer from every replica. */
+  isAnswered = false
+  /** Nor can any of them still get it from its log. */
   isLostForGood = false
 
   constructor(owner: ExtentOwner, facts: ExtentFacts) {
