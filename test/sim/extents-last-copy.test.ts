@@ -101,6 +101,10 @@ function leaveLittleRoom() {
     return propose(...args)
   }
   leaveLastCopy(story, 'block')
+  // Or FOLLOWER would keep its copy of that file.
+  story.cluster.crash(FOLLOWER, 'kill')
+  story.cluster.start(FOLLOWER)
+  story.pass(4_000)
   story.trim(100)
   story.append(130)
   story.save()
