@@ -34,6 +34,28 @@ test('one-bad-block: a reader gets the right entries, and the file is repaired',
   story.end()
 })
 
+test('repairs that a reader waits for do not outrun the disk', () => {
+  const story = new ExtentScenario('many repairs')
+  story.append(600)
+  story.save()
+  for (const extent of story.extentsAt(LEADER)) story.damage(LEADER, extent, 'file')
+  const { faults } = story.disk(LEADER)
+  const { extents } = story.cluster.machine(LEADER).node.storage
+  const writeAll = extents.writeAll.bind(extents)
+  let batches = 0
+  extents.writeAll = (files, done) => {
+    batches += 1
+    assert.ok(files.length <= 12, `${files.length} files have waited`)
+    faults.latency = () => 100
+    writeAll(files, done)
+    faults.latency = null
+  }
+  const reply = story.say(story.line(LEADER), 'XRANGE', STREAM, '-', '+')
+  assert.deepEqual(entriesOf(reply), story.entries())
+  assert.ok(batches > 0)
+  story.end()
+})
+
 test('bad-index: a group reads through a damaged index on the leader', () => {
   const [story, extent] = stored('bad index')
   story.damage(LEADER, extent, 'index')

@@ -30,7 +30,7 @@ type Wanted = { readonly client: RepairClient; failures: number; timer?: Timer }
 export class ExtentRepairs {
   readonly #ports: ExtentPorts
   /** Whether the writer can take more. */
-  readonly #hasRoom: () => boolean
+  readonly #hasRoom: (isUrgent: boolean) => boolean
   readonly #bytesMax: number
   readonly #wanted = new Map<Extent, Wanted>()
   /** Those of `#wanted` whose turn has come: for commands, and the others. */
@@ -41,7 +41,7 @@ export class ExtentRepairs {
   readonly #downloads = new Map<Extent, Download>()
 
   /** @param bytesMax of the downloads under way, from which no small one is added */
-  constructor(ports: ExtentPorts, bytesMax: number, hasRoom: () => boolean) {
+  constructor(ports: ExtentPorts, bytesMax: number, hasRoom: (isUrgent: boolean) => boolean) {
     this.#ports = ports
     this.#bytesMax = bytesMax
     this.#hasRoom = hasRoom
@@ -89,7 +89,7 @@ export class ExtentRepairs {
     for (let left = SMALL_DOWNLOADS_MAX; left > 0; left -= 1) {
       if (this.#due.size === 0 || this.#isBusy) return
       const [urgent] = this.#urgent
-      if (urgent === undefined && !this.#hasRoom()) return
+      if (!this.#hasRoom(urgent !== undefined)) return
       this.#begin(urgent ?? (this.#nextDue.next().value as Extent))
     }
   }

@@ -30,6 +30,8 @@ const UNWRITTEN_TO_CLOSE = 4
 const UNWRITTEN_TO_APPLY = 8
 /** Fewer, so that a long copy does not keep the leaders here from closing. */
 const UNWRITTEN_TO_DOWNLOAD = 2
+/** More, so that followers do not keep a command from its repair. */
+const UNWRITTEN_TO_REPAIR = 10
 /** A slot move sends small files together, up to this part of a full one. */
 const BATCH_SHARE = 1 / 8
 /** While writers wait here, followers stop earlier. Else leaders with faster disks would leave this node's no turn. */
@@ -96,10 +98,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     })
     this.writer = new ExtentWriter(ports)
     this.closers = new Closers(ports, options.extentBytes, shard => this.#mayClose(shard))
-    this.repairs = new ExtentRepairs(
-      ports,
-      this.#fullBytes / 2,
-      () => !this.#hasUnwritten(UNWRITTEN_TO_DOWNLOAD),
+    this.repairs = new ExtentRepairs(ports, this.#fullBytes / 2, isUrgent =>
+      this.#mayDownload(isUrgent),
     )
     const counters = {
       received: metrics.counter('snapshot_extents_received_total', 'Extents copied for snapshots.'),
@@ -311,6 +311,12 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   #hasUnwritten(extents: number): boolean {
     const { bytes, count } = this.writer
     return bytes >= extents * this.#fullBytes || count >= extents * FILES_PER_EXTENT
+  }
+
+  #mayDownload(isUrgent: boolean): boolean {
+    if (!isUrgent) return !this.#hasUnwritten(UNWRITTEN_TO_DOWNLOAD)
+    // What would free a full disk may wait for the download.
+    return this.writer.failure !== null || !this.#hasUnwritten(UNWRITTEN_TO_REPAIR)
   }
 
   #isBacklogged(shard: ShardId): boolean {
