@@ -3,6 +3,7 @@
 // The faults of the nemesis end by themselves, so they hide a shard that only waits for their end. A sickness lasts
 // until writes have succeeded. Then it may pass to another node, whose predecessor has had no time to recover.
 
+import { nodeOf } from '../../src/base/replica-id.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Client } from './client.ts'
@@ -126,9 +127,34 @@ export class SickNodes {
   /** Whether an entry from before the sickness needs a block that only the sick node has. No replica can fail it. */
   #awaitsOnlyCopy(shard: ShardId, logEnd: number): boolean {
     const others = this.#replicas(this.#last).filter(each => each.shard === shard)
-    const awaits = others.every(({ machine, applied }) => machine.lostExtent && applied <= logEnd)
+    const waiting = others.filter(({ machine, applied }) => machine.lostExtent && applied <= logEnd)
+    const leader = others.find(({ isLeader }) => isLeader)
+    const awaits =
+      waiting.length === others.length ||
+      (others.length === 2 && waiting.some(each => leader && this.#keepsLastCopy(each, leader)))
     if (awaits) this.#cluster.invariants.counts.add('stopped for the only sound copy')
     return awaits
+  }
+
+  /** Whether `follower` needs a snapshot that would replace its log's copy of an extent that `leader` has lost. */
+  #keepsLastCopy(follower, leader): boolean {
+    const logOf = ({ id, shard }) => this.#cluster.machine(nodeOf(id)).node.storage.shard(shard)
+    if (follower.raft.lastIndex + 1 >= logOf(leader).firstIndex()) return false
+    const lost = leader.machine.damagedExtents().filter(({ isLost }) => isLost)
+    const { scheduler } = this.#cluster
+    const { process } = this.#cluster.machine(nodeOf(follower.id))
+    for (let index = follower.applied; index <= follower.durableIndex; ) {
+      let entries = null
+      process.run(() => {
+        entries = follower.durableEntries(index, follower.durableIndex, 1024 * 1024)
+      })
+      if (entries === null) scheduler.step()
+      else if (entries.length === 0) break
+      for (const { data } of entries ?? [])
+        if (lost.some(({ id }) => Buffer.from(data).includes(id))) return true
+      index += entries?.length ?? 0
+    }
+    return false
   }
 
   #prober(): Client {
