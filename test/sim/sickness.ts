@@ -17,6 +17,8 @@ const WRITE_WITHIN: Us = 10 * SECOND
 /** A node notices its sickness in this time. Writes before that prove little. */
 const NOTICED_WITHIN: Us = 2.5 * SECOND
 const PROBE_EVERY: Us = SECOND / 2
+/** A smaller cache does not hold the blocks of one command. */
+const CACHE_BYTES_MIN = 100_000
 const PROBER = 2_900
 const KEYS_TRIED = 200
 
@@ -52,7 +54,7 @@ export class SickNodes {
         disk.faults.quotaBytes = Math.min(disk.faults.quotaBytes, disk.usedBytes() + room)
       }
     } else {
-      const ms = kind === 'hung-disk' ? Infinity : this.#prng.logBetween(100, 3_000)
+      const ms = kind === 'hung-disk' ? Infinity : this.#drawLatency()
       disk.faults.latency = () => ms
     }
     this.#expectWrites(`n${id} is sick (${kind})`, keepSick)
@@ -61,6 +63,15 @@ export class SickNodes {
     machine.abandoned = false
     machine.mendDisk()
     cluster.start(id)
+  }
+
+  /** Without a real cache each command reads its blocks again, so a disk that still may lead could not keep up. */
+  #drawLatency(): number {
+    const { raft, storage } = this.#cluster.knobs
+    const ms = this.#prng.logBetween(100, 3_000)
+    const isUncached = storage.extentCacheBytes > 0 && storage.extentCacheBytes < CACHE_BYTES_MIN
+    const slowMs = (raft.electionTicks / 5 + 2) * raft.tickMs
+    return isUncached ? Math.max(ms, slowMs) : ms
   }
 
   /** Mostly neither the last one nor a fragile one, so that the shard depends on those. */
