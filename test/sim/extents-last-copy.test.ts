@@ -209,6 +209,32 @@ test('a follower that waits for one extent keeps the log with the next', () => {
   endAfterReturn(story, OTHER)
 })
 
+test('a shard whose waiting follower needs the snapshot stops, and goes on with the third node', () => {
+  const story = new ExtentScenario('stopped')
+  story.append(72)
+  story.save()
+  const old = story.extentsAt(LEADER)
+  let isCut = true
+  story.cluster.network.filters.push((_from, _to, envelope) =>
+    isCut ? { ...envelope, extents: null } : envelope,
+  )
+  story.damage(FOLLOWER, old[1], 'block')
+  story.delete([14])
+  story.append(48)
+  story.leaveBehind(() => story.run('INCR', `${STREAM}count`))
+  story.cluster.crash(OTHER, 'kill')
+  for (const extent of [old[1], ...story.extentsAt(LEADER).slice(old.length)])
+    story.damage(LEADER, extent, 'block')
+  isCut = false
+  story.cluster.start(FOLLOWER)
+  story.pass(15_000)
+  assert.ok(story.replica(FOLLOWER, SOURCE).durableIndex < story.replica(LEADER, SOURCE).commit)
+  story.cluster.start(OTHER)
+  story.pass(10_000)
+  assert.equal(story.run('INCR', `${STREAM}count`), 2)
+  story.end()
+})
+
 test('a follower has not heard that the fills of a move are committed', () => {
   const story = new ExtentScenario('unheard fills')
   story.append(30)
