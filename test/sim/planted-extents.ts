@@ -2,6 +2,7 @@
 
 import type { Planted } from './planted-bug.ts'
 
+const ARRIVAL = 'src/control/extents/snapshot-arrival.ts'
 const CLOSER = 'src/control/extents/closer.ts'
 const KEEPER = 'src/control/extents/replica-extents.ts'
 const EXTENTS = 'src/machine/stream/extents'
@@ -21,29 +22,29 @@ export const extentBugs: readonly Planted[] = [
     'a voter takes no snapshot with a block that no running replica has',
     LOST,
     {
-      file: KEEPER,
+      file: ARRIVAL,
       from: 'extent.isLostForGood || excused.has(extent)',
       to: 'extent.isLostForGood',
     },
   ),
   bug('last-copy-replaced', 'a damaged snapshot replaces the log with the last copy', LAST_COPY, {
-    file: KEEPER,
-    from: 'extents.length === 0 || this.#replica === null',
+    file: ARRIVAL,
+    from: 'extents.length === 0 || replica === null',
     to: 'true',
   }),
   bug('waiting-log-replaced', 'the same, while that log waits for a repair', LAST_COPY, {
-    file: KEEPER,
+    file: ARRIVAL,
     from: "state === 'busy' ? null : false",
     to: "state === 'busy' ? null : true",
   }),
   bug('room-before-salvage', 'files make room although the log needs them', LAST_COPY, {
-    file: KEEPER,
-    from: 'this.#salvage(arrival, lacking) === null',
+    file: ARRIVAL,
+    from: 'this.#salvageLog(lacking) === null',
     to: 'false',
   }),
   bug('room-before-check', 'the same, for an extent that is not written yet', LAST_COPY, {
-    file: KEEPER,
-    from: 'this.#canDropLog(arrival)',
+    file: ARRIVAL,
+    from: 'this.#canDropLog()',
     to: 'true',
   }),
   bug('swept-too-soon', 'a returning replica drops the file that a peer waits for', LAST_COPY, {
@@ -125,7 +126,7 @@ export const extentBugs: readonly Planted[] = [
     'a snapshot is acknowledged while its last extent is being written',
     TRANSFERS,
     {
-      file: KEEPER,
+      file: ARRIVAL,
       from: '!writer.has(extent) && (extent.flaws === null',
       to: '(extent.flaws === null',
     },

@@ -46,7 +46,7 @@ export const sickBugs: readonly Planted[] = [
     what: 'one damaged block stops a shard that has two nodes left (internals/extents.md)',
     edits: [
       {
-        file: 'src/control/extents/replica-extents.ts',
+        file: 'src/control/extents/snapshot-arrival.ts',
         from: 'extent.isLostForGood || excused.has(extent)',
         to: 'extent.isLostForGood',
       },

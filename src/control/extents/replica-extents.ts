@@ -4,12 +4,7 @@
 // removes each file that it does not name, unless the state has got that extent since, another snapshot in the making
 // names it, or a reader holds it. A start removes nothing, so a transfer that has broken off goes on with what it has.
 
-import {
-  type ExtentKeeper,
-  type ExtentName,
-  type HeldExtents,
-  sizeOfAll,
-} from '../../base/extent.ts'
+import type { ExtentKeeper, ExtentName, HeldExtents } from '../../base/extent.ts'
 import { nodeOf } from '../../base/replica-id.ts'
 import { type Index, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
@@ -19,12 +14,11 @@ import type { ExtentFiles, ExtentTable } from '../../machine/stream/extents/exte
 import type { ExtentStore } from '../../storage/extent-store.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { hasApplied } from '../moves/step-proposer.ts'
-import { CopyCheck } from './copy-check.ts'
 import type { DownloadResult } from './download.ts'
-import type { ExtentRepairs, RepairClient } from './extent-repairs.ts'
+import type { ExtentRepairs } from './extent-repairs.ts'
 import type { ExtentWriter } from './extent-writer.ts'
-import { LogSalvage } from './log-salvage.ts'
 import type { ExtentPorts } from './ports.ts'
+import { type ArrivalTarget, SnapshotArrival } from './snapshot-arrival.ts'
 
 /** Snapshots that are not recorded yet: an own one, one that is installed, and one that arrives. */
 const CANDIDATES_MAX = 3
@@ -32,21 +26,8 @@ const CANDIDATES_MAX = 3
 /** The extents of a snapshot, and the table's serial when it was cut or received. */
 type Manifest = { readonly extents: readonly Extent[]; readonly serial: number }
 /** A snapshot that waits for its extents. Those that are not durable yet, the next one last. */
-type Waiting<Done> = { readonly left: Extent[]; readonly done: Done }
+type Waiting = { readonly left: Extent[]; readonly done: WrittenDone }
 type WrittenDone = (error: Error | null) => void
-type Arrival = Waiting<(isWhole: boolean) => void> & {
-  readonly from: NodeId
-  readonly index: Index
-  /** Those that only this snapshot needs. */
-  readonly asked: Set<Extent>
-  /** Those that it does without for now, because no replica that is up has them whole. */
-  readonly excused: Set<Extent>
-  /** Those that it has stopped waiting for, although they are damaged. */
-  readonly flawed: Extent[]
-  isCopying: boolean
-  salvage: LogSalvage | null
-  copyCheck: CopyCheck | null
-}
 
 export type FileSum = { readonly count: number; readonly bytes: number }
 
@@ -58,26 +39,25 @@ export type SharedParts = {
   count(how: 'received' | 'repaired'): void
 }
 
-export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
+export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget {
   readonly shard: ShardId
   readonly machine: Machine
   readonly table: ExtentTable
   /** Index of the snapshot that the log has recorded. */
   recordedIndex: Index = 0
+  replica: MovingShard['replica'] | null = null
+  unsound: string | null = null
   readonly #ports: ExtentPorts
   readonly #parts: SharedParts
   readonly #store: ExtentStore
-  #replica: MovingShard['replica'] | null = null
   #recorded: Manifest = { extents: [], serial: 0 }
   readonly #candidates = new Map<Index, Manifest>()
-  #taking: Waiting<WrittenDone> | null = null
-  #arrival: Arrival | null = null
+  #taking: Waiting | null = null
+  #arrival: SnapshotArrival | null = null
   /** The table's serial when a snapshot began to arrive whose list of extents is not complete yet. */
   #expectedAfter = Infinity
   /** Of the last snapshot that began to arrive. */
   #offeredIndex: Index = 0
-  /** The extent at which the last copy check failed. The next one begins there, to fail as early. */
-  #unsound: string | null = null
   /** The files from before a damaged snapshot. A peer's log may need them to rebuild the `flawed` extents. */
   #spared: { readonly flawed: readonly Extent[]; readonly release: () => void } | null = null
   #isSweepDue = false
@@ -93,15 +73,15 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   /** The machine has the state of its snapshot, and has applied nothing yet. */
   start(replica: MovingShard['replica']): void {
-    this.#replica = replica
+    this.replica = replica
     const { shard, table } = this
     const store = this.#store
     this.recordedIndex = this.#indexInLog
     this.#recorded = { extents: this.machine.namedExtents(), serial: table.serial }
     for (const extent of this.#recorded.extents) {
       if (store.isMarked(shard, extent.name, 'suspect')) table.suspects.add(extent)
-      if (table.suspects.has(extent) || !this.#hasFile(extent)) table.noteFlaws(extent, [INDEX])
-      else if (!this.#hasWhole(extent)) this.check(extent)
+      if (table.suspects.has(extent) || !this.hasFile(extent)) table.noteFlaws(extent, [INDEX])
+      else if (!this.hasWhole(extent)) this.check(extent)
     }
     // The log has the entries of the others, so its replay writes them again.
     for (const name of store.filesOf(shard).keys())
@@ -113,7 +93,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   stop(): void {
     this.table.files = null
     this.#taking?.done(new Error('the replica has stopped'))
-    this.#arrival?.copyCheck?.cancel()
+    this.#arrival?.cancelCopyCheck()
     for (const extent of this.table.known.values()) this.#forget(extent)
   }
 
@@ -126,7 +106,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       this.#spared !== null &&
       (this.#ports.storage.full || !this.#awaitsAny(this.#spared.flawed))
     )
-      this.#releaseSpared()
+      this.releaseSpared()
     if (this.#isSweepDue) this.#sweep()
   }
 
@@ -138,7 +118,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   added(extent: Extent): void {
     // A replay closes the same extents again.
-    if (extent.flaws === null && this.#hasWhole(extent)) extent.image = null
+    if (extent.flaws === null && this.hasWhole(extent)) extent.image = null
     else this.#write(extent, extent.image as Buffer)
   }
 
@@ -189,19 +169,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#endArrival()
     this.beginSnapshot(index, extents)
     this.#expectedAfter = Infinity
-    const left = (extents as readonly Extent[]).toReversed()
-    const arrival: Arrival = {
-      from,
-      index,
-      left,
-      asked: new Set(),
-      excused: new Set(),
-      flawed: [],
-      isCopying: false,
-      salvage: null,
-      copyCheck: null,
-      done,
-    }
+    const snapshot = { from, index, extents: extents as readonly Extent[], done }
+    const arrival = new SnapshotArrival(this.#ports, this.#parts, this, snapshot)
     this.#arrival = arrival
     this.#checkArrival(arrival)
     return () => {
@@ -227,7 +196,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   /** A damaged extent does not hold up the snapshot: the one before names the same file. */
-  #checkTaking({ left, done }: Waiting<WrittenDone>): void {
+  #checkTaking({ left, done }: Waiting): void {
     const { writer } = this.#parts
     while (left.length > 0 && !writer.has(left.at(-1) as Extent)) left.pop()
     if (left.length > 0 && writer.failure === null) return
@@ -235,60 +204,18 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     done(left.length > 0 ? writer.failure : null)
   }
 
-  /** Asks for what a snapshot lacks, or refuses it. @returns whether it has asked */
-  #beginCopy(arrival: Arrival): boolean {
-    if (arrival.copyCheck?.result === null || arrival.salvage?.advance() === 'busy') return false
-    const all = arrival.left.toReversed()
-    const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
-    const bytes = sizeOfAll(lacking)
-    const fits = bytes === 0 || bytes <= this.#ports.storage.freeBytes
-    const hasRoom = fits || this.#makeRoom(arrival, lacking)
-    if (hasRoom === null) return false
-    if (!hasRoom) {
-      this.#endArrival()
-      arrival.done(false)
-      return false
-    }
-    Object.assign(arrival, { isCopying: true, salvage: null })
-    for (const extent of lacking) {
-      if (extent.flaws === null) arrival.asked.add(extent)
-      extent.flaws = new Set([INDEX])
-    }
-    for (const extent of all) if (!this.#hasWhole(extent)) this.check(extent)
-    for (const extent of all.filter(({ flaws }) => flaws !== null)) {
-      Object.assign(extent, { isLost: false, isLostForGood: false })
-      this.#parts.repairs.cancel(extent)
-      this.#parts.repairs.want(this, extent, false)
-    }
-    return true
-  }
-
-  /**
-   * A voter may lack what the sender lacks, because the shard may need it for a majority. A new replica takes the
-   * place of one that may have the last sound copy, so it may lack only what all have lost.
-   */
-  #checkArrival(arrival: Arrival): void {
-    if (!arrival.isCopying && !this.#beginCopy(arrival)) return
-    const { left, asked, excused, flawed, done } = arrival
-    const { writer } = this.#parts
-    const mayLack = (extent: Extent): boolean => extent.isLostForGood || excused.has(extent)
-    const isHere = (extent: Extent): boolean =>
-      !writer.has(extent) && (extent.flaws === null || mayLack(extent))
-    while (left.length > 0 && isHere(left.at(-1) as Extent)) {
-      const extent = left.pop() as Extent
-      if (extent.flaws !== null) flawed.push(extent)
-    }
-    const next = left.at(-1)
-    const hasFailed = writer.failure !== null || (next?.isLost === true && !mayLack(next))
-    if (next !== undefined && !hasFailed) return
-    const isSalvaged = next === undefined && this.#salvage(arrival, flawed)
-    if (isSalvaged === null) return
-    const isTaken = isSalvaged && !flawed.some(extent => writer.has(extent))
-    // Their repairs go on.
-    if (isTaken) asked.clear()
+  #checkArrival(arrival: SnapshotArrival): void {
+    const { flawed, snapshot } = arrival
+    const isTaken = arrival.advance()
+    if (isTaken === null) return
     if (isTaken && this.#awaitsAny(flawed)) this.#spareFiles(flawed)
     this.#endArrival()
-    done(isTaken)
+    snapshot.done(isTaken)
+  }
+
+  #endArrival(): void {
+    this.#arrival?.end()
+    this.#arrival = null
   }
 
   #awaitsAny(extents: readonly Extent[]): boolean {
@@ -300,76 +227,9 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#spared ??= { flawed, release: this.table.hold(sound) }
   }
 
-  #releaseSpared(): void {
+  releaseSpared(): void {
     this.#spared?.release()
     this.#spared = null
-  }
-
-  /** @returns whether the log has given all that it has of `extents`; null: ask again */
-  #salvage(arrival: Arrival, extents: readonly Extent[]): boolean | null {
-    const { writer } = this.#parts
-    if (extents.length === 0 || this.#replica === null) return true
-    arrival.salvage ??= new LogSalvage(this.#replica, arrival.index, extents, this.#ports.schedule)
-    const state = arrival.salvage.advance()
-    if (state !== 'done') return state === 'busy' ? null : false
-    const isWriting = [arrival.left, extents].some(list => list.some(each => writer.has(each)))
-    return isWriting && writer.failure === null ? null : true
-  }
-
-  /** @returns whether no last copy depends on a replay of the log; null: ask again */
-  #canDropLog(arrival: Arrival): boolean | null {
-    const onlyInLog = [
-      ...(arrival.salvage?.unreached() ?? []),
-      ...arrival.left.filter(({ image }) => image !== null),
-    ]
-    arrival.copyCheck ??= new CopyCheck(this.#parts.repairs, this, onlyInLog, this.#unsound)
-    this.#unsound = arrival.copyCheck.unsound
-    return arrival.copyCheck.result
-  }
-
-  #endArrival(): void {
-    this.#arrival?.copyCheck?.cancel()
-    for (const extent of this.#arrival?.asked ?? []) {
-      if (extent.isLostForGood) continue
-      this.#parts.repairs.cancel(extent)
-      this.#parts.writer.cancel(extent)
-      this.table.noteSound(extent)
-    }
-    this.#arrival = null
-  }
-
-  /**
-   * If only the files of the present state stand in the way, they go first. The snapshot is a later committed state, so
-   * only the log may still need them, and a capped stream could otherwise never use more than half of the disk.
-   *
-   * @returns whether `lacking` fit; null: ask again
-   */
-  #makeRoom(arrival: Arrival, lacking: readonly Extent[]): boolean | null {
-    if (this.#salvage(arrival, lacking) === null) return null
-    const { logger, storage } = this.#ports
-    const { shard, table } = this
-    this.#releaseSpared()
-    const bytes = sizeOfAll(lacking)
-    const kept = new Set([arrival.left, ...table.holds].flat().map(({ name }) => name))
-    const others = [...this.#store.filesOf(shard)].filter(([name]) => !kept.has(name))
-    const room = others.reduce((sum, [, size]) => sum + size, storage.freeBytes)
-    if (bytes > room) {
-      logger.warn({ shard, bytes, room }, 'a snapshot cannot be received: its extents do not fit')
-      return false
-    }
-    const canDrop = this.#canDropLog(arrival)
-    if (canDrop === false)
-      logger.warn(
-        { shard, extent: this.#unsound },
-        'a snapshot cannot be received: making room could lose a last copy',
-      )
-    if (canDrop !== true) return canDrop
-    for (const [name] of others) {
-      this.#store.remove(shard, name)
-      const extent = table.known.get(name)
-      if (extent?.image === null) extent.flaws = new Set([INDEX])
-    }
-    return true
   }
 
   // ── for repairs ─────────────────────────────────────────────────────────────
@@ -378,7 +238,10 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const { map, self, isUp } = this.#ports
     const isGone = (node: NodeId): boolean => map().nodes.get(node)?.state === 'lost' && !isUp(node)
     const { voters = [], learners = [] } = map().shard(this.shard)?.members ?? {}
-    const peers = new Set([this.#arrival?.from ?? NO_NODE, ...[...voters, ...learners].map(nodeOf)])
+    const peers = new Set([
+      this.#arrival?.snapshot.from ?? NO_NODE,
+      ...[...voters, ...learners].map(nodeOf),
+    ])
     return [...peers].filter(node => node !== self && node !== NO_NODE && !isGone(node))
   }
 
@@ -408,7 +271,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     Object.assign(extent, { isLost: true, isLostForGood })
     this.table.damaged.add(extent)
     const arrival = this.#arrival
-    if (arrival !== null && exhausted.includes(arrival.from) && this.#isVoter)
+    if (arrival !== null && exhausted.includes(arrival.snapshot.from) && this.#isVoter)
       arrival.excused.add(extent)
     if (file === null) {
       this.table.replaceFlaws(extent, flaws)
@@ -428,7 +291,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   /** The `number` of an `absent` answer. Not 0 while the log may have the extent, or the peer would give it up. */
   absentAt(name: string): Index {
-    const replica = this.#replica
+    const { replica } = this
     const hasRest = replica !== null && !hasApplied(replica, replica.durableIndex)
     if (!this.table.known.has(name)) return this.recordedIndex || Number(hasRest)
     // Learners, and replicas that no peer can repair, wait for final answers themselves.
@@ -532,11 +395,11 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.table.forget(extent)
   }
 
-  #hasWhole(extent: Extent): boolean {
-    return this.#hasFile(extent) && !this.#store.isMarked(this.shard, extent.name, 'partial')
+  hasWhole(extent: Extent): boolean {
+    return this.hasFile(extent) && !this.#store.isMarked(this.shard, extent.name, 'partial')
   }
 
-  #hasFile({ name, size }: Extent): boolean {
+  hasFile({ name, size }: Extent): boolean {
     return (this.#store.sizeOf(this.shard, name, size) ?? 0) >= size
   }
 }
