@@ -6,6 +6,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { Extent } from '../../src/machine/stream/extents/extent.ts'
 import { flawsOf } from '../../src/machine/stream/extents/extent-file.ts'
 import { entriesOf, readEntriesOf } from './actor.ts'
+import { EXTENTS_DIR } from './extent-invariants.ts'
 import { ExtentScenario, FOLLOWER, idOf, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
@@ -53,6 +54,27 @@ test('repairs that a reader waits for do not outrun the disk', () => {
   const reply = story.say(story.line(LEADER), 'XRANGE', STREAM, '-', '+')
   assert.deepEqual(entriesOf(reply), story.entries())
   assert.ok(batches > 0)
+  story.end()
+})
+
+test('repairs that cannot be written have a bound in memory, and go on when the disk works', () => {
+  const MiB = 1024 * 1024
+  const story = new ExtentScenario('unwritable repairs', { extentBytes: 200_000 })
+  story.valueBytes = 20_000
+  story.append(600)
+  story.save()
+  for (const extent of story.extentsAt(LEADER)) story.damage(LEADER, extent, 'file')
+  const { faults } = story.disk(LEADER)
+  story.cluster.machine(LEADER).diskTroubled = true
+  faults.fails = (_operation, path) => path.startsWith(EXTENTS_DIR) && path.endsWith('.tmp')
+  const line = story.line(LEADER)
+  for (let n = 1; n <= 600; n += 10) line.send('XRANGE', STREAM, idOf(n), idOf(n))
+  story.pass(2_000)
+  const { bytes } = story.cluster.machine(LEADER).node.extents.writer
+  assert.ok(bytes > 7 * MiB && bytes < 9 * MiB, `${bytes} bytes wait`)
+  faults.fails = null
+  story.until('all are read', () => line.replies.length === 60)
+  assert.equal(line.replies.flatMap(entriesOf).length, 60)
   story.end()
 })
 

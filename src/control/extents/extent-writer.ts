@@ -16,6 +16,7 @@ const BATCH_FILES_MAX = 32
 export type Write = {
   readonly shard: ShardId
   readonly extent: Extent
+  readonly isDownloaded: boolean
   readonly bytes: Buffer
   readonly done: () => void
 }
@@ -23,6 +24,8 @@ export type Write = {
 export class ExtentWriter {
   /** Of the files that wait. */
   bytes = 0
+  /** Of those among them that have come from peers. */
+  downloadedBytes = 0
   /** Of all that were written. */
   writtenBytes = 0
   /** Of the last write; null: it has succeeded. */
@@ -57,10 +60,12 @@ export class ExtentWriter {
     this.cancel(write.extent)
     this.#waiting.set(write.extent, write)
     this.bytes += write.extent.size
+    if (write.isDownloaded) this.downloadedBytes += write.extent.size
     this.#next()
   }
 
   cancel(extent: Extent): void {
+    if (this.#waiting.get(extent)?.isDownloaded) this.downloadedBytes -= extent.size
     if (this.#waiting.delete(extent)) this.bytes -= extent.size
   }
 

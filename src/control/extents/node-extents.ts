@@ -32,6 +32,9 @@ const UNWRITTEN_TO_APPLY = 8
 const UNWRITTEN_TO_DOWNLOAD = 2
 /** More, so that followers do not keep a command from its repair. */
 const UNWRITTEN_TO_REPAIR = 10
+/** While writes fail, downloads of so many full extents may wait in memory, and at least these bytes. */
+const UNWRITABLE_DOWNLOADS = 16
+const UNWRITABLE_BYTES_MIN = 8 * MiB
 /** A slot move sends small files together, up to this part of a full one. */
 const BATCH_SHARE = 1 / 8
 /** While writers wait here, followers stop earlier. Else leaders with faster disks would leave this node's no turn. */
@@ -315,8 +318,10 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
 
   #mayDownload(isUrgent: boolean): boolean {
     if (!isUrgent) return !this.#hasUnwritten(UNWRITTEN_TO_DOWNLOAD)
-    // What would free a full disk may wait for the download.
-    return this.writer.failure !== null || !this.#hasUnwritten(UNWRITTEN_TO_REPAIR)
+    const { failure, downloadedBytes } = this.writer
+    if (failure === null) return !this.#hasUnwritten(UNWRITTEN_TO_REPAIR)
+    // What would free a full disk may wait for the download, so the images of closes do not count.
+    return downloadedBytes < Math.max(UNWRITABLE_BYTES_MIN, UNWRITABLE_DOWNLOADS * this.#fullBytes)
   }
 
   #isBacklogged(shard: ShardId): boolean {
