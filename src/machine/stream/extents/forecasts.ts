@@ -39,7 +39,7 @@ function foreseeRemoval(stream: Stream, id: StreamId): void {
   const { first, limit } = runs.at(runs.find(id))
   // The block before returns if the tail is emptied.
   if (runs.tail.count === 1 && equalIds(runs.tail.first, id))
-    foreseeEntry(stream, runs.at(runs.size - 2).limit)
+    new Removals(runs).foreseeLast(runs.at(runs.size - 2))
   if (equalIds(first, id)) stream.foresee({ from: id, to: limit, count: 2 })
   else foreseeEntry(stream, id)
 }

@@ -46,7 +46,7 @@ export class Removals {
     }
     if (i >= 0) this.#foreseeFirst(run as StoredRun)
     for (let r = runs.size - 1; r > 0 && this.#empties(runs.at(r)); r -= 1)
-      this.#foreseeLast(runs.at(r - 1))
+      this.foreseeLast(runs.at(r - 1))
   }
 
   #empties(run: Run): boolean {
@@ -66,7 +66,8 @@ export class Removals {
     }
   }
 
-  #foreseeLast(run: Run): void {
+  /** Asks for the last block that `run` keeps. */
+  foreseeLast(run: Run): void {
     if (!(run instanceof StoredRun)) return
     const index = run.table.foreseeIndex(run.extent, false)
     if (index === null) return

@@ -54,3 +54,10 @@ test('a replay leaves only the last spans that it has passed in the cache', () =
   assert.ok(cache.counts.misses < 5, `${cache.counts.misses} misses`)
   assert.ok(cache.bytes > 10_000 && cache.bytes < 50_000, `${cache.bytes} bytes`)
 })
+
+test('the block that returns to an emptied tail is foreseen, also behind deleted ones', () => {
+  const cache = new ExtentCache({ capacity: () => 0, spanBytes: 1, onWanted: () => {} })
+  const { write } = replica(true, cache)
+  for (const ms of [ENTRIES - 1, ENTRIES - 2, ENTRIES]) write(`XDEL s ${ms}-0`)
+  assert.equal(cache.counts.unforeseen, 0)
+})
