@@ -134,6 +134,13 @@ export class Argv {
     return this.#first
   }
 
+  /** The arguments [from, to) as `key` returns them. */
+  keys(from: number, to: number = this.count): string[] {
+    const all = new Array<string>(Math.max(0, to - from))
+    for (let i = from; i < to; i += 1) all[i - from] = this.key(i)
+    return all
+  }
+
   #kept(i: number): string {
     const from = this.from(i)
     const to = this.to(i)

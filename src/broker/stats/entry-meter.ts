@@ -126,7 +126,7 @@ export class EntryMeter implements Observer {
       longest = i
     }
     const from = this.#starts[longest] as number
-    parseMultibulk(argv, this.#bytes, from, this.#bytes.length)
+    if (longest < length - 1) parseMultibulk(argv, this.#bytes, from, this.#bytes.length)
     const words = askedWords(argv)
     const stats = this.#run[longest] as CommandStats
     const entry = this.#meter.logSlow(stats, elapsed, textsOf(words), words.count)

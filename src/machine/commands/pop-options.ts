@@ -35,9 +35,7 @@ export function waitsIn(queue: string): (state: Keyspace, args: FirstPopArgs) =>
 export function parseBlockingPop(argv: Argv, atHead: boolean): FirstPopArgs | ErrorReply {
   const timeout = parseTimeoutSeconds(argv, argv.count - 1)
   if (typeof timeout !== 'number') return timeout
-  const keys: string[] = []
-  for (let i = 1; i < argv.count - 1; i += 1) keys.push(argv.key(i))
-  return { keys, atHead, count: -1, timeout }
+  return { keys: argv.keys(1, argv.count - 1), atHead, count: -1, timeout }
 }
 
 /** Parses the words from `numkeys` on, which is at `first`. */

@@ -206,7 +206,8 @@ export class Encoder {
     else this.#header(kind === 'set' && protocol === 3 ? TILDE : STAR, items.length)
     for (const item of items) {
       if (this.#partsBytes > this.max) return
-      this.encode(item, protocol)
+      if (item.kind === 'text') this.#text(item.text)
+      else this.encode(item, protocol)
     }
   }
 
@@ -419,12 +420,20 @@ export class Encoder {
   }
 
   #text(text: string): void {
-    if (text.length < COPY_LOOP_BYTES && isAscii(text)) {
-      this.#header(DOLLAR, text.length)
-      this.#reserve(text.length + 2)
-      for (let i = 0; i < text.length; i += 1) this.#bytes[this.#filled + i] = text.charCodeAt(i)
-      this.#filled += text.length
-      this.#lineEnd()
+    const { length } = text
+    if (length < COPY_LOOP_BYTES && isAscii(text)) {
+      this.#reserve(HEADER_BYTES_MAX + length)
+      const bytes = this.#bytes
+      let at = this.#filled
+      bytes[at++] = DOLLAR
+      if (length >= 10) bytes[at++] = ZERO + ((length / 10) | 0)
+      bytes[at++] = ZERO + (length % 10)
+      bytes[at++] = CR
+      bytes[at++] = LF
+      for (let i = 0; i < length; i += 1) bytes[at++] = text.charCodeAt(i)
+      bytes[at++] = CR
+      bytes[at++] = LF
+      this.#filled = at
       return
     }
     const count = Buffer.byteLength(text, 'utf8')

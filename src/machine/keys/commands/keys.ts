@@ -24,9 +24,7 @@ import type { Keyspace } from '../keyspace.ts'
 import { deleteKey } from './deletion.ts'
 
 function keyWords(argv: Argv): string[] {
-  const keys = new Array<string>(argv.count - 1)
-  for (let i = 1; i < argv.count; i += 1) keys[i - 1] = argv.latin1(i)
-  return keys
+  return argv.keys(1)
 }
 
 function keyReply(key: string): Reply {

@@ -8,7 +8,7 @@ import { deleteKey } from '../../keys/commands/deletion.ts'
 import { type ErrorReply, fail, integer, notInteger, syntaxError } from '../../replies/reply.ts'
 import { contentFrom, Text } from '../text.ts'
 import { store } from './set.ts'
-import { keysFromWord, sourcesOf } from './sources.ts'
+import { sourcesOf } from './sources.ts'
 
 const badBit = fail('ERR The bit argument must be 1 or 0.')
 const notSingle = fail('ERR BITOP NOT must be called with a single source key.')
@@ -113,7 +113,7 @@ export const bitmapCommands: readonly CommandSpec[] = [
       if (name === 'NOT' && argv.count !== 4) return notSingle
       if (NEED_TWO.includes(name) && argv.count < 5)
         return fail(`ERR BITOP ${name} must be called with at least two source keys.`)
-      return { name, target: argv.key(2), keys: keysFromWord(argv, 3) }
+      return { name, target: argv.key(2), keys: argv.keys(3) }
     },
     apply(state, { name, target, keys }) {
       const found = sourcesOf(state, keys)

@@ -17,7 +17,7 @@ import {
   storedCount,
 } from '../hyperloglog.ts'
 import { contentFrom, Text } from '../text.ts'
-import { keysFromWord, sourcesOf } from './sources.ts'
+import { sourcesOf } from './sources.ts'
 
 const notHyperLogLog = fail('WRONGTYPE Key is not a valid HyperLogLog string value.')
 const damaged = fail('INVALIDOBJ Corrupted HLL object detected')
@@ -67,7 +67,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     },
   }),
   command('pfcount', {
-    parse: argv => keysFromWord(argv, 1),
+    parse: argv => argv.keys(1),
     // Unlike Redis it does not store the count, because a read changes no state.
     query(state, keys) {
       const sources = hyperLogLogsOf(state, keys)
@@ -79,7 +79,7 @@ export const hyperLogLogCommands: readonly CommandSpec[] = [
     },
   }),
   command('pfmerge', {
-    parse: argv => keysFromWord(argv, 1),
+    parse: argv => argv.keys(1),
     expands: () => DENSE_BYTES,
     apply(state, keys) {
       const sources = hyperLogLogsOf(state, keys)

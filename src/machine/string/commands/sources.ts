@@ -1,6 +1,5 @@
 // The strings that a command combines.
 
-import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -9,10 +8,6 @@ import { type ErrorReply, failAtLimit } from '../../replies/reply.ts'
 const tooMuch = failAtLimit(
   `ERR the strings have more than ${limits.combinedBytesMax} bytes together; combine them in steps`,
 )
-
-export function keysFromWord(argv: Argv, first: number): readonly string[] {
-  return Array.from({ length: argv.count - first }, (_, i) => argv.key(first + i))
-}
 
 /** @returns the bytes of each key, valid until it changes; null for one that is missing */
 export function sourcesOf(

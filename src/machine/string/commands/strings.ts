@@ -109,17 +109,18 @@ export const stringCommands: readonly CommandSpec[] = [
     },
   }),
   command('mget', {
-    parse(argv) {
-      const keys = new Array<string>(argv.count - 1)
-      for (let i = 1; i < argv.count; i += 1) keys[i - 1] = argv.key(i)
-      return keys
-    },
+    parse: argv => argv.keys(1),
     query(state, keys, { room }) {
-      const replies: Reply[] = []
-      for (const key of keys) {
-        const text = state.text(key)
-        if (text instanceof Text && !room.item(text.length)) break
-        replies.push(text instanceof Text ? text.reply() : NULL)
+      const replies = new Array<Reply>(keys.length).fill(NULL)
+      // A key that is named again and again gets one reply, and not a copy of its value each time.
+      let last: { text: Text; length: number; reply: Reply } | null = null
+      for (let i = 0; i < keys.length; i += 1) {
+        const text = state.text(keys[i] as string)
+        if (!(text instanceof Text)) continue
+        if (last === null || last.text !== text)
+          last = { text, length: text.length, reply: text.reply() }
+        if (!room.item(last.length)) break
+        replies[i] = last.reply
       }
       return array(replies)
     },
