@@ -10,8 +10,12 @@ import { named, rows, stage } from './stage.ts'
 const api = stage.api(1)
 
 test('channels and clients of all nodes', async () => {
-  const [second, third] = [await stage.connect(2), await stage.connect(3)]
-  const sharded = await stage.keyOn(3, 'shard')
+  // On a busy machine a node may have handed its shards to the others.
+  const sharded = 'shard'
+  const leader = await stage.leaderOf(sharded)
+  const [node, other] = [`n${leader}`, (leader % 3) + 1]
+  const api = stage.api((other % 3) + 1)
+  const [second, third] = [await stage.connect(other), await stage.connect(leader)]
   await third.ask(['CLIENT', 'SETNAME', 'listener'])
   const id = Number(await third.ask(['CLIENT', 'ID']))
   await second.ask(['SUBSCRIBE', 'news'])
@@ -20,8 +24,8 @@ test('channels and clients of all nodes', async () => {
   await third.ask(['SSUBSCRIBE', sharded])
   assert.deepEqual(await api.ask('listChannels'), {
     channels: [
-      { name: 'news', sharded: false, subscribers: 2, nodes: ['n2', 'n3'] },
-      { name: sharded, sharded: true, subscribers: 1, nodes: ['n3'] },
+      { name: 'news', sharded: false, subscribers: 2, nodes: [node, `n${other}`].sort() },
+      { name: sharded, sharded: true, subscribers: 1, nodes: [node] },
     ],
     ...{ truncated: false, patterns: 1, missing: [] },
   })
@@ -33,7 +37,7 @@ test('channels and clients of all nodes', async () => {
     [many.sort().slice(0, 20), true],
   )
 
-  const line = String(await stage.on(3, 'CLIENT', 'LIST', 'ID', id))
+  const line = String(await stage.on(leader, 'CLIENT', 'LIST', 'ID', id))
   const field = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1]
   const { clients, total } = await api.ask('listClients', { query: { search: 'name=listener' } })
   assert.deepEqual(
@@ -52,7 +56,7 @@ test('channels and clients of all nodes', async () => {
     ],
     [
       1,
-      'n3',
+      node,
       id,
       field('addr'),
       'default',
@@ -65,9 +69,9 @@ test('channels and clients of all nodes', async () => {
     few.clients.map(({ node }) => node),
     ['n1', 'n2', 'n3'],
   )
-  await api.ask('killClient', { params: { node: 'n3', id } })
+  await api.ask('killClient', { params: { node, id } })
   await until(() => !third.isOpen, 'the end of the connection', WAIT_MS)
-  assert.match(await api.refusal('killClient', { params: { node: 'n3', id } }), /^404 /)
+  assert.match(await api.refusal('killClient', { params: { node, id } }), /^404 /)
   second.close()
 })
 

@@ -52,13 +52,6 @@ class Stage {
     return reply instanceof Refused ? this.cluster.nodeAt(Number(reply.text.split(':').at(-1))) : 1
   }
 
-  /** A key that begins with `prefix`, and that `node` leads. */
-  async keyOn(node: number, prefix: string): Promise<string> {
-    for (let i = 0; i < 100; i += 1)
-      if ((await this.leaderOf(`${prefix}${i}`)) === node) return `${prefix}${i}`
-    return assert.fail(`n${node} leads nothing`)
-  }
-
   /** A node that does not lead `key` (latin1). */
   async besides(key: string): Promise<number> {
     return ((await this.leaderOf(key)) % this.cluster.nodes.length) + 1
