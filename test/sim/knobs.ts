@@ -184,8 +184,9 @@ const OPERATED = 0.2
 
 /** @param isOperated whether there is an operator. Absent: the seed decides */
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
-  const drawn = drawCluster(seed)
-  const isSick = drawn.sicknesses?.length !== 0
+  const cluster = drawCluster(seed)
+  const isSick = cluster.sicknesses?.length !== 0
+  const drawn = isSick ? withCatchUp(cluster) : cluster
   const memory = seed.fork('memory')
   const usual = memory.chance(0.1) ? withSmallStreams(drawn, memory) : drawn
   const knobs = isSick && seed.fork('backlog').chance(0.3) ? withBacklog(drawn) : usual
@@ -230,6 +231,13 @@ function withSmallStreams(knobs: Knobs, prng: Prng): Knobs {
     moreStreams: 24,
     memories: [short, ...[2, 3, 4, 5].map(() => (prng.chance(0.5) ? short : undefined))],
   }
+}
+
+/** A shard may depend on a node that was just cured. At one entry for each round trip, that node never gains ground. */
+function withCatchUp(knobs: Knobs): Knobs {
+  const { inflightMessagesMax, appendBytesMax } = knobs.raft
+  if (inflightMessagesMax > 1 || appendBytesMax > 100) return knobs
+  return { ...knobs, raft: { ...knobs.raft, inflightMessagesMax: 4 } }
 }
 
 /** What long sicknesses bring in production: a node misses more than the log keeps, and much of it is in extents. */
