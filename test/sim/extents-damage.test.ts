@@ -57,7 +57,7 @@ test('repairs that a reader waits for do not outrun the disk', () => {
   story.end()
 })
 
-test('repairs that cannot be written have a bound in memory, and go on when the disk works', () => {
+test('repairs that cannot be written have a bound in memory, and commands go on', () => {
   const MiB = 1024 * 1024
   const story = new ExtentScenario('unwritable repairs', { extentBytes: 200_000 })
   story.valueBytes = 20_000
@@ -71,10 +71,16 @@ test('repairs that cannot be written have a bound in memory, and go on when the 
   for (let n = 1; n <= 600; n += 10) line.send('XRANGE', STREAM, idOf(n), idOf(n))
   story.pass(2_000)
   const { bytes } = story.cluster.machine(LEADER).node.extents.writer
-  assert.ok(bytes > 7 * MiB && bytes < 9 * MiB, `${bytes} bytes wait`)
-  faults.fails = null
-  story.until('all are read', () => line.replies.length === 60)
+  assert.ok(bytes < 9 * MiB, `${bytes} bytes wait`)
   assert.equal(line.replies.flatMap(entriesOf).length, 60)
+  story.delete([14])
+  line.send('XRANGE', STREAM, '-', '+')
+  story.pass(2_000)
+  const downloads = story.cluster.machine(LEADER).metrics.counters.get('extents_repaired_total')
+  assert.ok(downloads.value < 3 * story.extentsAt(LEADER).length, `${downloads.value} downloads`)
+  faults.fails = null
+  story.until('the wide read is answered', () => line.replies.length > 60)
+  assert.deepEqual(entriesOf(line.replies[60]), story.entries())
   story.end()
 })
 

@@ -12,11 +12,15 @@ import type { ExtentPorts } from './ports.ts'
 
 const RETRY_MS: Ms = 1_000
 const BATCH_FILES_MAX = 32
+/** While writes fail, downloads of so many full extents may wait in memory, and at least these bytes. */
+const EVICTABLE_EXTENTS = 16
+const EVICTABLE_BYTES_MIN = 8 * 1024 * 1024
 
 export type Write = {
   readonly shard: ShardId
   readonly extent: Extent
-  readonly isDownloaded: boolean
+  /** For an image that peers can send again: lets go of it. */
+  readonly evict: (() => void) | null
   readonly bytes: Buffer
   readonly done: () => void
 }
@@ -24,8 +28,6 @@ export type Write = {
 export class ExtentWriter {
   /** Of the files that wait. */
   bytes = 0
-  /** Of those among them that have come from peers. */
-  downloadedBytes = 0
   /** Of all that were written. */
   writtenBytes = 0
   /** Of the last write; null: it has succeeded. */
@@ -34,9 +36,12 @@ export class ExtentWriter {
   readonly #seconds: Histogram
   /** In order. Those that are being written are among them. */
   readonly #waiting = new Map<Extent, Write>()
+  readonly #evictableBytesMax: number
+  #evictableBytes = 0
   #isBusy = false
 
-  constructor(ports: ExtentPorts) {
+  constructor(ports: ExtentPorts, fullBytes: number) {
+    this.#evictableBytesMax = Math.max(EVICTABLE_BYTES_MIN, EVICTABLE_EXTENTS * fullBytes)
     this.#ports = ports
     this.#seconds = ports.metrics.histogram(
       'extent_write_seconds',
@@ -46,6 +51,11 @@ export class ExtentWriter {
 
   get count(): number {
     return this.#waiting.size
+  }
+
+  /** Whether so many downloads wait that the next failed write evicts some. */
+  get mustEvict(): boolean {
+    return this.#evictableBytes >= this.#evictableBytesMax
   }
 
   has(extent: Extent): boolean {
@@ -60,13 +70,23 @@ export class ExtentWriter {
     this.cancel(write.extent)
     this.#waiting.set(write.extent, write)
     this.bytes += write.extent.size
-    if (write.isDownloaded) this.downloadedBytes += write.extent.size
+    if (write.evict) this.#evictableBytes += write.extent.size
     this.#next()
   }
 
   cancel(extent: Extent): void {
-    if (this.#waiting.get(extent)?.isDownloaded) this.downloadedBytes -= extent.size
+    if (this.#waiting.get(extent)?.evict) this.#evictableBytes -= extent.size
     if (this.#waiting.delete(extent)) this.bytes -= extent.size
+  }
+
+  /** Gives up the older half of the downloads. Once for each retry, so a command that needs them all cannot spin. */
+  #evict(): void {
+    for (const write of this.#waiting.values()) {
+      if (this.#evictableBytes <= this.#evictableBytesMax / 2) return
+      if (write.evict === null) continue
+      this.cancel(write.extent)
+      write.evict()
+    }
   }
 
   #next(): void {
@@ -112,6 +132,7 @@ export class ExtentWriter {
       this.#next()
     }
     if (error !== null) {
+      if (this.mustEvict) this.#evict()
       clock.after(RETRY_MS, goOn)
       return
     }

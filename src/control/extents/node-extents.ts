@@ -32,9 +32,6 @@ const UNWRITTEN_TO_APPLY = 8
 const UNWRITTEN_TO_DOWNLOAD = 2
 /** More, so that followers do not keep a command from its repair. */
 const UNWRITTEN_TO_REPAIR = 10
-/** While writes fail, downloads of so many full extents may wait in memory, and at least these bytes. */
-const UNWRITABLE_DOWNLOADS = 16
-const UNWRITABLE_BYTES_MIN = 8 * MiB
 /** A slot move sends small files together, up to this part of a full one. */
 const BATCH_SHARE = 1 / 8
 /** While writers wait here, followers stop earlier. Else leaders with faster disks would leave this node's no turn. */
@@ -99,7 +96,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
       spanBytes: options.spanBytes,
       onWanted: () => this.#load(),
     })
-    this.writer = new ExtentWriter(ports)
+    this.writer = new ExtentWriter(ports, this.#fullBytes)
     this.closers = new Closers(ports, options.extentBytes, shard => this.#mayClose(shard))
     this.repairs = new ExtentRepairs(ports, this.#fullBytes / 2, isUrgent =>
       this.#mayDownload(isUrgent),
@@ -318,10 +315,9 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
 
   #mayDownload(isUrgent: boolean): boolean {
     if (!isUrgent) return !this.#hasUnwritten(UNWRITTEN_TO_DOWNLOAD)
-    const { failure, downloadedBytes } = this.writer
-    if (failure === null) return !this.#hasUnwritten(UNWRITTEN_TO_REPAIR)
-    // What would free a full disk may wait for the download, so the images of closes do not count.
-    return downloadedBytes < Math.max(UNWRITABLE_BYTES_MIN, UNWRITABLE_DOWNLOADS * this.#fullBytes)
+    // What would free a full disk may wait for the download.
+    if (this.writer.failure !== null) return !this.writer.mustEvict
+    return !this.#hasUnwritten(UNWRITTEN_TO_REPAIR)
   }
 
   #isBacklogged(shard: ShardId): boolean {

@@ -119,7 +119,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
   added(extent: Extent): void {
     // A replay closes the same extents again.
     if (extent.flaws === null && this.hasWhole(extent)) extent.image = null
-    else this.#write(extent, extent.image as Buffer, false)
+    else this.#write(extent, extent.image as Buffer, null)
   }
 
   damaged(extent: Extent, isNews: boolean): void {
@@ -253,7 +253,11 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
       const isRepair = this.#arrival?.asked.delete(extent) !== true
       if (isRepair) logger.info({ shard, extent: extent.name }, 'an extent is repaired')
       this.#parts.count(isRepair ? 'repaired' : 'received')
-      this.#write(extent, file, true)
+      const flawsOnDisk = [...(extent.flaws ?? [INDEX])]
+      this.#write(extent, file, () => {
+        extent.image = null
+        this.table.noteFlaws(extent, flawsOnDisk)
+      })
       return
     }
     extent.isAnswered = isFinal
@@ -280,7 +284,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
     // The sound blocks can be read, although others are lost.
     const done = (): void => this.table.replaceFlaws(extent, flaws)
     this.#store.mark(shard, extent.name, 'partial')
-    if (isBetter) this.#parts.writer.add({ shard, extent, isDownloaded: true, bytes: file, done })
+    if (isBetter) this.#parts.writer.add({ shard, extent, evict: () => {}, bytes: file, done })
     else done()
   }
 
@@ -310,7 +314,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
   }
 
   /** Commands read the image until the file is durable. */
-  #write(extent: Extent, image: Buffer, isDownloaded: boolean): void {
+  #write(extent: Extent, image: Buffer, evict: (() => void) | null): void {
     extent.image = image
     this.table.noteSound(extent)
     this.#parts.repairs.cancel(extent)
@@ -319,7 +323,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
       extent.image = null
       this.#store.clearMarks(this.shard, extent.name)
     }
-    this.#parts.writer.add({ shard: this.shard, extent, isDownloaded, bytes: image, done })
+    this.#parts.writer.add({ shard: this.shard, extent, evict, bytes: image, done })
   }
 
   // ── the sweep ───────────────────────────────────────────────────────────────
