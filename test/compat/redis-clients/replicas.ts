@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import type { LocalCluster } from '../../chaos/cluster.ts'
-import { Connection } from '../../chaos/connection.ts'
+import { Connection, Refused } from '../../chaos/connection.ts'
+import { until } from '../../support/until.ts'
 
 /** What `npm start` has. */
 export const REPLICA_PORT_OFFSET = 400
@@ -16,8 +17,13 @@ export async function readsFromReplicas(
 ): Promise<void> {
   const keys = await cluster.keyOfEachShard('scaled')
   for (const key of keys) {
-    const leader = cluster.respPort(await cluster.leaderOf(key))
-    assert.equal(String(await ask(leader, ['SET', key, `value of ${key}`])), 'OK')
+    // On a busy machine the leader may just be handing over.
+    await until(async () => {
+      const leader = cluster.respPort(await cluster.leaderOf(key))
+      const reply = await ask(leader, ['SET', key, `value of ${key}`])
+      if (reply instanceof Refused) assert.match(reply.text, /^(MOVED|TRYAGAIN|CLUSTERDOWN) /)
+      return reply === 'OK'
+    }, `${key} is set`)
     for (let i = 0; i < READS; i += 1) assert.equal(await read(key), `value of ${key}`)
   }
   for (const { number } of cluster.nodes) {
