@@ -180,16 +180,23 @@ test('without slots: Sentinel, its events, and forwarded transactions', patience
   for (const n of NODES) nodes.start(n)
   await nodes.ready()
   const { usual, named } = nodes
-  const leads = async () => listOf(await askAt(usual.base + 2, ['ROLE']))[2] === usual.base + 1
-  await until(leads, 'n1 leads', WAIT_MS, 50)
+  // On a busy machine any node may lead.
+  let [leader, follower] = [0, 0]
+  const leads = async () => {
+    follower = (follower % NODES.length) + 1
+    const [role, , port] = listOf(await askAt(usual.base + follower, ['ROLE']))
+    leader = Number(port) - usual.base
+    return role === 'slave' && NODES.includes(leader)
+  }
+  await until(leads, 'a node leads', WAIT_MS, 50)
   const heard = new Map<Side, string[]>()
   for (const side of [usual, named]) {
-    const sentinel = side.base + SECOND_PORT + 2
+    const sentinel = side.base + SECOND_PORT + follower
     for (const words of ['GET-MASTER-ADDR-BY-NAME m', 'MASTERS', 'REPLICAS m'])
       assertTold(side, await ask(sentinel, `SENTINEL ${words}`))
     assertTold(side, await ask(sentinel, 'SENTINEL SENTINELS m'), SECOND_PORT)
     assertTold(side, await ask(sentinel, 'INFO sentinel'))
-    for (const n of [1, 2]) {
+    for (const n of [leader, follower]) {
       for (const command of ['ROLE', 'INFO replication'])
         assertTold(side, await ask(side.base + n, command))
       assertTold(side, await ask(side.base + n, 'MULTI', 'SET a 1', 'INFO replication', 'EXEC'))
@@ -202,7 +209,7 @@ test('without slots: Sentinel, its events, and forwarded transactions', patience
     await once(subscriber, 'ready')
     await subscriber.psubscribe('*')
   }
-  await nodes.kill(1)
+  await nodes.kill(leader)
   for (const [side, events] of heard) {
     await until(() => events.some(event => event.startsWith('+switch')), 'the switch', WAIT_MS)
     for (const event of events) assertTold(side, event)
