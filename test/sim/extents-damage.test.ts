@@ -69,9 +69,11 @@ test('repairs that cannot be written have a bound in memory, and commands go on'
   faults.fails = (_operation, path) => path.startsWith(EXTENTS_DIR) && path.endsWith('.tmp')
   const line = story.line(LEADER)
   for (let n = 1; n <= 600; n += 10) line.send('XRANGE', STREAM, idOf(n), idOf(n))
-  story.pass(2_000)
-  const { bytes } = story.cluster.machine(LEADER).node.extents.writer
-  assert.ok(bytes < 9 * MiB, `${bytes} bytes wait`)
+  for (let ms = 0; ms < 2_000; ms += 50) {
+    story.pass(50)
+    const { bytes } = story.cluster.machine(LEADER).node.extents.writer
+    assert.ok(bytes < 9 * MiB, `${bytes} bytes wait`)
+  }
   assert.equal(line.replies.flatMap(entriesOf).length, 60)
   story.delete([14])
   line.send('XRANGE', STREAM, '-', '+')
