@@ -17,8 +17,19 @@ import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Ms, NodeId } from '../base/types.ts'
 
-/** From the best to the worst. A node with several problems has the worst of them as its condition. */
-export const CONDITIONS = ['fit', 'recovering', 'disk-full', 'slow', 'stuck', 'shut'] as const
+/**
+ * From the best to the worst. A node with several problems has the worst of them as its condition. The last one is
+ * only announced, so that peers do not wait for the disk of a node that is shut.
+ */
+export const CONDITIONS = [
+  'fit',
+  'recovering',
+  'disk-full',
+  'slow',
+  'stuck',
+  'shut',
+  'shut-and-stuck',
+] as const
 export type Condition = (typeof CONDITIONS)[number]
 type Problem = 'disk-full' | 'slow'
 
@@ -209,8 +220,9 @@ export class Conditions {
 
   #judgeAnnounced(): Condition {
     const half = this.#limitTicks / 2
-    if (this.#shut > half) return 'shut'
-    if (this.#stuckShare > 1 / 2) return 'stuck'
+    const isStuck = this.#stuckShare > 1 / 2
+    if (this.#shut > half) return isStuck ? 'shut-and-stuck' : 'shut'
+    if (isStuck) return 'stuck'
     if (this.#lost > half || this.#wasJustAcute('slow')) return 'slow'
     if (this.#wasJustAcute('disk-full')) return 'disk-full'
     return this.#own === 'fit' && this.#signs.behind?.() === true ? 'recovering' : this.#own

@@ -3,9 +3,21 @@
 import type { Condition } from '../replica/conditions.ts'
 
 /** In the order of `Condition` there, from 1. */
-const NUMBERED: readonly Condition[] = ['fit', 'disk-full', 'slow', 'shut', 'recovering', 'stuck']
+const NUMBERED: readonly Condition[] = [
+  'fit',
+  'disk-full',
+  'slow',
+  'shut',
+  'recovering',
+  'stuck',
+  'shut-and-stuck',
+]
 /** What builds up to level 9 are told in place of the conditions that they do not know. */
-const NEAREST: Partial<Record<Condition, Condition>> = { recovering: 'disk-full', stuck: 'slow' }
+const NEAREST: Partial<Record<Condition, Condition>> = {
+  recovering: 'disk-full',
+  stuck: 'slow',
+  'shut-and-stuck': 'shut',
+}
 
 /** The field `condition`, which all builds read. */
 export function conditionNumber(condition: Condition): number {

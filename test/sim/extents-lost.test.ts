@@ -269,3 +269,25 @@ test('a peer whose disk hangs does not keep repairs waiting', () => {
     assert.match(say(story, 'XDEL', STREAM, idOf(12 * i + 2)), DAMAGED)
   expectWrites(story)
 })
+
+test('nor does one that also waits for an extent itself', () => {
+  const story = new ExtentScenario('hung and shut peer')
+  story.append(72)
+  story.save()
+  const [, awaited, ...others] = story.extentsAt(LEADER)
+  story.delete([14])
+  story.pass(500)
+  for (const node of story.running) story.damage(node, awaited, 'block')
+  story.cluster.crash(OTHER, 'kill')
+  story.cluster.start(OTHER)
+  for (let ms = 0; ms < 5_000 && !story.node(OTHER).extents.obstacle; ms += 1) story.pass(1)
+  story.disk(OTHER).faults.latency = () => Infinity
+  story.run('INCR', `${STREAM}count`)
+  story.pass(4_000)
+  assert.match(story.node(OTHER).extents.obstacle, /cannot go on/)
+  for (const node of [LEADER, FOLLOWER]) story.damage(node, others[0], 'block')
+  const since = story.scheduler.now
+  assert.match(say(story, 'XDEL', STREAM, idOf(26)), DAMAGED)
+  assert.ok(story.scheduler.now - since < 1_000_000, 'within a second')
+  expectWrites(story)
+})

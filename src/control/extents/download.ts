@@ -164,7 +164,8 @@ export class Download {
     const { clock, isUp, conditionOf } = this.#ports
     const now = clock.monotonic()
     this.#timer?.cancel()
-    const patience = conditionOf(copy.peer) === 'stuck' ? STUCK_MS : SILENT_MS
+    const condition = conditionOf(copy.peer)
+    const patience = condition === 'stuck' || condition === 'shut-and-stuck' ? STUCK_MS : SILENT_MS
     if (!isUp(copy.peer) || now - copy.heardAt > patience) {
       this.#result = { ...this.#result, isFinal: false }
       this.#askNextPeer()

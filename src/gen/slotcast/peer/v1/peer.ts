@@ -49,6 +49,8 @@ export const Condition = {
   CONDITION_RECOVERING: 5,
   /** CONDITION_STUCK - One write of the log takes several election timeouts. It ranks after CONDITION_SLOW. Only in `exact_condition`. */
   CONDITION_STUCK: 6,
+  /** CONDITION_SHUT_AND_STUCK - Both CONDITION_SHUT and CONDITION_STUCK. It ranks last. Only in `exact_condition`. */
+  CONDITION_SHUT_AND_STUCK: 7,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -62,6 +64,7 @@ export namespace Condition {
   export type CONDITION_SHUT = typeof Condition.CONDITION_SHUT;
   export type CONDITION_RECOVERING = typeof Condition.CONDITION_RECOVERING;
   export type CONDITION_STUCK = typeof Condition.CONDITION_STUCK;
+  export type CONDITION_SHUT_AND_STUCK = typeof Condition.CONDITION_SHUT_AND_STUCK;
   export type UNRECOGNIZED = typeof Condition.UNRECOGNIZED;
 }
 
@@ -88,6 +91,9 @@ export function conditionFromJSON(object: any): Condition {
     case 6:
     case "CONDITION_STUCK":
       return Condition.CONDITION_STUCK;
+    case 7:
+    case "CONDITION_SHUT_AND_STUCK":
+      return Condition.CONDITION_SHUT_AND_STUCK;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -111,6 +117,8 @@ export function conditionToJSON(object: Condition): string {
       return "CONDITION_RECOVERING";
     case Condition.CONDITION_STUCK:
       return "CONDITION_STUCK";
+    case Condition.CONDITION_SHUT_AND_STUCK:
+      return "CONDITION_SHUT_AND_STUCK";
     case Condition.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
