@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { JobCommands } from '../../src/broker/jobs/commands.ts'
 import { IS_FULL } from '../support/full.ts'
 import { done, RELEASED } from './job-callers.ts'
 import { jobOf, numbered, Site } from './job-site.ts'
@@ -33,6 +34,26 @@ test('a job shows its progress and running time, and a wait ends with its result
     state: 'done',
     result: Buffer.from('"ok"'),
   })
+})
+
+test('a node that has not heard of the upgrade sends results, and only for jobs that keep one', t => {
+  const site = new Site('stale level')
+  site.put([{ id: 'a', keepResult: true }, { id: 'b', keepResult: true }, { id: 'c' }])
+  t.mock.getter(JobCommands.prototype, 'isUpgraded', () => false)
+  const run = t.mock.method(JobCommands.prototype, 'run')
+  const worker = site.worker()
+  const results = ['a', 'b', 'c'].map((id, i) => {
+    const job = site.nth(worker, i + 1)
+    if (id !== 'a') worker.reopen()
+    worker.finish(job, done('7'))
+    return String(site.call('wait', { id }).result)
+  })
+  assert.deepEqual(results, ['7', '7', ''])
+  const acks = run.mock.calls.map(call => call.arguments[0]).filter(([name]) => name === 'XACK')
+  assert.deepEqual(
+    acks.map(words => words.includes('RESULTS')),
+    [true, true, false],
+  )
 })
 
 test('a batch or a result over its limit loses no job', () => {

@@ -1,7 +1,8 @@
 // One delivery of a job to a worker. Its token has all that a later call needs, at whichever node.
 //
-//   token  := stream / ID of the entry / delivery / deadline / what makes it unique, after _ if it runs alone
+//   token  := stream / ID of the entry / delivery / deadline / mark
 //   stream := number of the queue, and with partitions: . index . count
+//   mark   := what makes it unique, after _ if it runs alone, and before N if the job keeps no result
 
 import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -19,6 +20,7 @@ export class Attempt {
   readonly token: string
   readonly place: StreamPlace
   readonly runsAlone: boolean
+  readonly keepsResult: boolean
   readonly entry: string
   /** Digits, since a count may be too large for a number. */
   readonly delivery: string
@@ -31,8 +33,6 @@ export class Attempt {
   /** `at` is monotonic. */
   cancelled: { readonly reason: CancelReason; readonly at: Ms } | null = null
   stopTimer: Cancel | null = null
-  /** An attempt from an earlier call does not know. */
-  mayKeepResult = true
 
   /** @param queues how many the worker has */
   static of(token: string, queues: number): Attempt | null {
@@ -51,6 +51,7 @@ export class Attempt {
     this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
     this.place = place
     this.runsAlone = mark.startsWith('_')
+    this.keepsResult = !mark.endsWith('N')
     this.entry = entry
     this.delivery = delivery
     this.deadline = deadline

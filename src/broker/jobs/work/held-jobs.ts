@@ -71,13 +71,14 @@ export class HeldJobs {
     const { known, others: fields } = fieldsIn(read.fields)
     const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
     const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
+    const keepResult = known.has(JOB_FIELDS.keepResult)
     this.#marks += 1
     const attempt = new Attempt(
       place,
       read.entry,
       read.delivery,
       deadline,
-      (read.runsAlone ? '_' : '') + this.#marks.toString(36),
+      (read.runsAlone ? '_' : '') + this.#marks.toString(36) + (keepResult ? '' : 'N'),
     )
     const data = known.get(JOB_FIELDS.data)
     this.#note(attempt)
@@ -85,8 +86,6 @@ export class HeldJobs {
       outbox.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
       return false
     }
-    const keepResult = known.has(JOB_FIELDS.keepResult)
-    attempt.mayKeepResult = keepResult
     attempt.renewedAt = clock.monotonic()
     this.#hold(attempt, timeoutMs)
     const { token, entry } = attempt
@@ -184,7 +183,7 @@ export class HeldJobs {
 
   #fitting(attempt: Attempt, outcome: Outcome): Outcome {
     if (outcome.kind !== 'done' || outcome.result.length === 0) return outcome
-    if (!attempt.mayKeepResult) return { kind: 'done', result: NO_BYTES }
+    if (!attempt.keepsResult) return { kind: 'done', result: NO_BYTES }
     const { length } = outcome.result
     if (length <= RESULT_BYTES_MAX) return { kind: 'done', result: Buffer.from(outcome.result) }
     const reason = `it has ${length} bytes, and the limit is ${RESULT_BYTES_MAX}`

@@ -104,8 +104,8 @@ export class Outbox {
   #ackWords(items: readonly Item[]): Word[] {
     const { key, host } = this.#link
     const words: Word[] = ['XACK', key, host.open.group]
-    const hasResults =
-      host.commands.isUpgraded && items.some(({ attempt }) => attempt.mayKeepResult)
+    // Such a job needs JOBS_LEVEL to be added, even if this node has not heard of that level yet.
+    const hasResults = items.some(({ attempt }) => attempt.keepsResult)
     if (hasResults) words.push('RESULTS')
     for (const { attempt, outcome } of items) {
       words.push(attempt.entry)
