@@ -71,6 +71,25 @@ test('a follower that takes a snapshot of its own while one arrives keeps the ex
   story.end()
 })
 
+test('own snapshots that the log has not recorded do not displace the one that arrives', () => {
+  const story = new ExtentScenario('many snapshots')
+  story.append(48)
+  story.leaveBehind(() => story.append(48))
+  let isHeld = true
+  story.cluster.network.filters.push((_from, _to, envelope) =>
+    isHeld && envelope.extents ? null : envelope,
+  )
+  story.cluster.start(FOLLOWER)
+  story.until('it asks for extents', () => story.node(FOLLOWER).extents.repairs.size > 0)
+  const { keeper, extents } = story.machineAt(FOLLOWER)
+  for (const index of [1, 2, 3]) keeper.beginSnapshot(index, [])
+  story.save([FOLLOWER])
+  story.pass(50)
+  assert.equal(extents.known.size, story.extentsAt(LEADER).length)
+  isHeld = false
+  story.end()
+})
+
 test('a new replica gets its extents at a low rate, in one transfer', () => {
   const story = new ExtentScenario('slow copy')
   story.append(204)

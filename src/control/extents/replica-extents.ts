@@ -52,6 +52,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
   readonly #store: ExtentStore
   #recorded: Manifest = { extents: [], serial: 0 }
   readonly #candidates = new Map<Index, Manifest>()
+  /** The last two snapshots that have arrived. */
+  #received: readonly Index[] = []
   #taking: Waiting | null = null
   #arrival: SnapshotArrival | null = null
   /** The table's serial when a snapshot began to arrive whose list of extents is not complete yet. */
@@ -144,7 +146,10 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
     const candidates = this.#candidates
     candidates.delete(index)
     candidates.set(index, { extents: extents as readonly Extent[], serial: this.table.serial })
-    if (candidates.size > CANDIDATES_MAX) candidates.delete(candidates.keys().next().value as Index)
+    // Serials keep the extents of an own snapshot. Those of a received one have only its manifest.
+    const kept = [...this.#received, this.replica?.installed]
+    if (candidates.size > CANDIDATES_MAX)
+      candidates.delete([...candidates.keys()].find(each => !kept.includes(each)) as Index)
   }
 
   whenWritten(extents: readonly ExtentName[], done: WrittenDone): void {
@@ -167,6 +172,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, ArrivalTarget 
     done: (isWhole: boolean) => void,
   ): () => void {
     this.#endArrival()
+    this.#received = [...this.#received.filter(each => each !== index), index].slice(-2)
     this.beginSnapshot(index, extents)
     this.#expectedAfter = Infinity
     const snapshot = { from, index, extents: extents as readonly Extent[], done }
