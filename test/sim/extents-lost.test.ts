@@ -270,7 +270,7 @@ test('a peer whose disk hangs does not keep repairs waiting', () => {
   expectWrites(story)
 })
 
-test('nor does one that also waits for an extent itself', () => {
+test('repairs do not wait for the hung disk of a peer that lacks an extent', () => {
   const story = new ExtentScenario('hung and shut peer')
   story.append(72)
   story.save()

@@ -104,7 +104,7 @@ export class Outbox {
   #ackWords(items: readonly Item[]): Word[] {
     const { key, host } = this.#link
     const words: Word[] = ['XACK', key, host.open.group]
-    // Such a job needs JOBS_LEVEL to be added, even if this node has not heard of that level yet.
+    // The level that this node knows may be old. Libraries add jobs that keep a result only from JOBS_LEVEL on.
     const hasResults = items.some(({ attempt }) => attempt.keepsResult)
     if (hasResults) words.push('RESULTS')
     for (const { attempt, outcome } of items) {
