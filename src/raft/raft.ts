@@ -201,6 +201,11 @@ export class Raft {
     return progress?.state === 'replicate' && !progress.suspended ? progress.match : null
   }
 
+  /** For leaders: whether `peer` gets no more entries until it acknowledges some. */
+  isWindowFull(peer: NodeId): boolean {
+    return this.#core.tracker.get(peer)?.inflights.full === true
+  }
+
   /** The last entry that this node need not send to any member. */
   get matchMin(): Index {
     let index = this.lastIndex

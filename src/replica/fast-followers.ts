@@ -15,8 +15,10 @@ const READER_MS: Ms = 10_000
 /** What waits for a follower: commits, reads of its own, or nothing. */
 export type Pace = 'fast' | 'reader' | 'spare'
 
+type Leader = Pick<Raft, 'id' | 'conf' | 'matchOf' | 'isWindowFull'>
+
 export class FastFollowers {
-  readonly #raft: Pick<Raft, 'id' | 'conf' | 'matchOf'>
+  readonly #raft: Leader
   readonly #clock: Pick<Clock, 'monotonic'>
   /** When followers last asked for a read index. Monotonic. */
   readonly #readAt = new Map<ReplicaId, Ms>()
@@ -26,7 +28,7 @@ export class FastFollowers {
   /** Followers that make a majority with the leader. */
   #needed = 0
 
-  constructor(raft: Pick<Raft, 'id' | 'conf' | 'matchOf'>, clock: Pick<Clock, 'monotonic'>) {
+  constructor(raft: Leader, clock: Pick<Clock, 'monotonic'>) {
     this.#raft = raft
     this.#clock = clock
   }
@@ -39,6 +41,8 @@ export class FastFollowers {
   /** Whether `follower` keeps up and serves no reads, and enough faster ones keep up. */
   isSpare(follower: ReplicaId): boolean {
     if (this.#raft.matchOf(follower) === null || this.#reads(follower)) return false
+    // No append could join a delayed one, so the delay would only slow a follower that is catching up.
+    if (this.#raft.isWindowFull(follower)) return false
     let faster = 0
     for (const id of this.#voters()) {
       if (id === follower) return false

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { RedisClient } from './redis-client.ts'
-import { KEY } from './scenario.ts'
+import { KEY, PLAIN_KNOBS } from './scenario.ts'
 
 const WRITES = 200
 
-function begin(name: string) {
-  const story = new ElasticScenario(name)
+function begin(name: string, knobs = {}) {
+  const story = new ElasticScenario(name, knobs)
   story.pass(3_000)
   const client = new RedisClient(story, story.leader())
   /** Appends with entries, by follower. */
@@ -73,4 +73,18 @@ test('a follower that serves reads gets each entry at once', () => {
     for (let i = 0; i < WRITES; i += 1) write()
     assert.equal(appends.get(follower), WRITES)
   }
+})
+
+test('a follower that may have only one entry in flight catches up without delays', () => {
+  const raft = { ...PLAIN_KNOBS.raft, inflightMessagesMax: 1, appendBytesMax: 1 }
+  const { story, write } = begin('full window', { raft })
+  const [late] = story.followers()
+  const { filters } = story.cluster.network
+  filters.push((from, _to, envelope) => (from === late ? { ...envelope, messages: [] } : envelope))
+  const writingMs = Array.from({ length: WRITES }, write).reduce((sum, ms) => sum + ms)
+  filters.pop()
+  const applied = node => story.replica(node, story.ownerOf(KEY)).applied
+  const last = applied(story.leader())
+  assert.ok(applied(late) < last - WRITES / 2)
+  story.until('it has caught up', () => applied(late) >= last, 2 * writingMs)
 })

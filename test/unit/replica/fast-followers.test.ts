@@ -10,7 +10,7 @@ import { FastFollowers } from '../../../src/replica/fast-followers.ts'
 function setUp(voters: number[], more = {}) {
   const conf = { ...EMPTY_CONF, voters, ...more }
   const matches = new Map([...voters.slice(1), ...conf.learners].map(id => [id, 0]))
-  const raft = { id: 1, conf, matchOf: id => matches.get(id) ?? null }
+  const raft = { id: 1, conf, matchOf: id => matches.get(id) ?? null, isWindowFull: () => false }
   const clock = { now: 0, monotonic: () => clock.now }
   const followers = new FastFollowers(raft, clock)
   const answer = (from: number, index: number, reject = false) => {
