@@ -186,7 +186,7 @@ const OPERATED = 0.2
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
   const cluster = drawCluster(seed)
   const isSick = cluster.sicknesses?.length !== 0
-  const drawn = isSick ? withCatchUp(cluster) : cluster
+  const drawn = isSick ? withTimeToRead(withCatchUp(cluster)) : cluster
   const memory = seed.fork('memory')
   const usual = memory.chance(0.1) ? withSmallStreams(drawn, memory) : drawn
   const knobs = isSick && seed.fork('backlog').chance(0.3) ? withBacklog(drawn) : usual
@@ -231,6 +231,18 @@ function withSmallStreams(knobs: Knobs, prng: Prng): Knobs {
     moreStreams: 24,
     memories: [short, ...[2, 3, 4, 5].map(() => (prng.chance(0.5) ? short : undefined))],
   }
+}
+
+/** Whether the cache is too small for the blocks of one command. */
+export function isUncached({ extentCacheBytes }: Knobs['storage']): boolean {
+  return extentCacheBytes > 0 && extentCacheBytes < 100_000
+}
+
+/** Without a cache and spans, each block that a command looks at is a read. The slowest nodes cannot keep up. */
+function withTimeToRead(knobs: Knobs): Knobs {
+  const { storage, eventCost } = knobs
+  if (!isUncached(storage) || storage.spanBytes !== 1) return knobs
+  return { ...knobs, eventCost: Math.min(eventCost, 50) }
 }
 
 /** A shard may depend on a node that was just cured. At one entry for each round trip, that node never gains ground. */

@@ -8,7 +8,7 @@ import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
-import type { Sickness } from './knobs.ts'
+import { isUncached, type Sickness } from './knobs.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
 
@@ -17,8 +17,6 @@ const WRITE_WITHIN: Us = 10 * SECOND
 /** A node notices its sickness in this time. Writes before that prove little. */
 const NOTICED_WITHIN: Us = 2.5 * SECOND
 const PROBE_EVERY: Us = SECOND / 2
-/** A smaller cache does not hold the blocks of one command. */
-const CACHE_BYTES_MIN = 100_000
 const PROBER = 2_900
 const KEYS_TRIED = 200
 
@@ -69,9 +67,8 @@ export class SickNodes {
   #drawLatency(): number {
     const { raft, storage } = this.#cluster.knobs
     const ms = this.#prng.logBetween(100, 3_000)
-    const isUncached = storage.extentCacheBytes > 0 && storage.extentCacheBytes < CACHE_BYTES_MIN
     const slowMs = (raft.electionTicks / 5 + 2) * raft.tickMs
-    return isUncached ? Math.max(ms, slowMs) : ms
+    return isUncached(storage) ? Math.max(ms, slowMs) : ms
   }
 
   /** Mostly neither the last one nor a fragile one, so that the shard depends on those. */
