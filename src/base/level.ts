@@ -22,6 +22,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'jobs have states, results and time limits, and queues keep their settings',
   'queues have partitions',
   'delayed entries move from memory to disk',
+  'a producer can repeat a command that found no memory for its delivery',
 ]
 
 /** The only level of builds that name none. */
@@ -70,6 +71,8 @@ export const PARTITIONS_LEVEL: Level = 12
 export const STORED_DELAYS_LEVEL: Level = 13
 /** From this level on nodes announce whether they have clients (docs/internals/extents.md#replays). */
 export const PACED_REPLAYS_LEVEL: Level = 13
+/** From this level on producer sessions do not remember that an entry's grant was too small (base/grant.ts). */
+export const OOM_RETRY_LEVEL: Level = 14
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

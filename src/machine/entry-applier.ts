@@ -8,7 +8,13 @@ import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { bareKey, databaseOf, parseMarked } from '../base/database.ts'
 import { fatal } from '../base/faults.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL, REDIS_8_LEVEL, UNDO_LEVEL } from '../base/level.ts'
+import {
+  DELIVERY_LEVEL,
+  FIRST_LEVEL,
+  OOM_RETRY_LEVEL,
+  REDIS_8_LEVEL,
+  UNDO_LEVEL,
+} from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import {
   AGAIN_MARK,
@@ -50,6 +56,7 @@ import {
 } from './producers/sessions.ts'
 import type { Queries } from './queries.ts'
 import { RepeatParser } from './repeat-parser.ts'
+import { outOfMemory } from './replies/refusals.ts'
 import { fail, internalError, NULL_ARRAY, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import { flushScripts, loadScript, runScript } from './scripts/commands/scripts.ts'
@@ -685,6 +692,8 @@ export class EntryApplier implements TransactionSteps {
   ): void {
     // Other commands meet these refusals before the log, and may be sent again under their number.
     if (this.scripts.isRefusal(outcome)) return
+    // Clients repeat it under its number too, and would get this reply forever.
+    if (outcome === outOfMemory && this.#at.level >= OOM_RETRY_LEVEL) return
     if (outcome instanceof Wait) sessions.noteWait(producer, sequence, slot)
     else sessions.remember(producer, sequence, outcome, slot)
     this.#ownership.exporter?.afterOutcome(producer, sequence, slot, outcome)

@@ -2,14 +2,14 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { STOPS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
+import { OOM_RETRY_LEVEL, STOPS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { type CommandRunner, SPREAD } from '../command-runner.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
 import { FIRST_TRY_WORK } from '../lua/limits.ts'
 import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
-import { diskFull, scriptOutOfMemory } from '../replies/refusals.ts'
+import { diskFull, outOfMemory, scriptOutOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
 import { AddedMemory } from './added-memory.ts'
@@ -253,7 +253,7 @@ export class ScriptRunner {
     return { ...ended, reply: fail(`${reply.text}; ${rest}`) }
   }
 
-  #noteEnd({ run }: ScriptCall, { full, observer }: RunConditions, ended: EndedRun): void {
+  #noteEnd({ run, at }: ScriptCall, { full, observer }: RunConditions, ended: EndedRun): void {
     const { reply, work, isStopped, writes } = ended
     this.#runner.select(run.database)
     this.#addedBytes += ended.addedBytes
@@ -263,8 +263,11 @@ export class ScriptRunner {
       const word = run.key(WORD.SHA)
       this.#stops.set(word, (this.#stops.get(word) ?? 0) + 1)
     }
+    const endsIn = ({ text }: ErrorReply): boolean =>
+      writes === 0 && isError(reply) && reply.text.startsWith(text)
     const isFull =
-      full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
+      (full !== null && endsIn(full)) ||
+      (isStopped && at.level >= OOM_RETRY_LEVEL && endsIn(outOfMemory))
     this.#lastFull = isFull ? reply : null
   }
 }
