@@ -123,9 +123,8 @@ async function happen(
   const what = `n${number} ${fault.name}`
   const since = performance.now()
   await fault.strike(node)
-  await moveOn(programs, `${what}: everything goes on`)
+  await moveOn(programs, `${what}: everything goes on`).finally(() => fault.heal(node))
   const wentOnMs = performance.now() - since
-  fault.heal(node)
   await cluster.awaitReady([number])
   await awaitLeader(cluster, key, number)
   const back = performance.now()

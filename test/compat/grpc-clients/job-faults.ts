@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { slotOf } from '../../../src/base/slot.ts'
 import { namedOf } from '../../../src/client/entry.ts'
+import { awaitReplayed } from '../../chaos/replayed.ts'
 import { until } from '../../support/until.ts'
 import { KILLED, PAUSED } from './fault.ts'
 import { namesOfShards } from './names.ts'
@@ -69,9 +70,9 @@ export async function outlastFaults(cluster, admin, programs, kinds = [plainJobs
     for (const [i, fault] of [KILLED, PAUSED].entries()) {
       const node = cluster.node(await cluster.leaderOf(loads[0].queues[i]))
       await fault.strike(node)
-      await goOn(programs, loads)
-      fault.heal(node)
-      await cluster.awaitReady()
+      // After a failure, a node that stayed paused would keep the programs from ending.
+      await goOn(programs, loads).finally(() => fault.heal(node))
+      await awaitReplayed(cluster, node.number)
       await goOn(programs, loads)
     }
     for (const { queues } of loads) await moveSlot(cluster, admin, queues[0])

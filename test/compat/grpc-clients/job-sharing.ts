@@ -5,6 +5,7 @@ import type { Client } from '../../../src/client/index.ts'
 import type { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection } from '../../chaos/connection.ts'
 import { slotcast } from '../../chaos/operator.ts'
+import { awaitReplayed } from '../../chaos/replayed.ts'
 import { soon } from './job-cases.ts'
 import { goOn, plainJobs } from './job-faults.ts'
 import { JobProgram } from './job-program.ts'
@@ -78,7 +79,7 @@ export async function shareDuringUpgrade(
   const upgrade = async (number: number): Promise<void> => {
     await cluster.node(number).terminate()
     cluster.node(number).start()
-    await cluster.awaitReady()
+    await awaitReplayed(cluster, number)
   }
   // A node of 0.3 can crash as it names the client of a slow command, which on a busy machine may be any.
   for (const { number } of cluster.nodes) {

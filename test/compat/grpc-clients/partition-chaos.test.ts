@@ -11,6 +11,7 @@ import { entryIn, partitionKeysOf } from '../../../src/base/partitions.ts'
 import { type Client, connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { ctl, grow } from '../../chaos/elastic-steps.ts'
+import { awaitReplayed } from '../../chaos/replayed.ts'
 import { IS_FULL } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { NONE } from './job-cases.ts'
@@ -126,16 +127,6 @@ async function produce(
   return numbers
 }
 
-/** The most committed entries that a replica on `node` has yet to apply. */
-async function applyLag(cluster: LocalCluster, node: number): Promise<number> {
-  const metrics = await cluster.metrics(node)
-  const [commit, applied] = ['commit', 'applied'].map(name => [
-    ...metrics.matchAll(new RegExp(`^slotcast_shard_${name}_index\\S+ (\\d+)`, 'gm')),
-  ])
-  assert.ok(commit.length > 0, metrics)
-  return Math.max(...commit.map(([, index], i) => Number(index) - Number(applied[i][1])))
-}
-
 async function disturb(
   cluster: LocalCluster,
   workers: Workers,
@@ -148,10 +139,7 @@ async function disturb(
       await node.kill()
       await Promise.all([workers.replace(share), goOn(`n${node.number} is killed`)])
       node.start()
-      await cluster.awaitReady()
-      // Elected after the next kill, it would answer only once it has replayed its log.
-      const hasReplayed = async () => (await applyLag(cluster, node.number)) < 20
-      await until(hasReplayed, `n${node.number} has applied its log`, WAIT_MS_MAX, 500)
+      await awaitReplayed(cluster, node.number, WAIT_MS_MAX)
     }
   }
   await goOn('the start')
