@@ -41,6 +41,14 @@ export function checkList(streams: readonly string[]): void {
   if (!Array.isArray(streams)) throw new UsageError('streams must be an array of names')
 }
 
+/** Text or bytes would be stored as one field for each position, and a `Map` as none. */
+export function checkFields(fields: unknown): void {
+  const isObject = typeof fields === 'object' && fields !== null
+  if (isObject && !(Symbol.iterator in fields)) return
+  const kind = isObject ? `an iterable (${fields.constructor?.name})` : kindOf(fields)
+  throw new UsageError(`fields must be an object such as { name: value }, not ${kind}`)
+}
+
 /** @throws UsageError unless `value` is absent, or a whole number from `least` on */
 export function checkWhole(name: string, value: number | undefined, least = 0): void {
   if (value !== undefined && !(Number.isSafeInteger(value) && value >= least))

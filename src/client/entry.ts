@@ -1,6 +1,7 @@
 // Entries of streams: as the application reads them, and as it writes them.
 
-import { ProtocolError } from './errors.ts'
+import { checkFields } from './arguments.ts'
+import { ProtocolError, UsageError } from './errors.ts'
 import type { Word } from './session/call.ts'
 import { Pairs, type Value } from './session/value.ts'
 
@@ -46,10 +47,12 @@ export class Entry {
 /** Fields as arguments of a command. */
 export function wordsOf(fields: Fields): Word[] {
   const args: Word[] = []
-  if (Array.isArray(fields)) for (const [name, value] of fields) args.push(name, value)
-  else
-    for (const [name, value] of Object.entries(fields as Record<string, Word>))
-      args.push(name, value)
+  if (!Array.isArray(fields)) checkFields(fields)
+  for (const pair of Array.isArray(fields) ? fields : Object.entries(fields)) {
+    if (!Array.isArray(pair) || pair.length !== 2)
+      throw new UsageError('fields in an array must be pairs, such as [[name, value]]')
+    args.push(pair[0], pair[1])
+  }
   return args
 }
 

@@ -1,5 +1,6 @@
 // Hashes.
 
+import { checkFields } from '../arguments.ts'
 import { itemsOf } from '../entry.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import type { Word } from '../session/call.ts'
@@ -17,6 +18,7 @@ export class Hashes {
     fields: F,
     options: CallOptions = {},
   ): Promise<number> {
+    checkFields(fields)
     const args = ['HSET', key, ...Object.entries<Word>(fields).flat()]
     return this.#executor.execute(args, options) as Promise<number>
   }

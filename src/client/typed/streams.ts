@@ -1,5 +1,6 @@
 // Streams: append, read, trim, retention.
 
+import { checkFields } from '../arguments.ts'
 import { type Entry, entriesOf, type Fields, type FieldsOf, wordsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
@@ -78,7 +79,10 @@ export class Streams {
     addDeliveryWords(args, options)
     args.push(options.id ?? '*')
     if (Array.isArray(fields)) for (const word of wordsOf(fields)) args.push(word)
-    else for (const name in fields) args.push(name, (fields as Record<string, Word>)[name] as Word)
+    else {
+      checkFields(fields)
+      for (const name in fields) args.push(name, (fields as Record<string, Word>)[name] as Word)
+    }
     addContextWords(args, this.#propagator)
     const done =
       options.dedupe === undefined

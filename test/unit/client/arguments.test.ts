@@ -6,6 +6,7 @@ import { runInNewContext } from 'node:vm'
 import { limits } from '../../../src/base/limits.ts'
 import { checkList, wrongWords } from '../../../src/client/arguments.ts'
 import type { Word } from '../../../src/client/session/call.ts'
+import { PlayedCluster } from './played-nodes.ts'
 
 const { valueBytesMax, commandBytesMax } = limits
 
@@ -25,6 +26,21 @@ test('a single name is not a list of streams', () => {
   assert.throws(() => checkList('orders' as unknown as string[]), /an array of names/)
   checkList(['orders'])
 })
+
+test('text, bytes and collections are not taken apart into fields', () =>
+  PlayedCluster.run(1, async cluster => {
+    const client = await cluster.client()
+    const calls = [
+      fields => client.streams.append('k', fields),
+      fields => client.hashes.set('k', fields),
+      fields => client.request('k', fields, { timeoutMs: 1_000 }),
+    ]
+    const lists = [['to', 'me'], [['a', 1, 'b', 2]]]
+    for (const fields of ['text', Buffer.from('ab'), new Map([['a', 1]]), 7, null, ...lists])
+      for (const call of calls)
+        await assert.rejects(async () => call(fields), { code: 'USAGE', message: /^fields / })
+    assert.equal(client.stats.sent, 0)
+  }))
 
 test('the size limit counts the bytes that are sent', () => {
   assert.equal(wrongWords(['SET', 'k', 'a'.repeat(valueBytesMax)]), null)
