@@ -37,6 +37,8 @@ const SEGMENT_BYTES = 8 * 1024 * 1024
 /** Offset of the ports at which nodes listen whose peer ports the switchboard has. */
 const BEHIND_SWITCHBOARD = 400
 export const SENTINEL_PORT_OFFSET = 400
+/** Settings for tests whose leaders must stay. A node hands over once stalls have cost it an election timeout. */
+export const PATIENT = { raft: { election_ticks: 100 } }
 
 type Ended = { readonly code: number | null; readonly signal: NodeJS.Signals | null }
 

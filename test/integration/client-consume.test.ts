@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, type Consumer, connect, type Delivery } from '../../src/client/index.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { eventually } from '../support/until.ts'
 
 const ENTRY_BYTES = 32
@@ -17,7 +17,8 @@ let scenario: Promise<void>
 
 before(async () => {
   await new Promise<void>((resolve, reject) => {
-    scenario = LocalCluster.run({}, async cluster => {
+    scenario = LocalCluster.run({ settings: PATIENT }, async cluster => {
+      await cluster.awaitHome()
       const seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
       client = await connect({ seeds })
       resolve()

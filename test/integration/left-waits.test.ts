@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process'
 import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection, encode, listOf, type Plain } from '../chaos/connection.ts'
 import { IS_FULL } from '../support/full.ts'
 
@@ -92,7 +92,7 @@ async function isKept(witness: Connection, routes: RoutePort, key: string): Prom
 test('an element that is pushed right after a waiting client left stays in the list', {
   timeout: 300_000,
 }, async t => {
-  await LocalCluster.run({}, async cluster => {
+  await LocalCluster.run({ settings: PATIENT }, async cluster => {
     await cluster.awaitHome()
     const port = cluster.respPort(await cluster.leaderOf('jobs'))
     const witness = await Connection.open(port)

@@ -9,7 +9,7 @@ import {
   type PublishBatchResponse,
   PubSubServiceClient,
 } from '../../src/gen/slotcast/v1/pubsub_service.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection, type Plain } from '../chaos/connection.ts'
 import { CHANNEL, PATTERN, SHARDED, StreamSubscriber } from '../chaos/stream-subscriber.ts'
 import { Listening } from '../chaos/subscriber.ts'
@@ -146,7 +146,8 @@ test('messages reach gRPC subscribers of all nodes from both servers, and RESP o
 test('a sharded channel belongs to its leader, and its subscribers are told where it went', {
   timeout: 120_000,
 }, async () => {
-  await LocalCluster.run({}, async cluster => {
+  await LocalCluster.run({ settings: PATIENT }, async cluster => {
+    await cluster.awaitHome()
     const [channel = '', other = ''] = await cluster.keyOfEach('orders')
     const leader = await cluster.leaderOf(channel)
     const elsewhere = (leader % 3) + 1

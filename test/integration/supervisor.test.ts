@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, suite, test } from 'node:test'
+import { PATIENT } from '../chaos/cluster.ts'
 import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
@@ -31,6 +32,7 @@ async function dev(nodes: number, ...flags: string[]) {
       SLOTCAST_NODE_ID: 'n9',
       SLOTCAST_NODE_SLOW_LOG_LENGTH_MAX: '77',
       SLOTCAST_CLUSTER_LIMITS_CONNECTIONS_MAX: '4321',
+      SLOTCAST_CLUSTER_RAFT_ELECTION_TICKS: `${PATIENT.raft.election_ticks}`,
     },
   )
   started.push(process)

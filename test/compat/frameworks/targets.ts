@@ -1,6 +1,11 @@
 // The servers that flows run against. Each starts when the first flow needs it, and all frameworks share it.
 
-import { type ClusterOptions, LocalCluster, SENTINEL_PORT_OFFSET } from '../../chaos/cluster.ts'
+import {
+  type ClusterOptions,
+  LocalCluster,
+  PATIENT,
+  SENTINEL_PORT_OFFSET,
+} from '../../chaos/cluster.ts'
 import { Connection, listOf } from '../../chaos/connection.ts'
 import { until } from '../../support/until.ts'
 import { RedisServer } from '../conformance/server-target.ts'
@@ -9,9 +14,8 @@ import type { Framework, Mode } from './framework.ts'
 /** Slotcast answers for any name. */
 const MASTER = 'mymaster'
 const LEADER_MS_MAX = 60_000
-/** The flows keep all cores busy. An election is no part of them, and most frameworks pass its errors to the caller. */
-const PATIENT = { raft: { election_ticks: 100 } }
 
+/** The flows keep all cores busy. An election is no part of them, and most frameworks pass its errors to the caller. */
 const CLUSTERS = {
   node: { nodes: 1, settings: PATIENT, noSlots: true },
   // As in `slotcast dev`. Frameworks that ask for the other Sentinels learn of those ports.
