@@ -11,6 +11,8 @@ type ErrorRow = {
   readonly word: string
   /** Start of the whole error text, for a row that covers only some errors of a word. The first match counts. */
   readonly text?: string
+  /** Recognises texts that begin differently. `text` then only shows them in the manual. */
+  readonly matches?: RegExp
   /** Name of the gRPC status. */
   readonly grpc: GrpcStatus
   readonly retry: Retry
@@ -46,7 +48,7 @@ export type GrpcStatus =
 
 const WAIT = 'Wait as long as RetryInfo says, then retry with backoff.'
 
-/** gRPC clients see the keys as the reason in ErrorInfo. */
+/** gRPC clients see the keys as the `reason` of ErrorInfo and of the message Error. */
 export const ERROR_TABLE = {
   MOVED: {
     word: 'MOVED',
@@ -155,6 +157,14 @@ export const ERROR_TABLE = {
     advice:
       'The command needs entries that are damaged on every replica, and has had no effect. See docs/recovery.md.',
   },
+  REPLY_FORGOTTEN: {
+    word: 'INDOUBT',
+    text: 'INDOUBT the reply to this producer sequence is no longer remembered',
+    grpc: 'UNKNOWN',
+    retry: 'unknown',
+    advice:
+      'The sequence is too old for the shard to tell what became of it. Sending it again does not help: read the data.',
+  },
   INDOUBT: {
     word: 'INDOUBT',
     grpc: 'UNKNOWN',
@@ -249,6 +259,59 @@ export const ERROR_TABLE = {
     grpc: 'NOT_FOUND',
     retry: 'useless',
     advice: 'The call needs a key that exists.',
+  },
+  NO_SUCH_STREAM: {
+    word: 'ERR',
+    text: 'ERR The XGROUP subcommand requires the key to exist',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'Create the stream first, or add MKSTREAM.',
+  },
+  GROUP_WITHOUT_SETTINGS: {
+    word: 'ERR',
+    text: 'ERR … a group with settings',
+    matches:
+      /^ERR (?:(?:XX|OWNER) needs|DELAY and REASON need) a group with settings$|^ERR Unrecognized XCLAIM option 'OWNED'/,
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'The option needs a managed group. Give the group settings with XGROUP CFGSET.',
+  },
+  PARTITION_MISSING: {
+    word: 'ERR',
+    text: 'ERR the job was not added, because its partition was missing',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice:
+      'The partition has been made again, unless the message says otherwise. Add the job again, with a new sequence if it has one.',
+  },
+  QUEUE_DELETED: {
+    word: 'ERR',
+    text: 'ERR the partitioned queue was deleted',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'Create the queue again, or state its partitions in the call.',
+  },
+  QUEUE_BEING_DELETED: {
+    word: 'ERR',
+    text: 'ERR the queue is being deleted',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'Wait for the deletion. If it was interrupted, delete the queue again.',
+  },
+  NOT_UPGRADED: {
+    word: 'ERR',
+    text: 'ERR not before all nodes are upgraded',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'The call needs a higher cluster version. See docs/upgrading.md.',
+  },
+  OLDER_BUILD: {
+    word: 'ERR',
+    text: 'ERR … runs an older build',
+    matches: /^ERR n\d+ runs an older build/,
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'The leader cannot take forwarded commands. Upgrade it, or call it directly.',
   },
   NO_SUCH_CLIENT: {
     word: 'ERR',
@@ -348,11 +411,12 @@ export const ERROR_TABLE = {
 export type ErrorCode = keyof typeof ERROR_TABLE
 
 /** A row with its name. */
-export type ClientError = ErrorRow & { readonly reason: string; readonly advice: string }
+export type ClientError = ErrorRow & { readonly reason: ErrorCode; readonly advice: string }
 
 /** The rows that clients can see, in the order of the table. */
 export const CLIENT_ERRORS: readonly ClientError[] = Object.entries<ErrorRow>(ERROR_TABLE).flatMap(
-  ([reason, row]) => (row.advice === undefined ? [] : [{ ...row, reason, advice: row.advice }]),
+  ([reason, row]) =>
+    row.advice === undefined ? [] : [{ ...row, reason: reason as ErrorCode, advice: row.advice }],
 )
 
 const BY_WORD = new Map<string, ClientError[]>()
@@ -362,7 +426,9 @@ for (const row of CLIENT_ERRORS) BY_WORD.set(row.word, [...(BY_WORD.get(row.word
 export function clientErrorOf(text: string): ClientError {
   const space = text.indexOf(' ')
   const rows = BY_WORD.get(space < 0 ? text : text.slice(0, space)) ?? BY_WORD.get('ERR') ?? []
-  const row = rows.find(({ text: start }) => start === undefined || text.startsWith(start))
+  const row = rows.find(
+    ({ text: start = '', matches }) => matches?.test(text) ?? text.startsWith(start),
+  )
   assert(row !== undefined, 'the last row of a word fits all of its texts')
   return row
 }

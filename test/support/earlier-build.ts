@@ -20,6 +20,8 @@ export const RELEASE_0_1: Build = { name: '0.1', commit: 'e8b5b7b', level: 1 }
 export const RELEASE_0_2: Build = { name: '0.2', commit: '3a69e18f', level: 6 }
 /** The first with backups, and with clients in Python and Go. */
 export const RELEASE_0_3: Build = { name: '0.3', commit: '246fb63e', level: 9 }
+/** The first with JobService, partitions and the library for Java. */
+export const RELEASE_0_4: Build = { name: '0.4', commit: '7fba833f', level: 14 }
 
 /** Oldest first. */
 export const RELEASES: readonly Build[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3]

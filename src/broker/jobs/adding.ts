@@ -7,10 +7,10 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
-import { JOB_FIELDS } from '../../machine/stream/jobs/format.ts'
+import { JOB_FIELDS, REMEMBER_DEFAULT } from '../../machine/stream/jobs/format.ts'
 import { Batch } from './batch.ts'
 import { type Done, isWrongType, type JobCommands, onSuccess, type Word } from './commands.ts'
-import { declare, mend, queueDeleted } from './configuring.ts'
+import { declare, queueDeleted, recreatePartition } from './configuring.ts'
 import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
@@ -23,7 +23,6 @@ const FIELDS_MAX = 64
 const WORD_FRAME_BYTES = 16
 /** Of the words before a job's options, without the queue's name. */
 const HEAD_BYTES = 80
-const REMEMBER_MS_DEFAULT: Ms = 86_400_000
 
 /** See `NewJob` in job.proto. An empty text counts as absent. */
 export type NewJob = {
@@ -61,7 +60,7 @@ const tooLarge = fail(
 )
 
 /** It keeps the code ERR, because a repetition with the same sequence would not help. */
-function notMended({ text }: ErrorReply): ErrorReply {
+function notRecreated({ text }: ErrorReply): ErrorReply {
   return fail(`${missingPartition.text}. Making the partition failed: ${text}`)
 }
 
@@ -88,10 +87,7 @@ function faultOf({
   )
 }
 
-function wordsOf(
-  { rememberMs = REMEMBER_MS_DEFAULT }: AddRequest,
-  job: NewJob,
-): Word[] | ErrorReply {
+function wordsOf({ rememberMs = REMEMBER_DEFAULT }: AddRequest, job: NewJob): Word[] | ErrorReply {
   const words: Word[] = []
   const add = (name: string, value: string | number | undefined): void => {
     if (value !== undefined && value !== '') words.push(name, String(value))
@@ -206,7 +202,7 @@ class Adding {
     )
   }
 
-  #sendTo(index: number, jobs: readonly Valid[], done: () => void, isMended = false): void {
+  #sendTo(index: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
     const [commands, layout] = [this.#commands, this.#layout]
     const key = layout.keys[index] as string
     const isPlain = layout.partitions === 0
@@ -224,10 +220,11 @@ class Adding {
           ? added
           : { ...added, entry: layout.qualify(index, added.entry) }
       }
-      if (missed.length === 0 || isMended) return done()
-      mend(commands, layout.name, key, now => {
+      if (missed.length === 0 || isRecreated) return done()
+      recreatePartition(commands, layout.name, key, now => {
         if (!(now instanceof Layout))
-          for (const { place } of missed) this.#added[place] = now ? notMended(now) : queueDeleted
+          for (const { place } of missed)
+            this.#added[place] = now ? notRecreated(now) : queueDeleted
         // A job must not follow later ones of its order.
         if (now instanceof Layout && missed.length === jobs.length)
           this.#sendTo(index, jobs, done, true)

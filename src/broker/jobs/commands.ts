@@ -3,8 +3,7 @@
 import { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Database } from '../../base/database.ts'
-import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { clientErrorOf } from '../../base/errors.ts'
+import { clientErrorOf, type ErrorCode } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
 import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { META_SHARD, type Ms, NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
@@ -23,10 +22,18 @@ import type { KnownLayout } from './layout.ts'
 const FORWARDED_WAITS_MAX = COMMANDS_MAX / 4
 /** A wait that finds no room asks again after this time. */
 const POLL_MS: Ms = 1_000
-const OLDER_BUILD = /^ERR n\d+ runs an older build/
-/** The queue was deleted, or another worker is making it again. */
-const UNSET =
-  /^(?:NOGROUP|ERR no such key|ERR The XGROUP subcommand requires the key|ERR .* a group with settings$|ERR Unrecognized XCLAIM option 'OWNED')/
+/** These pass when the operator has upgraded all nodes. */
+const UPGRADE_REASONS: readonly ErrorCode[] = ['NOT_UPGRADED', 'OLDER_BUILD']
+const FAILOVER_REASONS: readonly ErrorCode[] = [
+  ...(['CLUSTERDOWN', 'MASTERDOWN', 'UNBLOCKED', 'TRYAGAIN'] as const),
+  ...(['INDOUBT', 'REPLY_FORGOTTEN'] as const),
+]
+const MISSING_REASONS: readonly ErrorCode[] = [
+  'NOGROUP',
+  'NO_SUCH_KEY',
+  'NO_SUCH_STREAM',
+  'GROUP_WITHOUT_SETTINGS',
+]
 export const RETRY_MS: Ms = 100
 /** How long a unary call tries to get through. It outlasts an election after a hung leader. */
 const PERSIST_MS: Ms = 8_000
@@ -52,26 +59,30 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
 }
 
+export function reasonOf({ text }: ErrorReply): ErrorCode {
+  return clientErrorOf(text).reason
+}
+
 /** Whether the same command may succeed later. */
 export function isTransient({ text }: ErrorReply): boolean {
-  return (
-    clientErrorOf(text).retry !== 'useless' || NOT_UPGRADED.matches(text) || OLDER_BUILD.test(text)
-  )
+  const { retry, reason } = clientErrorOf(text)
+  return retry !== 'useless' || UPGRADE_REASONS.includes(reason)
 }
 
 /** Whether the error comes from a change of the leader, or from the way to it. */
-export function isFailover({ text }: ErrorReply): boolean {
-  return /^(?:CLUSTERDOWN|MASTERDOWN|INDOUBT|UNBLOCKED|TRYAGAIN(?! the quota)) /.test(text)
+export function isFailover(error: ErrorReply): boolean {
+  return FAILOVER_REASONS.includes(reasonOf(error))
 }
 
-export function isUnset({ text }: ErrorReply): boolean {
-  return UNSET.test(text)
+/** Whether the stream or its group is missing: the queue was deleted, or another worker is making it again. */
+export function isQueueMissing(error: ErrorReply): boolean {
+  return MISSING_REASONS.includes(reasonOf(error))
 }
 
 export function isWrongType(
   outcome: unknown,
 ): outcome is ErrorReply & { text: `WRONGTYPE${string}` } {
-  return isError(outcome) && outcome.text.startsWith('WRONGTYPE')
+  return isError(outcome) && reasonOf(outcome) === 'WRONGTYPE'
 }
 
 /** Passes an error to `fail`, and anything else to `next`. */

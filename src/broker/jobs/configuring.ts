@@ -128,7 +128,7 @@ function make(commands: JobCommands, { settings }: Layout, key: string, done: Do
  *
  * @param done gets the queue as it is now; null: it is deleted
  */
-export function mend(
+export function recreatePartition(
   commands: JobCommands,
   name: string,
   key: string,
@@ -179,7 +179,7 @@ export function locate(
 ): void {
   const { queue, partitions, missing } = request
   if (missing)
-    mend(
+    recreatePartition(
       commands,
       queue,
       missing,

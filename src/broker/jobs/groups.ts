@@ -4,7 +4,7 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { MAX_ID } from '../../machine/stream/stream-id.ts'
-import { type Done, isUnset, type JobCommands, onSuccess } from './commands.ts'
+import { type Done, isQueueMissing, type JobCommands, onSuccess } from './commands.ts'
 import { store } from './configuring.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
@@ -18,7 +18,7 @@ const stillStored = fail(
 
 /** The count in `reply`. A missing group has nothing to count. */
 function countIn(reply: Reply): number | ErrorReply {
-  return isError(reply) && !isUnset(reply) ? reply : numberIn(reply)
+  return isError(reply) && !isQueueMissing(reply) ? reply : numberIn(reply)
 }
 
 export function redrive(
@@ -58,7 +58,7 @@ export function seek(
   const each = (key: string, end: Done<unknown>): void =>
     commands.persist(['XGROUP', 'CREATE', key, group, after], reply => {
       if (isBusyGroup(reply)) commands.persist(['XGROUP', 'SETID', key, group, after], end)
-      else if (isError(reply)) end(isUnset(reply) ? noQueue : reply)
+      else if (isError(reply)) end(isQueueMissing(reply) ? noQueue : reply)
       else commands.persist(manageStep(key, group), end)
     })
   inAll(

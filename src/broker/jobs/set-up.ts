@@ -14,7 +14,7 @@ const GROUP_SETTINGS = [
   ['backoffMs', 'BACKOFF', [1_000, 60_000]],
   ['rate', 'RATE', [0, 0]],
 ] as const
-/** Each run of a worker is a new consumer, so the group must forget old ones. Only workers set it (work/feed.ts). */
+/** Each run of a worker is a new consumer, so the group must forget old ones. Only workers set it (work/job-reader.ts). */
 const CONSUMER_TTL = ['CONSUMERTTL', '3600000']
 
 type Key = string | Buffer

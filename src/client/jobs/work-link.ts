@@ -40,7 +40,7 @@ export function warn(text: string): void {
 }
 
 function emptyFrame(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], drain: false }
+  return { open: undefined, running: [], progress: [], outcomes: [], started: [], drain: false }
 }
 
 export class WorkLink {

@@ -59,6 +59,7 @@ export function openOf(
     queues: queues.map(each => each.name),
     partitions: queues.map(each => each.partitions ?? 0),
     relocates: true,
+    reportsStarts: false,
     group: group ?? '',
     worker,
     concurrency,

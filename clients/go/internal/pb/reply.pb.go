@@ -423,7 +423,10 @@ type Error struct {
 	// The error code and message, as sent to RESP clients.
 	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	// The minimum delay before the command may succeed. Unset if waiting does not help.
-	RetryDelay    *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
+	RetryDelay *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
+	// What has happened, for programs: a reason of docs/reference/errors.md, such as `QUOTA`. It tells apart errors that
+	// share a code. Treat one that you do not know like its code. Nodes before 0.5 leave it empty.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +480,13 @@ func (x *Error) GetRetryDelay() *durationpb.Duration {
 		return x.RetryDelay
 	}
 	return nil
+}
+
+func (x *Error) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 // Another node serves the command's keys. The command was not executed.
@@ -559,12 +569,13 @@ const file_slotcast_v1_reply_proto_rawDesc = "" +
 	"\x05pairs\x18\x01 \x03(\v2\x16.slotcast.v1.ReplyPairR\x05pairs\"[\n" +
 	"\tReplyPair\x12$\n" +
 	"\x03key\x18\x01 \x01(\v2\x12.slotcast.v1.ReplyR\x03key\x12(\n" +
-	"\x05value\x18\x02 \x01(\v2\x12.slotcast.v1.ReplyR\x05value\"k\n" +
+	"\x05value\x18\x02 \x01(\v2\x12.slotcast.v1.ReplyR\x05value\"\x83\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12:\n" +
 	"\vretry_delay\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\n" +
-	"retryDelay\"L\n" +
+	"retryDelay\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"L\n" +
 	"\bRedirect\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12,\n" +
 	"\x05moved\x18\x02 \x01(\v2\x16.slotcast.v1.SlotMovedR\x05movedb\x06proto3"

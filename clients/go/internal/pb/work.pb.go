@@ -36,7 +36,9 @@ type JobServiceWorkRequest struct {
 	// Send one outcome for each job, also for a cancelled one. Until then the job counts towards the concurrency.
 	Outcomes []*JobOutcome `protobuf:"bytes,4,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	// Take no more jobs. The call ends with OK once all jobs have confirmed outcomes. Release jobs that still arrive.
-	Drain         bool `protobuf:"varint,5,opt,name=drain,proto3" json:"drain,omitempty"`
+	Drain bool `protobuf:"varint,5,opt,name=drain,proto3" json:"drain,omitempty"`
+	// The jobs with a `timeout` whose handlers have begun. A new call repeats this for those that it holds.
+	Started       []*JobStart `protobuf:"bytes,6,rep,name=started,proto3" json:"started,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -106,6 +108,13 @@ func (x *JobServiceWorkRequest) GetDrain() bool {
 	return false
 }
 
+func (x *JobServiceWorkRequest) GetStarted() []*JobStart {
+	if x != nil {
+		return x.Started
+	}
+	return nil
+}
+
 // The worker and its queues.
 type WorkOpen struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -133,7 +142,10 @@ type WorkOpen struct {
 	Partitions []uint32 `protobuf:"varint,9,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	// If the first queue turns out to have partitions, send `partitions` and end the call with `TRYAGAIN`. A worker that
 	// has come to the leader of the name can then choose any node, so that the workers are spread.
-	Relocates     bool `protobuf:"varint,10,opt,name=relocates,proto3" json:"relocates,omitempty"`
+	Relocates bool `protobuf:"varint,10,opt,name=relocates,proto3" json:"relocates,omitempty"`
+	// The worker tells by `started` when a handler begins. A job's time limit then counts from there, and not from its
+	// delivery, so a job that waits in the worker loses no time.
+	ReportsStarts bool `protobuf:"varint,11,opt,name=reports_starts,json=reportsStarts,proto3" json:"reports_starts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,6 +250,68 @@ func (x *WorkOpen) GetRelocates() bool {
 	return false
 }
 
+func (x *WorkOpen) GetReportsStarts() bool {
+	if x != nil {
+		return x.ReportsStarts
+	}
+	return false
+}
+
+// The handler of a job has begun.
+type JobStart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's token.
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// How long ago it began, when this frame was made.
+	Elapsed       *durationpb.Duration `protobuf:"bytes,2,opt,name=elapsed,proto3" json:"elapsed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStart) Reset() {
+	*x = JobStart{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStart) ProtoMessage() {}
+
+func (x *JobStart) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStart.ProtoReflect.Descriptor instead.
+func (*JobStart) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *JobStart) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *JobStart) GetElapsed() *durationpb.Duration {
+	if x != nil {
+		return x.Elapsed
+	}
+	return nil
+}
+
 // How far a job has come.
 type JobProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -251,7 +325,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	mi := &file_slotcast_v1_work_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -263,7 +337,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	mi := &file_slotcast_v1_work_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -276,7 +350,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{2}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *JobProgress) GetToken() string {
@@ -314,7 +388,7 @@ type JobOutcome struct {
 
 func (x *JobOutcome) Reset() {
 	*x = JobOutcome{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[3]
+	mi := &file_slotcast_v1_work_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +400,7 @@ func (x *JobOutcome) String() string {
 func (*JobOutcome) ProtoMessage() {}
 
 func (x *JobOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[3]
+	mi := &file_slotcast_v1_work_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +413,7 @@ func (x *JobOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOutcome.ProtoReflect.Descriptor instead.
 func (*JobOutcome) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{3}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *JobOutcome) GetToken() string {
@@ -464,7 +538,7 @@ type JobServiceWorkResponse struct {
 
 func (x *JobServiceWorkResponse) Reset() {
 	*x = JobServiceWorkResponse{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[4]
+	mi := &file_slotcast_v1_work_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +550,7 @@ func (x *JobServiceWorkResponse) String() string {
 func (*JobServiceWorkResponse) ProtoMessage() {}
 
 func (x *JobServiceWorkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[4]
+	mi := &file_slotcast_v1_work_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +563,7 @@ func (x *JobServiceWorkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceWorkResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceWorkResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{4}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobServiceWorkResponse) GetConfirmed() []string {
@@ -560,14 +634,16 @@ type LeasedJob struct {
 	KeepResult bool `protobuf:"varint,7,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"`
 	// The other fields of its entry, such as `order` and a trace context; at most 64. An `id` that is not UTF-8 is
 	// repeated here.
-	Fields        []*Field `protobuf:"bytes,8,rep,name=fields,proto3" json:"fields,omitempty"`
+	Fields []*Field `protobuf:"bytes,8,rep,name=fields,proto3" json:"fields,omitempty"`
+	// Its time limit, if it has one and the worker `reports_starts`. The node then expects the token in `started`.
+	Timeout       *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
 	*x = LeasedJob{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[5]
+	mi := &file_slotcast_v1_work_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +655,7 @@ func (x *LeasedJob) String() string {
 func (*LeasedJob) ProtoMessage() {}
 
 func (x *LeasedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[5]
+	mi := &file_slotcast_v1_work_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +668,7 @@ func (x *LeasedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasedJob.ProtoReflect.Descriptor instead.
 func (*LeasedJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{5}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LeasedJob) GetToken() string {
@@ -651,6 +727,13 @@ func (x *LeasedJob) GetFields() []*Field {
 	return nil
 }
 
+func (x *LeasedJob) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
 // Tells the worker to stop a handler.
 type JobCancellation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -664,7 +747,7 @@ type JobCancellation struct {
 
 func (x *JobCancellation) Reset() {
 	*x = JobCancellation{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[6]
+	mi := &file_slotcast_v1_work_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +759,7 @@ func (x *JobCancellation) String() string {
 func (*JobCancellation) ProtoMessage() {}
 
 func (x *JobCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[6]
+	mi := &file_slotcast_v1_work_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +772,7 @@ func (x *JobCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCancellation.ProtoReflect.Descriptor instead.
 func (*JobCancellation) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{6}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobCancellation) GetToken() string {
@@ -710,13 +793,14 @@ var File_slotcast_v1_work_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
-	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\xdd\x01\n" +
+	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\x8e\x02\n" +
 	"\x15JobServiceWorkRequest\x12)\n" +
 	"\x04open\x18\x01 \x01(\v2\x15.slotcast.v1.WorkOpenR\x04open\x12\x18\n" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
 	"\bprogress\x18\x03 \x03(\v2\x18.slotcast.v1.JobProgressR\bprogress\x123\n" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
-	"\x05drain\x18\x05 \x01(\bR\x05drain\"\xaa\x02\n" +
+	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
+	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\"\xd1\x02\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -730,7 +814,11 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"partitions\x18\t \x03(\rR\n" +
 	"partitions\x12\x1c\n" +
 	"\trelocates\x18\n" +
-	" \x01(\bR\trelocates\"9\n" +
+	" \x01(\bR\trelocates\x12%\n" +
+	"\x0ereports_starts\x18\v \x01(\bR\rreportsStarts\"U\n" +
+	"\bJobStart\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x123\n" +
+	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xe6\x01\n" +
@@ -752,7 +840,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x1e\n" +
 	"\n" +
 	"partitions\x18\a \x03(\rR\n" +
-	"partitions\"\xda\x01\n" +
+	"partitions\"\x8f\x02\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -762,7 +850,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\bdelivery\x18\x06 \x01(\rR\bdelivery\x12\x1f\n" +
 	"\vkeep_result\x18\a \x01(\bR\n" +
 	"keepResult\x12*\n" +
-	"\x06fields\x18\b \x03(\v2\x12.slotcast.v1.FieldR\x06fields\"?\n" +
+	"\x06fields\x18\b \x03(\v2\x12.slotcast.v1.FieldR\x06fields\x123\n" +
+	"\atimeout\x18\t \x01(\v2\x19.google.protobuf.DurationR\atimeout\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reasonb\x06proto3"
@@ -779,34 +868,38 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
-	(*JobProgress)(nil),            // 2: slotcast.v1.JobProgress
-	(*JobOutcome)(nil),             // 3: slotcast.v1.JobOutcome
-	(*JobServiceWorkResponse)(nil), // 4: slotcast.v1.JobServiceWorkResponse
-	(*LeasedJob)(nil),              // 5: slotcast.v1.LeasedJob
-	(*JobCancellation)(nil),        // 6: slotcast.v1.JobCancellation
-	(*QueueSettings)(nil),          // 7: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 8: google.protobuf.Duration
-	(*Field)(nil),                  // 9: slotcast.v1.Field
+	(*JobStart)(nil),               // 2: slotcast.v1.JobStart
+	(*JobProgress)(nil),            // 3: slotcast.v1.JobProgress
+	(*JobOutcome)(nil),             // 4: slotcast.v1.JobOutcome
+	(*JobServiceWorkResponse)(nil), // 5: slotcast.v1.JobServiceWorkResponse
+	(*LeasedJob)(nil),              // 6: slotcast.v1.LeasedJob
+	(*JobCancellation)(nil),        // 7: slotcast.v1.JobCancellation
+	(*QueueSettings)(nil),          // 8: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 9: google.protobuf.Duration
+	(*Field)(nil),                  // 10: slotcast.v1.Field
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
-	1, // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
-	2, // 1: slotcast.v1.JobServiceWorkRequest.progress:type_name -> slotcast.v1.JobProgress
-	3, // 2: slotcast.v1.JobServiceWorkRequest.outcomes:type_name -> slotcast.v1.JobOutcome
-	7, // 3: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	8, // 4: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	6, // 5: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
-	5, // 6: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	8, // 7: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
-	9, // 8: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	9, // [9:9] is the sub-list for method output_type
-	9, // [9:9] is the sub-list for method input_type
-	9, // [9:9] is the sub-list for extension type_name
-	9, // [9:9] is the sub-list for extension extendee
-	0, // [0:9] is the sub-list for field type_name
+	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
+	3,  // 1: slotcast.v1.JobServiceWorkRequest.progress:type_name -> slotcast.v1.JobProgress
+	4,  // 2: slotcast.v1.JobServiceWorkRequest.outcomes:type_name -> slotcast.v1.JobOutcome
+	2,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
+	8,  // 4: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	9,  // 5: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	9,  // 6: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	7,  // 7: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
+	6,  // 8: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
+	9,  // 9: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	10, // 10: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	9,  // 11: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -816,7 +909,7 @@ func file_slotcast_v1_work_proto_init() {
 	}
 	file_slotcast_v1_job_proto_init()
 	file_slotcast_v1_stream_proto_init()
-	file_slotcast_v1_work_proto_msgTypes[3].OneofWrappers = []any{
+	file_slotcast_v1_work_proto_msgTypes[4].OneofWrappers = []any{
 		(*JobOutcome_Done)(nil),
 		(*JobOutcome_DoneWithoutResult)(nil),
 		(*JobOutcome_Failed)(nil),
@@ -829,7 +922,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

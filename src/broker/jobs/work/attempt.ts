@@ -11,14 +11,14 @@ import type { Cancel } from '../../forwarding/port.ts'
 export type CancelReason = 'timeout' | 'removed' | 'lost'
 
 /** `count` is 0 in a queue without partitions. */
-export type StreamPlace = Readonly<Record<'queue' | 'index' | 'count', number>>
+export type StreamLocation = Readonly<Record<'queue' | 'index' | 'count', number>>
 
 const TOKEN =
   /^(\d{1,3})(?:\.(\d\d?)\.(\d\d?))?\/(\d{1,20}-\d{1,20})\/(\d{1,19})\/(\d{1,15})\/(\w{1,32})$/
 
 export class Attempt {
   readonly token: string
-  readonly place: StreamPlace
+  readonly location: StreamLocation
   readonly runsAlone: boolean
   readonly keepsResult: boolean
   readonly entry: string
@@ -38,18 +38,26 @@ export class Attempt {
   static of(token: string, queues: number): Attempt | null {
     const [, queue, index = 0, count = 0, entry = '', delivery = '', deadline, mark = ''] =
       TOKEN.exec(token) ?? []
-    const place = { queue: Number(queue), index: Number(index), count: Number(count) }
+    const location = { queue: Number(queue), index: Number(index), count: Number(count) }
     const fits =
-      place.queue < queues && place.index < (place.count || 1) && place.count <= PARTITIONS_MAX
-    const attempt = new Attempt(place, entry, delivery, Number(deadline), mark)
+      location.queue < queues &&
+      location.index < (location.count || 1) &&
+      location.count <= PARTITIONS_MAX
+    const attempt = new Attempt(location, entry, delivery, Number(deadline), mark)
     return fits && attempt.token === token ? attempt : null
   }
 
-  constructor(place: StreamPlace, entry: string, delivery: string, deadline: Ms, mark: string) {
-    const { queue, index, count } = place
+  constructor(
+    location: StreamLocation,
+    entry: string,
+    delivery: string,
+    deadline: Ms,
+    mark: string,
+  ) {
+    const { queue, index, count } = location
     const stream = count === 0 ? queue : `${queue}.${index}.${count}`
     this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
-    this.place = place
+    this.location = location
     this.runsAlone = mark.startsWith('_')
     this.keepsResult = !mark.endsWith('N')
     this.entry = entry

@@ -11,9 +11,9 @@ import {
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES } from '../replies.ts'
 import { Attempt, type CancelReason } from './attempt.ts'
-import type { ReadEntry } from './feed.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
-import { isAck } from './outbox.ts'
+import type { ReadEntry } from './job-reader.ts'
+import { isAck } from './outcome-sender.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 const TIMER_MS_MAX: Ms = 2 ** 31 - 1
@@ -48,8 +48,8 @@ export class HeldJobs {
     return this.#lastAttempt?.isLeased === true
   }
 
-  #streamOf({ place }: Attempt): WorkedStream {
-    return (this.#queues[place.queue] as WorkedQueue).streamAt(place)
+  #streamOf({ location }: Attempt): WorkedStream {
+    return (this.#queues[location.queue] as WorkedQueue).streamAt(location)
   }
 
   /** Takes over the attempts of earlier calls. */
@@ -66,7 +66,7 @@ export class HeldJobs {
   }
 
   /** @param hasRoom false: the job goes back @returns whether the worker gets it */
-  deliver({ place, link, outbox }: WorkedStream, read: ReadEntry, hasRoom: boolean): boolean {
+  deliver({ location, link, sender }: WorkedStream, read: ReadEntry, hasRoom: boolean): boolean {
     const { clock } = this.#commands.ports
     const { known, others: fields } = fieldsIn(read.fields)
     const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
@@ -74,7 +74,7 @@ export class HeldJobs {
     const keepResult = known.has(JOB_FIELDS.keepResult)
     this.#marks += 1
     const attempt = new Attempt(
-      place,
+      location,
       read.entry,
       read.delivery,
       deadline,
@@ -83,7 +83,7 @@ export class HeldJobs {
     const data = known.get(JOB_FIELDS.data)
     this.#note(attempt)
     if (data === undefined || !hasRoom) {
-      outbox.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
+      sender.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
       return false
     }
     attempt.renewedAt = clock.monotonic()
@@ -125,9 +125,9 @@ export class HeldJobs {
   /** The failure is stored first, or the worker could release the job by a later call, and it would not count. */
   #timeOut(attempt: Attempt): void {
     if (!attempt.isLeased) return
-    const { outbox, link } = this.#streamOf(attempt)
+    const { sender, link } = this.#streamOf(attempt)
     attempt.isLeased = false
-    outbox.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
+    sender.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
     link.host.proceed()
   }
 
@@ -176,7 +176,7 @@ export class HeldJobs {
     attempt.stopTimer?.()
     attempt.isLeased = false
     const outcome = reason === 'removed' ? REMOVED : this.#fitting(attempt, given)
-    if (counts) this.#streamOf(attempt).outbox.add(attempt, outcome, confirm)
+    if (counts) this.#streamOf(attempt).sender.add(attempt, outcome, confirm)
     else confirm()
     return true
   }

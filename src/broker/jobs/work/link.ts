@@ -4,7 +4,7 @@ import { slotOf } from '../../../base/slot.ts'
 import type { Ms, ShardId, Slot } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import type { ManagedGroup } from '../../managed-group.ts'
-import { isFailover, isTransient, isUnset, type JobCommands, RETRY_MS } from '../commands.ts'
+import { isFailover, isQueueMissing, isTransient, type JobCommands, RETRY_MS } from '../commands.ts'
 import { LEASE_MS_DEFAULT, latin1Of } from '../settings.ts'
 import type { Attempt } from './attempt.ts'
 import type { WorkOpen } from './frames.ts'
@@ -86,14 +86,14 @@ export class QueueLink {
 
   /** @returns when to try again; null: never */
   failed(error: ErrorReply): Ms | null {
-    if (!isTransient(error) && !isUnset(error)) {
+    if (!isTransient(error) && !isQueueMissing(error)) {
       this.host.giveUp(error)
       return null
     }
     const now = this.host.commands.ports.clock.monotonic()
     this.#failingSince ??= now
     const lasted = now - this.#failingSince
-    if (lasted >= QUIET_MS || !(isFailover(error) || isUnset(error))) this.warnOf(error)
+    if (lasted >= QUIET_MS || !(isFailover(error) || isQueueMissing(error))) this.warnOf(error)
     if (lasted >= QUIET_MS && isFailover(error)) this.host.stalled(error)
     return Math.min(RETRY_MS + lasted / 8, RETRY_MS_MAX)
   }

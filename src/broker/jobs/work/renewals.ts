@@ -1,7 +1,7 @@
 // Renews the leases of a worker's jobs in one queue, and stores their progress.
 
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
-import { isUnset, type Word } from '../commands.ts'
+import { isQueueMissing, type Word } from '../commands.ts'
 import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason } from './attempt.ts'
 import type { QueueLink } from './link.ts'
@@ -50,7 +50,7 @@ export class Renewals {
 
   #retry(sent: ReadonlyMap<Attempt, Uint8Array>, error: ErrorReply): void {
     const delay = this.#link.failed(error)
-    if (delay !== null && !isUnset(error))
+    if (delay !== null && !isQueueMissing(error))
       for (const [attempt, progress] of sent)
         if (!this.#due.get(attempt)?.length) this.add(attempt, progress)
     this.#link.host.commands.after(delay ?? 0, () => this.#goOn())

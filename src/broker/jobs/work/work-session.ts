@@ -12,10 +12,10 @@ import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
 import { rangeFault } from '../settings.ts'
 import type { Attempt, CancelReason } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
-import type { ReadEntry } from './feed.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
-import { Intake } from './intake.ts'
+import type { ReadEntry } from './job-reader.ts'
+import { ReadScheduler } from './read-scheduler.ts'
 import { type QueueHost, WorkedQueue, type WorkedStream } from './worked-queue.ts'
 
 /** A worker learns of a removal by a renewal, so long leases are renewed this often too. */
@@ -47,7 +47,7 @@ export class WorkSession implements QueueHost {
   readonly backlogs: Backlogs
   readonly streams: WorkedStream[] = []
   readonly warned = new Map<string, number>()
-  readonly #intake: Intake
+  readonly #scheduler: ReadScheduler
   readonly #client: WorkClient
   readonly #all: Set<WorkSession>
   readonly #queues: readonly WorkedQueue[]
@@ -77,19 +77,19 @@ export class WorkSession implements QueueHost {
     this.backlogs = shared.backlogs
     this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
     this.#held = new HeldJobs(this.commands, this.#queues, () => this.#out())
-    this.#intake = new Intake(this.commands, open.concurrency, this.#queues, this.#held)
+    this.#scheduler = new ReadScheduler(this.commands, open.concurrency, this.#queues, this.#held)
     this.#held.adopt(open.held)
     for (const queue of this.#queues) queue.start()
   }
 
   /** Of results and reasons that have not reached their queues. */
   get outcomeBytes(): number {
-    return this.streams.reduce((sum, { outbox }) => sum + outbox.bytes, 0)
+    return this.streams.reduce((sum, { sender }) => sum + sender.bytes, 0)
   }
 
   get memoryBytes(): number {
     const count = this.streams.reduce(
-      (sum, { outbox }) => sum + outbox.count,
+      (sum, { sender }) => sum + sender.count,
       this.#held.byToken.size,
     )
     return this.outcomeBytes + count * ATTEMPT_BYTES + this.streams.length * STREAM_BYTES
@@ -129,14 +129,14 @@ export class WorkSession implements QueueHost {
   *overruns(): Generator<Overrun> {
     const { group, worker, queues } = this.open
     const { caller, ports } = this.commands
-    for (const { cancelled, place, entry } of this.#held.byToken.values()) {
+    for (const { cancelled, location, entry } of this.#held.byToken.values()) {
       if (cancelled === null) continue
       const names = {
         database: caller.database,
-        queue: queues[place.queue] as string,
+        queue: queues[location.queue] as string,
         group,
         worker,
-        entry: entryIn(place.count === 0 ? null : place.index, entry),
+        entry: entryIn(location.count === 0 ? null : location.index, entry),
       }
       yield { ...names, reason: cancelled.reason, overMs: ports.clock.monotonic() - cancelled.at }
     }
@@ -163,16 +163,16 @@ export class WorkSession implements QueueHost {
   proceed(): void {
     if (!this.#all.has(this)) return
     // Outcomes go first, so that they share a log entry with the read that takes their places.
-    for (const { renewals, outbox } of this.streams) {
+    for (const { renewals, sender } of this.streams) {
       renewals.flush()
-      outbox.flush()
+      sender.flush()
     }
     if (!this.#client.isFull) for (const queue of this.#queues) queue.prepare()
     this.offer()
     if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()
-    if (this.#intake.isDraining) {
+    if (this.#scheduler.isDraining) {
       const isSettled = this.streams.every(
-        ({ feed, outbox }) => feed.phase === 'ended' && outbox.count === 0,
+        ({ reader, sender }) => reader.phase === 'ended' && sender.count === 0,
       )
       if (isSettled && (this.#hasLeft || this.#held.byToken.size === 0)) this.#end(this.#error)
     } else if (!this.#isReady && this.#queues.every(({ isSetUp }) => isSetUp)) {
@@ -182,11 +182,11 @@ export class WorkSession implements QueueHost {
   }
 
   offer(): void {
-    if (!this.#client.isFull) this.#intake.read()
+    if (!this.#client.isFull) this.#scheduler.read()
   }
 
   deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
-    this.#intake.deliver(stream, entries)
+    this.#scheduler.deliver(stream, entries)
     this.#send()
   }
 
@@ -201,7 +201,7 @@ export class WorkSession implements QueueHost {
   }
 
   #drain(): void {
-    this.#intake.isDraining = true
+    this.#scheduler.isDraining = true
     for (const queue of this.#queues) queue.drain()
   }
 

@@ -5,15 +5,15 @@ import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { type Done, isTransient, onSuccess } from '../commands.ts'
-import { declare, mend, queueDeleted } from '../configuring.ts'
+import { declare, queueDeleted, recreatePartition } from '../configuring.ts'
 import type { Layout } from '../layout.ts'
 import { explained, isDeleting, Locator } from '../locator.ts'
 import { latin1Of, partitionedFault } from '../settings.ts'
-import type { Attempt, CancelReason, StreamPlace } from './attempt.ts'
+import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
-import { Feed, type FeedHost, type ReadEntry } from './feed.ts'
+import { JobReader, type ReadEntry, type ReaderHost } from './job-reader.ts'
 import { type LinkHost, QueueLink } from './link.ts'
-import { Outbox } from './outbox.ts'
+import { OutcomeSender } from './outcome-sender.ts'
 import { Renewals } from './renewals.ts'
 
 /** Partitions of one shard that a worker sets up at a time. Many workers may start at once. */
@@ -24,11 +24,11 @@ const PATIENCE_MS: Ms = 3_000
 const POLL_MS: Ms = 500
 
 export type WorkedStream = {
-  readonly place: StreamPlace
+  readonly location: StreamLocation
   readonly link: QueueLink
-  readonly outbox: Outbox
+  readonly sender: OutcomeSender
   readonly renewals: Renewals
-  feed: Feed
+  reader: JobReader
 }
 
 export interface QueueHost extends LinkHost {
@@ -41,7 +41,7 @@ export interface QueueHost extends LinkHost {
   relocated(queue: WorkedQueue): void
 }
 
-export class WorkedQueue implements FeedHost {
+export class WorkedQueue implements ReaderHost {
   /** As far as the worker knows. */
   partitions: number
   /** Empty while they are looked for. */
@@ -53,7 +53,7 @@ export class WorkedQueue implements FeedHost {
   readonly #number: number
   /** To the key with its name. */
   readonly #link: QueueLink
-  readonly #byPlace = new Map<number, WorkedStream>()
+  readonly #byLocation = new Map<number, WorkedStream>()
   #isPatient = true
   #isDraining = false
   #isDeleted = false
@@ -70,7 +70,7 @@ export class WorkedQueue implements FeedHost {
   }
 
   get isSetUp(): boolean {
-    const count = this.streams.filter(({ feed }) => feed.phase !== 'set-up').length
+    const count = this.streams.filter(({ reader }) => reader.phase !== 'set-up').length
     return this.#isDeleted || (count > 0 && (count === this.streams.length || !this.#isPatient))
   }
 
@@ -78,7 +78,8 @@ export class WorkedQueue implements FeedHost {
   get isPreparing(): boolean {
     if (this.streams.length === 0) return !this.#isDeleted && !this.#link.isFailing
     return (
-      this.#isPatient && this.streams.some(({ feed, link }) => feed.isPreparing && !link.isFailing)
+      this.#isPatient &&
+      this.streams.some(({ reader, link }) => reader.isPreparing && !link.isFailing)
     )
   }
 
@@ -95,56 +96,56 @@ export class WorkedQueue implements FeedHost {
     else this.#use(0)
   }
 
-  streamAt({ index, count }: Omit<StreamPlace, 'queue'>): WorkedStream {
+  streamAt({ index, count }: Omit<StreamLocation, 'queue'>): WorkedStream {
     const host = this.#host
     const id = count * count + index
-    const known = this.#byPlace.get(id)
+    const known = this.#byLocation.get(id)
     if (known !== undefined) return known
     const { name } = this.#link
     const key = count > 0 && partitionKeyOf({ queue: latin1Of(name), index, count })
     const link = key ? new QueueLink(host, name, Buffer.from(key, 'latin1'), index) : this.#link
     const stream = {
       link,
-      place: { queue: this.#number, index, count },
-      outbox: new Outbox(link),
+      location: { queue: this.#number, index, count },
+      sender: new OutcomeSender(link),
       renewals: new Renewals(link, (attempt, reason) => host.cancel(attempt, reason)),
-      feed: new Feed(link, this, 'ended', () => {}),
+      reader: new JobReader(link, this, 'ended', () => {}),
     }
-    this.#byPlace.set(id, stream)
+    this.#byLocation.set(id, stream)
     host.streams.push(stream)
     return stream
   }
 
   prepare(): void {
     let busy: number[] | null = null
-    for (const { feed, outbox, link } of this.streams) {
+    for (const { reader, sender, link } of this.streams) {
       // A replay could not tell a job that is being released from its next delivery.
-      if (feed.isBusy || (feed.phase === 'replay' && outbox.count > 0)) continue
-      if (this.#isDraining) feed.prepare()
-      else if (feed.isPreparing) {
+      if (reader.isBusy || (reader.phase === 'replay' && sender.count > 0)) continue
+      if (this.#isDraining) reader.prepare()
+      else if (reader.isPreparing) {
         const { shard } = link
         busy ??= this.streams.flatMap(each =>
-          each.feed.isPreparing && each.feed.isAsking ? each.link.shard : [],
+          each.reader.isPreparing && each.reader.isAsking ? each.link.shard : [],
         )
         if (busy.filter(each => each === shard).length >= PREPARING_MAX) continue
         busy.push(shard)
-        feed.prepare()
+        reader.prepare()
       }
     }
   }
 
   drain(): void {
     this.#isDraining = true
-    for (const { feed } of this.streams) feed.drain()
+    for (const { reader } of this.streams) reader.drain()
   }
 
   retire(): void {
-    for (const { feed } of this.streams) feed.retire()
+    for (const { reader } of this.streams) reader.retire()
     this.streams = []
   }
 
-  doubt(shard: ShardId): void {
-    for (const { feed, link } of this.streams) if (link.shard === shard) feed.doubt()
+  markOverdue(shard: ShardId): void {
+    for (const { reader, link } of this.streams) if (link.shard === shard) reader.markOverdue()
   }
 
   lookForPartitions(wrongType: ErrorReply): boolean {
@@ -154,14 +155,14 @@ export class WorkedQueue implements FeedHost {
     return true
   }
 
-  mend(key: Buffer, done: Done<null>): void {
+  recreatePartition(key: Buffer, done: Done<null>): void {
     const { streams } = this
     const take = onSuccess<Layout | null>(done, layout => {
       if (streams !== this.streams) return
       if (layout?.partitions === this.partitions) done(null)
       else this.#follow(layout)
     })
-    mend(this.#host.commands, this.#link.name, key.toString(), take)
+    recreatePartition(this.#host.commands, this.#link.name, key.toString(), take)
   }
 
   get #mayHavePartitions(): boolean {
@@ -216,7 +217,9 @@ export class WorkedQueue implements FeedHost {
     this.#isDeleted = false
     this.streams = Array.from({ length: count || 1 }, (_, index) => {
       const stream = this.streamAt({ index, count })
-      stream.feed = new Feed(stream.link, this, phase, entries => host.deliver(stream, entries))
+      stream.reader = new JobReader(stream.link, this, phase, entries =>
+        host.deliver(stream, entries),
+      )
       return stream
     })
     if (count === 0) return

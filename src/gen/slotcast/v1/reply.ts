@@ -83,7 +83,14 @@ export interface Error {
   /** The error code and message, as sent to RESP clients. */
   text: string;
   /** The minimum delay before the command may succeed. Unset if waiting does not help. */
-  retryDelay: Duration | undefined;
+  retryDelay:
+    | Duration
+    | undefined;
+  /**
+   * What has happened, for programs: a reason of docs/reference/errors.md, such as `QUOTA`. It tells apart errors that
+   * share a code. Treat one that you do not know like its code. Nodes before 0.5 leave it empty.
+   */
+  reason: string;
 }
 
 /** Another node serves the command's keys. The command was not executed. */
@@ -621,7 +628,7 @@ export const ReplyPair: MessageFns<ReplyPair> = {
 };
 
 function createBaseError(): Error {
-  return { code: "", text: "", retryDelay: undefined };
+  return { code: "", text: "", retryDelay: undefined, reason: "" };
 }
 
 export const Error: MessageFns<Error> = {
@@ -634,6 +641,9 @@ export const Error: MessageFns<Error> = {
     }
     if (message.retryDelay !== undefined) {
       Duration.encode(message.retryDelay, writer.uint32(26).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
     }
     return writer;
   },
@@ -675,6 +685,14 @@ export const Error: MessageFns<Error> = {
             message.retryDelay = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -696,6 +714,7 @@ export const Error: MessageFns<Error> = {
         : isSet(object.retry_delay)
         ? Duration.fromJSON(object.retry_delay)
         : undefined,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
     };
   },
 
@@ -710,6 +729,9 @@ export const Error: MessageFns<Error> = {
     if (message.retryDelay !== undefined) {
       obj.retryDelay = Duration.toJSON(message.retryDelay);
     }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
     return obj;
   },
 
@@ -723,6 +745,7 @@ export const Error: MessageFns<Error> = {
     message.retryDelay = (object.retryDelay !== undefined && object.retryDelay !== null)
       ? Duration.fromPartial(object.retryDelay)
       : undefined;
+    message.reason = object.reason ?? "";
     return message;
   },
 };

@@ -28,6 +28,8 @@ export interface JobServiceWorkRequest {
   outcomes: JobOutcome[];
   /** Take no more jobs. The call ends with OK once all jobs have confirmed outcomes. Release jobs that still arrive. */
   drain: boolean;
+  /** The jobs with a `timeout` whose handlers have begun. A new call repeats this for those that it holds. */
+  started: JobStart[];
 }
 
 /** The worker and its queues. */
@@ -67,6 +69,19 @@ export interface WorkOpen {
    * has come to the leader of the name can then choose any node, so that the workers are spread.
    */
   relocates: boolean;
+  /**
+   * The worker tells by `started` when a handler begins. A job's time limit then counts from there, and not from its
+   * delivery, so a job that waits in the worker loses no time.
+   */
+  reportsStarts: boolean;
+}
+
+/** The handler of a job has begun. */
+export interface JobStart {
+  /** The job's token. */
+  token: string;
+  /** How long ago it began, when this frame was made. */
+  elapsed: Duration | undefined;
 }
 
 /** How far a job has come. */
@@ -145,6 +160,8 @@ export interface LeasedJob {
    * repeated here.
    */
   fields: Field[];
+  /** Its time limit, if it has one and the worker `reports_starts`. The node then expects the token in `started`. */
+  timeout: Duration | undefined;
 }
 
 /** Tells the worker to stop a handler. */
@@ -156,7 +173,7 @@ export interface JobCancellation {
 }
 
 function createBaseJobServiceWorkRequest(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], drain: false };
+  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [] };
 }
 
 export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
@@ -175,6 +192,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     }
     if (message.drain !== false) {
       writer.uint32(40).bool(message.drain);
+    }
+    for (const v of message.started) {
+      JobStart.encode(v!, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -232,6 +252,14 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
             message.drain = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.started.push(JobStart.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -255,6 +283,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
         ? object.outcomes.map((e: any) => JobOutcome.fromJSON(e))
         : [],
       drain: isSet(object.drain) ? globalThis.Boolean(object.drain) : false,
+      started: globalThis.Array.isArray(object?.started) ? object.started.map((e: any) => JobStart.fromJSON(e)) : [],
     };
   },
 
@@ -275,6 +304,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     if (message.drain !== false) {
       obj.drain = message.drain;
     }
+    if (message.started?.length) {
+      obj.started = message.started.map((e) => JobStart.toJSON(e));
+    }
     return obj;
   },
 
@@ -288,6 +320,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     message.progress = object.progress?.map((e) => JobProgress.fromPartial(e)) || [];
     message.outcomes = object.outcomes?.map((e) => JobOutcome.fromPartial(e)) || [];
     message.drain = object.drain ?? false;
+    message.started = object.started?.map((e) => JobStart.fromPartial(e)) || [];
     return message;
   },
 };
@@ -304,6 +337,7 @@ function createBaseWorkOpen(): WorkOpen {
     keys: [],
     partitions: [],
     relocates: false,
+    reportsStarts: false,
   };
 }
 
@@ -342,6 +376,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.relocates !== false) {
       writer.uint32(80).bool(message.relocates);
+    }
+    if (message.reportsStarts !== false) {
+      writer.uint32(88).bool(message.reportsStarts);
     }
     return writer;
   },
@@ -449,6 +486,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.relocates = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.reportsStarts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -475,6 +520,11 @@ export const WorkOpen: MessageFns<WorkOpen> = {
         ? object.partitions.map((e: any) => globalThis.Number(e))
         : [],
       relocates: isSet(object.relocates) ? globalThis.Boolean(object.relocates) : false,
+      reportsStarts: isSet(object.reportsStarts)
+        ? globalThis.Boolean(object.reportsStarts)
+        : isSet(object.reports_starts)
+        ? globalThis.Boolean(object.reports_starts)
+        : false,
     };
   },
 
@@ -510,6 +560,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.relocates !== false) {
       obj.relocates = message.relocates;
     }
+    if (message.reportsStarts !== false) {
+      obj.reportsStarts = message.reportsStarts;
+    }
     return obj;
   },
 
@@ -530,6 +583,94 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.keys = object.keys?.map((e) => e) || [];
     message.partitions = object.partitions?.map((e) => e) || [];
     message.relocates = object.relocates ?? false;
+    message.reportsStarts = object.reportsStarts ?? false;
+    return message;
+  },
+};
+
+function createBaseJobStart(): JobStart {
+  return { token: "", elapsed: undefined };
+}
+
+export const JobStart: MessageFns<JobStart> = {
+  encode(message: JobStart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.elapsed !== undefined) {
+      Duration.encode(message.elapsed, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobStart {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobStart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.elapsed = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobStart {
+    return {
+      token: isSet(object.token) ? globalThis.String(object.token) : "",
+      elapsed: isSet(object.elapsed) ? Duration.fromJSON(object.elapsed) : undefined,
+    };
+  },
+
+  toJSON(message: JobStart): unknown {
+    const obj: any = {};
+    if (message.token !== "") {
+      obj.token = message.token;
+    }
+    if (message.elapsed !== undefined) {
+      obj.elapsed = Duration.toJSON(message.elapsed);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobStart>): JobStart {
+    return JobStart.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobStart>): JobStart {
+    const message = createBaseJobStart();
+    message.token = object.token ?? "";
+    message.elapsed = (object.elapsed !== undefined && object.elapsed !== null)
+      ? Duration.fromPartial(object.elapsed)
+      : undefined;
     return message;
   },
 };
@@ -987,7 +1128,17 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
 };
 
 function createBaseLeasedJob(): LeasedJob {
-  return { token: "", queue: "", entry: "", id: "", data: Buffer.alloc(0), delivery: 0, keepResult: false, fields: [] };
+  return {
+    token: "",
+    queue: "",
+    entry: "",
+    id: "",
+    data: Buffer.alloc(0),
+    delivery: 0,
+    keepResult: false,
+    fields: [],
+    timeout: undefined,
+  };
 }
 
 export const LeasedJob: MessageFns<LeasedJob> = {
@@ -1015,6 +1166,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     for (const v of message.fields) {
       Field.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1096,6 +1250,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.fields.push(Field.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1122,6 +1284,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
         ? globalThis.Boolean(object.keep_result)
         : false,
       fields: globalThis.Array.isArray(object?.fields) ? object.fields.map((e: any) => Field.fromJSON(e)) : [],
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
     };
   },
 
@@ -1151,6 +1314,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.fields?.length) {
       obj.fields = message.fields.map((e) => Field.toJSON(e));
     }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
     return obj;
   },
 
@@ -1167,6 +1333,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.delivery = object.delivery ?? 0;
     message.keepResult = object.keepResult ?? false;
     message.fields = object.fields?.map((e) => Field.fromPartial(e)) || [];
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
     return message;
   },
 };

@@ -15,6 +15,12 @@ export const JOB_FIELDS = {
   keepResult: 'keep-result',
 } as const
 
+/**
+ * The value of `XADD JOB` that stands for the default: one day, counted from when the job is due. Below
+ * SHARED_QUEUES_LEVEL it is an ordinary time, so a producer need not know the cluster's version.
+ */
+export const REMEMBER_DEFAULT = 86_400_001
+
 export const RESULT_BYTES_MAX = 1024 * 1024
 export const PROGRESS_BYTES_MAX = 1024
 

@@ -10,8 +10,9 @@ import { isError } from '../../../machine/command.ts'
 import { JOB_STATES } from '../../../machine/stream/jobs/format.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { type Handler, oneRequest } from '../call.ts'
+import { errorMessageOf } from '../failure.ts'
 import { producerFault, producerOf } from '../producer.ts'
-import { errorWord, invalid, retryDelay, statusOf } from '../status.ts'
+import { invalid, statusOf } from '../status.ts'
 import { descriptionMessageOf, jobMessageOf, msOf, newJobOf, settingsOf } from './messages.ts'
 
 /** @returns a text: what is wrong with the request */
@@ -37,12 +38,7 @@ function onJob<T>(begin: Begin<OfJob, T>): Begin<wire.JobServiceGetRequest, T> {
 
 function addedMessageOf(added: AddedJob): wire.AddedJob {
   if (!isError(added)) return { ...added, error: undefined }
-  const error = {
-    code: errorWord(added.text),
-    text: added.text,
-    retryDelay: retryDelay(added) ?? undefined,
-  }
-  return { entry: '', duplicate: false, error }
+  return { entry: '', duplicate: false, error: errorMessageOf(added) }
 }
 
 function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {

@@ -16,7 +16,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from . import topology_pb2 as slotcast_dot_v1_dot_topology__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17slotcast/v1/reply.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1aslotcast/v1/topology.proto\"\x9e\x02\n\x05Reply\x12\'\n\nnull_value\x18\x01 \x01(\x0b\x32\x11.slotcast.v1.NullH\x00\x12\x10\n\x06simple\x18\x02 \x01(\tH\x00\x12\x11\n\x07integer\x18\x03 \x01(\x03H\x00\x12\x0e\n\x04\x62ulk\x18\x04 \x01(\x0cH\x00\x12(\n\x05\x61rray\x18\x05 \x01(\x0b\x32\x17.slotcast.v1.ReplyArrayH\x00\x12$\n\x03map\x18\x06 \x01(\x0b\x32\x15.slotcast.v1.ReplyMapH\x00\x12&\n\x03set\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.ReplyArrayH\x00\x12\x12\n\x08verbatim\x18\x08 \x01(\tH\x00\x12#\n\x05\x65rror\x18\t \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\x06\n\x04kind\"\x06\n\x04Null\"/\n\nReplyArray\x12!\n\x05items\x18\x01 \x03(\x0b\x32\x12.slotcast.v1.Reply\"1\n\x08ReplyMap\x12%\n\x05pairs\x18\x01 \x03(\x0b\x32\x16.slotcast.v1.ReplyPair\"O\n\tReplyPair\x12\x1f\n\x03key\x18\x01 \x01(\x0b\x32\x12.slotcast.v1.Reply\x12!\n\x05value\x18\x02 \x01(\x0b\x32\x12.slotcast.v1.Reply\"S\n\x05\x45rror\x12\x0c\n\x04\x63ode\x18\x01 \x01(\t\x12\x0c\n\x04text\x18\x02 \x01(\t\x12.\n\x0bretry_delay\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\"?\n\x08Redirect\x12\x0c\n\x04text\x18\x01 \x01(\t\x12%\n\x05moved\x18\x02 \x01(\x0b\x32\x16.slotcast.v1.SlotMovedb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17slotcast/v1/reply.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1aslotcast/v1/topology.proto\"\x9e\x02\n\x05Reply\x12\'\n\nnull_value\x18\x01 \x01(\x0b\x32\x11.slotcast.v1.NullH\x00\x12\x10\n\x06simple\x18\x02 \x01(\tH\x00\x12\x11\n\x07integer\x18\x03 \x01(\x03H\x00\x12\x0e\n\x04\x62ulk\x18\x04 \x01(\x0cH\x00\x12(\n\x05\x61rray\x18\x05 \x01(\x0b\x32\x17.slotcast.v1.ReplyArrayH\x00\x12$\n\x03map\x18\x06 \x01(\x0b\x32\x15.slotcast.v1.ReplyMapH\x00\x12&\n\x03set\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.ReplyArrayH\x00\x12\x12\n\x08verbatim\x18\x08 \x01(\tH\x00\x12#\n\x05\x65rror\x18\t \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\x06\n\x04kind\"\x06\n\x04Null\"/\n\nReplyArray\x12!\n\x05items\x18\x01 \x03(\x0b\x32\x12.slotcast.v1.Reply\"1\n\x08ReplyMap\x12%\n\x05pairs\x18\x01 \x03(\x0b\x32\x16.slotcast.v1.ReplyPair\"O\n\tReplyPair\x12\x1f\n\x03key\x18\x01 \x01(\x0b\x32\x12.slotcast.v1.Reply\x12!\n\x05value\x18\x02 \x01(\x0b\x32\x12.slotcast.v1.Reply\"c\n\x05\x45rror\x12\x0c\n\x04\x63ode\x18\x01 \x01(\t\x12\x0c\n\x04text\x18\x02 \x01(\t\x12.\n\x0bretry_delay\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06reason\x18\x04 \x01(\t\"?\n\x08Redirect\x12\x0c\n\x04text\x18\x01 \x01(\t\x12%\n\x05moved\x18\x02 \x01(\x0b\x32\x16.slotcast.v1.SlotMovedb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -34,7 +34,7 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_REPLYPAIR']._serialized_start=497
   _globals['_REPLYPAIR']._serialized_end=576
   _globals['_ERROR']._serialized_start=578
-  _globals['_ERROR']._serialized_end=661
-  _globals['_REDIRECT']._serialized_start=663
-  _globals['_REDIRECT']._serialized_end=726
+  _globals['_ERROR']._serialized_end=677
+  _globals['_REDIRECT']._serialized_start=679
+  _globals['_REDIRECT']._serialized_end=742
 # @@protoc_insertion_point(module_scope)

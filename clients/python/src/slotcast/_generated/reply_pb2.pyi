@@ -54,14 +54,16 @@ class ReplyPair(_message.Message):
     def __init__(self, key: _Optional[_Union[Reply, _Mapping]] = ..., value: _Optional[_Union[Reply, _Mapping]] = ...) -> None: ...
 
 class Error(_message.Message):
-    __slots__ = ("code", "text", "retry_delay")
+    __slots__ = ("code", "text", "retry_delay", "reason")
     CODE_FIELD_NUMBER: _ClassVar[int]
     TEXT_FIELD_NUMBER: _ClassVar[int]
     RETRY_DELAY_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
     code: str
     text: str
     retry_delay: _duration_pb2.Duration
-    def __init__(self, code: _Optional[str] = ..., text: _Optional[str] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    reason: str
+    def __init__(self, code: _Optional[str] = ..., text: _Optional[str] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class Redirect(_message.Message):
     __slots__ = ("text", "moved")

@@ -9,21 +9,23 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceWorkRequest(_message.Message):
-    __slots__ = ("open", "running", "progress", "outcomes", "drain")
+    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started")
     OPEN_FIELD_NUMBER: _ClassVar[int]
     RUNNING_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
     DRAIN_FIELD_NUMBER: _ClassVar[int]
+    STARTED_FIELD_NUMBER: _ClassVar[int]
     open: WorkOpen
     running: _containers.RepeatedScalarFieldContainer[str]
     progress: _containers.RepeatedCompositeFieldContainer[JobProgress]
     outcomes: _containers.RepeatedCompositeFieldContainer[JobOutcome]
     drain: bool
-    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ...) -> None: ...
+    started: _containers.RepeatedCompositeFieldContainer[JobStart]
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -34,6 +36,7 @@ class WorkOpen(_message.Message):
     KEYS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     RELOCATES_FIELD_NUMBER: _ClassVar[int]
+    REPORTS_STARTS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -44,7 +47,16 @@ class WorkOpen(_message.Message):
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     partitions: _containers.RepeatedScalarFieldContainer[int]
     relocates: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ...) -> None: ...
+    reports_starts: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ...) -> None: ...
+
+class JobStart(_message.Message):
+    __slots__ = ("token", "elapsed")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    ELAPSED_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    elapsed: _duration_pb2.Duration
+    def __init__(self, token: _Optional[str] = ..., elapsed: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class JobProgress(_message.Message):
     __slots__ = ("token", "value")
@@ -89,7 +101,7 @@ class JobServiceWorkResponse(_message.Message):
     def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
-    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields")
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
@@ -98,6 +110,7 @@ class LeasedJob(_message.Message):
     DELIVERY_FIELD_NUMBER: _ClassVar[int]
     KEEP_RESULT_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     token: str
     queue: str
     entry: str
@@ -106,7 +119,8 @@ class LeasedJob(_message.Message):
     delivery: int
     keep_result: bool
     fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ...) -> None: ...
+    timeout: _duration_pb2.Duration
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")

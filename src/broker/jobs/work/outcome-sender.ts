@@ -2,7 +2,7 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import { isUnset, type Word } from '../commands.ts'
+import { isQueueMissing, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import type { QueueLink } from './link.ts'
@@ -23,7 +23,7 @@ function bytesOf({ outcome }: Item): number {
   return outcome.kind === 'done' ? outcome.result.length : outcome.reason.length
 }
 
-export class Outbox {
+export class OutcomeSender {
   /** Outcomes that have not arrived yet, and their size. */
   count = 0
   bytes = 0
@@ -83,7 +83,7 @@ export class Outbox {
 
   /** The worker must go on draining a node that has no memory for a dead letter. */
   #drops(error: ErrorReply, { entry }: Attempt): boolean {
-    if (!error.text.startsWith('OOM')) return isUnset(error)
+    if (!error.text.startsWith('OOM')) return isQueueMissing(error)
     this.#link.warn(`job ${entry} fails only when its lease ends: ${error.text}`)
     return true
   }

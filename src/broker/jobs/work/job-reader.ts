@@ -10,8 +10,8 @@ import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import {
   type Done,
+  isQueueMissing,
   isTransient,
-  isUnset,
   isWrongType,
   onSuccess,
   RETRY_MS,
@@ -47,26 +47,26 @@ export type ReadEntry = {
   readonly isUnworked: boolean
 }
 
-/** The queue of a feed. */
-export interface FeedHost {
+/** The queue of a reader. */
+export interface ReaderHost {
   /** Null: the worker has no other stream, so a read may keep its places until a job comes. */
   readonly backlogs: Backlogs | null
   /** Places of the worker that reads have taken. */
   reserved: number
   /** A read from `shard` is overdue, so those of its other partitions would be too. */
-  doubt(shard: ShardId): void
+  markOverdue(shard: ShardId): void
   /** @returns false: the queue cannot have any, or has them already */
   lookForPartitions(wrongType: ErrorReply): boolean
-  /** Makes a missing partition. `done` is not called if the feed is retired instead. */
-  mend(key: Buffer, done: Done<null>): void
+  /** Makes a missing partition. `done` is not called if the reader is retired instead. */
+  recreatePartition(key: Buffer, done: Done<null>): void
 }
 
-export class Feed implements BacklogReader {
+export class JobReader implements BacklogReader {
   phase: 'set-up' | 'replay' | 'ready' | 'ended'
   /** A command or a pause is under way. */
   isBusy = false
   readonly #link: QueueLink
-  readonly #queue: FeedHost
+  readonly #queue: ReaderHost
   readonly #deliver: (entries: readonly ReadEntry[]) => void
   #backlog: Backlog | null = null
   /** Frees the places of the read in flight. */
@@ -79,8 +79,8 @@ export class Feed implements BacklogReader {
 
   constructor(
     link: QueueLink,
-    queue: FeedHost,
-    phase: Feed['phase'],
+    queue: ReaderHost,
+    phase: JobReader['phase'],
     deliver: (entries: readonly ReadEntry[]) => void,
   ) {
     this.#link = link
@@ -150,7 +150,7 @@ export class Feed implements BacklogReader {
   #reserve(backlog: Backlog, count: number): void {
     const { host } = this.#link
     const stop = host.commands.after(OVERDUE_MS, () => {
-      this.#queue.doubt(this.#link.shard)
+      this.#queue.markOverdue(this.#link.shard)
       host.proceed()
     })
     this.#queue.reserved += count
@@ -164,7 +164,7 @@ export class Feed implements BacklogReader {
   }
 
   /** No read takes places until a PEEK has been answered. */
-  doubt(): void {
+  markOverdue(): void {
     if (this.#endRead === null) this.#backlog?.endRead(0, 0)
     else this.#endRead(0)
   }
@@ -217,8 +217,8 @@ export class Feed implements BacklogReader {
       this.phase = 'replay'
     })
     setUp(commands, plan, outcome => {
-      if (isPartition && this.phase !== 'ended' && isError(outcome) && isUnset(outcome))
-        this.#queue.mend(
+      if (isPartition && this.phase !== 'ended' && isError(outcome) && isQueueMissing(outcome))
+        this.#queue.recreatePartition(
           key,
           onSuccess(take, () => setUp(commands, plan, take)),
         )
@@ -291,7 +291,7 @@ export class Feed implements BacklogReader {
       this.phase = 'ended'
       return
     }
-    this.phase = isUnset(error) || this.phase === 'set-up' ? 'set-up' : 'replay'
+    this.phase = isQueueMissing(error) || this.phase === 'set-up' ? 'set-up' : 'replay'
     this.#replayedTo = '0'
     // Without memory a replay succeeds and the next read fails again, so the pause would never grow.
     this.#rest(error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay)

@@ -4,8 +4,8 @@
 
 import type { Ms } from '../../../base/types.ts'
 import type { JobCommands } from '../commands.ts'
-import type { ReadEntry } from './feed.ts'
 import type { HeldJobs } from './held-jobs.ts'
+import type { ReadEntry } from './job-reader.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 /** An estimate may be out of date, so a read asks for at least this part of the free places. */
@@ -13,7 +13,7 @@ const SHARE_MIN = 1 / 4
 /** How often a worker that makes room for a last attempt looks whether another has taken it. */
 const RECHECK_MS: Ms = 1_000
 
-export class Intake {
+export class ReadScheduler {
   isDraining = false
   readonly #commands: JobCommands
   readonly #concurrency: number
@@ -65,10 +65,10 @@ export class Intake {
     const { streams } = queue
     for (let left = streams.length, room = this.#room; left > 0 && room > 0; left -= 1) {
       queue.turn = (queue.turn + 1) % streams.length
-      const { feed, link, outbox } = streams[queue.turn] as WorkedStream
-      const { available } = feed
-      if (available === 0 || outbox.count > (link.isFailing ? 0 : this.#concurrency)) continue
-      feed.read(Math.min(room, Math.max(available, Math.ceil(room * share))))
+      const { reader, link, sender } = streams[queue.turn] as WorkedStream
+      const { available } = reader
+      if (available === 0 || sender.count > (link.isFailing ? 0 : this.#concurrency)) continue
+      reader.read(Math.min(room, Math.max(available, Math.ceil(room * share))))
       room = this.#room
     }
   }
@@ -86,10 +86,10 @@ export class Intake {
   #makesRoom(): boolean {
     if (this.#awaited === null) return false
     const { stream, isDue } = this.#awaited
-    const isFree = this.#room === this.#concurrency && stream.outbox.count === 0
+    const isFree = this.#room === this.#concurrency && stream.sender.count === 0
     if (!isFree && !isDue) return true
     this.#awaited = null
-    if (stream.feed.mayRead) stream.feed.read(this.#room)
+    if (stream.reader.mayRead) stream.reader.read(this.#room)
     return false
   }
 }
