@@ -143,13 +143,14 @@ for (const release of releasesFrom(RELEASE_0_2)) {
   const build = await released(release)
   describe(`a log of ${release.name}`, { skip: build === null && NO_EARLIER_BUILD }, () => {
     testLogs(release, build as ReleasedBuild)
-    test('with scripts that store the errors for the options of jobs', () =>
-      storeErrors(new ReleasedLog(build, release.level, 64 * MIB)))
+    test('with scripts that store the replies to the options of jobs', () =>
+      storeReplies(new ReleasedLog(build, release.level, 64 * MIB)))
   })
 }
 
-function storeErrors(log: ReleasedLog): void {
-  const script = "redis.call('RPUSH', 'errors', redis.pcall(unpack(ARGV)).err) return 1"
+/** The options are errors before 0.4. */
+function storeReplies(log: ReleasedLog): void {
+  const script = "redis.call('RPUSH', 'replies', cjson.encode(redis.pcall(unpack(ARGV)))) return 1"
   log.append([log.must('xgroup', 'create', 'q', 'workers', '0', 'MKSTREAM')])
   for (const line of [
     'XADD q JOB 9 * id a',

@@ -24,7 +24,7 @@ export const RELEASE_0_3: Build = { name: '0.3', commit: '246fb63e', level: 9 }
 export const RELEASE_0_4: Build = { name: '0.4', commit: '7fba833f', level: 14 }
 
 /** Oldest first. */
-export const RELEASES: readonly Build[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3]
+export const RELEASES: readonly Build[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4]
 export const LAST_RELEASE = RELEASES.at(-1) as Build
 
 /** They write the cluster versions between those of the releases. */
@@ -34,6 +34,10 @@ export const UNRELEASED: readonly Build[] = Object.entries({
   '381b5252': 5,
   a0c1e7f5: 7,
   '1d1a8862': 8,
+  '98340935': 10,
+  b60eccaf: 11,
+  '91a785e3': 12,
+  '9f7cbb9d': 13,
 }).map(([commit, level]) => ({ name: commit, commit, level }))
 
 /** Why tests of two builds are skipped where `earlierBuild` finds none. */

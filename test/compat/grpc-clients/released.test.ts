@@ -1,7 +1,8 @@
 // The clients of the releases, with the programs that were written for them, work with nodes of this build.
 //
 // SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move. It also upgrades a cluster under
-// released and present clients. SLOTCAST_CONTRACT_ONLY names one language.
+// released and present clients, and runs the clients of 0.4 in all languages.
+// SLOTCAST_CONTRACT_ONLY names one language.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -108,7 +109,8 @@ for (const release of releasesFrom(RELEASE_0_3)) {
   const options = { skip: root === null && NO_EARLIER_BUILD, timeout: 600_000, concurrency: true }
 
   test(`the clients of ${release.name}`, options, async t => {
-    const names = chosenLanguages(t).flatMap(({ name }) => (name in BUILDERS ? [name] : []))
+    const chosen = chosenLanguages(t).flatMap(({ name }) => (name in BUILDERS ? [name] : []))
+    const names = IS_FULL || release === RELEASE_0_3 ? chosen : chosen.slice(0, 1)
     const clients = names.map((name): Programs => ({ name, ...BUILDERS[name](root) }))
     const present = (IS_FULL ? names : names.slice(0, 1)).map(
       (name): Programs => ({ name: `present ${name}`, ...BUILDERS[name](ROOT) }),
@@ -136,9 +138,11 @@ for (const release of releasesFrom(RELEASE_0_3)) {
           ),
         )
         await Promise.all(runs)
-        await t.test('they share queues with present clients', () =>
-          shareQueues(cluster, admin, [...clients, ...present]),
-        )
+        // Later releases need other rights, with which chaos/upgrade-queues.test.ts runs them.
+        if (release === RELEASE_0_3)
+          await t.test('they share queues with present clients', () =>
+            shareQueues(cluster, admin, [...clients, ...present]),
+          )
         if (IS_FULL) await outlastFaults(cluster, admin, all)
       } finally {
         for (const program of all) program.signal('SIGKILL')
