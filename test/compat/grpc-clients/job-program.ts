@@ -2,13 +2,14 @@
 // events `{event, ...}`, as lines of JSON. Times are in milliseconds, and an option that is left out is not passed on.
 //
 //   JOB      data, id, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
-//   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs
+//   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs.
+//            A rate of null and a timeoutMs of 0 are passed on as "no limit", and a keepFinished of 0 is passed on too
 //   STORED   SETTINGS, paused, retentionMs (0: none), groups (a list)
 //   COUNTS   delayed, waiting, running, done, dead, schedules
 //   STATUS   id, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt, endedAt as
 //            Unix times. What a job lacks is left out, null, '' or 0
 //
-// Each order makes a new handle of its queue, with `partitions` if it has that.
+// Each order makes a new handle of its queue, with `partitions` and `rememberIdsMs` if it has those.
 //
 // `work` has `concurrency`, `group` and SETTINGS. With `queues` it works on those, `queue` being the first. A worker that
 // ends with an error tells `failed {text}`. `add` has `tag`, JOB and `traceparent`, and tells `added {tag, entryId}` or
@@ -16,7 +17,7 @@
 //
 // All other orders have a `tag` too, and hundreds may be open at once. Each tells `answered {tag, value}`, or
 // `refused {tag, text}` with the library's error. For `run` and `wait` that also has `why`: `dead`, `unknown` (also if
-// removed), `dropped` (the result) or `timeout`.
+// removed), `dropped` (the result) or `timeout`. A node's error has its `reason`.
 //
 //   addMany         jobs: [JOB]           [{entryId, duplicate}]
 //   run             data, waitMs          the result
@@ -25,6 +26,8 @@
 //   list            state                 [STATUS], of all pages
 //   retry, remove   id                    true or false
 //   retry, remove   state                 the same, for the first job of that list
+//   get, wait,      added                 the same, for the object at this index of what the last `addMany` of `queue`
+//   retry, remove                         has returned. A library that takes only texts gets the job's id or entry
 //   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
 //   removeSchedule  name                  true or false
 //   configure       STORED                anything
@@ -42,6 +45,7 @@
 // these fields of the job's data, in this order:
 //
 //   progress      reports it
+//   blockMs       keeps its thread or event loop busy
 //   hangMs        sleeps, and ignores its signal
 //   sleepMs       sleeps until its signal fires. If that has fired by now, it tells `lost {queue, entryId}` and returns
 //   laterMs       asks for a retry after this time, unless this program has done so for that queue and entry before
@@ -68,9 +72,9 @@ export class JobProgram {
   #errors = ''
   #tag = 0
 
-  private constructor(name: string, [file, ...args]: readonly string[]) {
+  private constructor(name: string, [file, ...args]: readonly string[], variables: object) {
     this.name = name
-    this.#child = spawn(file, args)
+    this.#child = spawn(file, args, { env: { ...process.env, ...variables } })
     this.#child.stdin.on('error', () => {})
     this.#child.stderr.on('data', text => {
       this.#errors += text
@@ -86,10 +90,19 @@ export class JobProgram {
     })
   }
 
-  static async start(name: string, command: readonly string[]): Promise<JobProgram> {
-    const program = new JobProgram(name, command)
+  static async start(
+    name: string,
+    command: readonly string[],
+    variables = {},
+  ): Promise<JobProgram> {
+    const program = new JobProgram(name, command, variables)
     await program.until('ready', undefined)
     return program
+  }
+
+  /** Its standard error, where its library logs warnings. */
+  get log(): string {
+    return this.#errors
   }
 
   /** @returns the ID of the entry */
@@ -99,11 +112,17 @@ export class JobProgram {
     return entryId
   }
 
-  /** @returns the `value` of the answer. A refusal is thrown, with its `why` */
+  /** @returns the `value` of the answer. A refusal is thrown, with its `why` and `reason` */
   async ask(verb: string, queue: string, values = {}) {
-    const { event, value = null, text, why } = await this.#call({ do: verb, queue, ...values })
+    const {
+      event,
+      value = null,
+      text,
+      why,
+      reason,
+    } = await this.#call({ do: verb, queue, ...values })
     if (event === 'answered') return value
-    throw Object.assign(new Error(`${this.name}: ${verb} on ${queue}: ${text}`), { why })
+    throw Object.assign(new Error(`${this.name}: ${verb} on ${queue}: ${text}`), { why, reason })
   }
 
   async #call(order: object) {

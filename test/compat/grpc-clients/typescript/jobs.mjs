@@ -14,13 +14,13 @@ const propagator = {
 const client = await connect(process.argv[2], { ...access, propagator })
 const workers = []
 const postponed = new Set()
+const lastAdded = new Map()
 
-const open = (name, partitions) =>
-  client.queue(name, partitions === undefined ? {} : { partitions })
+const open = (name, partitions, rememberIdsMs) => client.queue(name, { partitions, rememberIdsMs })
 
-function add({ tag, queue, partitions, data, traceparent, ...options }) {
+function add({ tag, queue, partitions, rememberIdsMs, data, traceparent, ...options }) {
   active = traceparent
-  open(queue, partitions)
+  open(queue, partitions, rememberIdsMs)
     .add(data, options)
     .then(
       entryId => tell('added', { tag, entryId }),
@@ -32,6 +32,7 @@ async function handle(job) {
   const { queue, id, entryId, delivery, data, context, signal } = job
   tell('started', { queue, id, entryId, delivery, data, traceparent: context })
   if (data?.progress) await job.progress(data.progress)
+  if (data?.blockMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blockMs)
   if (data?.hangMs) await sleep(data.hangMs)
   if (data?.sleepMs) await sleep(data.sleepMs, null, { signal }).catch(() => {})
   if (signal.aborted) return tell('lost', { queue, entryId })
@@ -55,13 +56,19 @@ function work({ queue, queues, partitions, ...options }) {
 }
 
 const flat = status => status && { ...status, ...status.times }
-const chosen = async (queue, { id, state }) => id ?? (await queue.list(state).next()).value
+const chosen = async (queue, { id, added, state }) =>
+  id ?? lastAdded.get(queue.name)?.[added] ?? (await queue.list(state).next()).value
 
 const CALLS = {
-  addMany: (queue, { jobs }) => queue.addMany(jobs),
+  addMany: async (queue, { jobs }) => {
+    const added = await queue.addMany(jobs)
+    lastAdded.set(queue.name, added)
+    return added
+  },
   run: (queue, { data, ...options }) => queue.run(data, options),
-  wait: (queue, { id, ...options }) => queue.wait(id, options),
-  get: (queue, { id }) => queue.get(id).then(flat),
+  wait: async (queue, { id, added, ...options }) =>
+    queue.wait(await chosen(queue, { id, added }), options),
+  get: async (queue, which) => flat(await queue.get(await chosen(queue, which))),
   list: (queue, { state }) => Array.fromAsync(queue.list(state), flat),
   retry: async (queue, which) => queue.retry(await chosen(queue, which)),
   remove: async (queue, which) => queue.remove(await chosen(queue, which)),
@@ -80,11 +87,14 @@ const CALLS = {
   close: ({ name }, options) => workers.findLast(each => each.queue === name).worker.close(options),
 }
 
-async function call(verb, { tag, queue, partitions, ...values }) {
+async function call(verb, { tag, queue, partitions, rememberIdsMs, ...values }) {
   try {
-    tell('answered', { tag, value: await CALLS[verb](open(queue, partitions), values) })
+    tell('answered', {
+      tag,
+      value: await CALLS[verb](open(queue, partitions, rememberIdsMs), values),
+    })
   } catch (error) {
-    tell('refused', { tag, text: String(error), why: error.why })
+    tell('refused', { tag, text: String(error), why: error.why, reason: error.reason })
   }
 }
 
