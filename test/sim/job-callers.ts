@@ -70,7 +70,8 @@ export class SimWorker {
   }
 
   /** Frames of the old call that are on their way get lost. */
-  reopen(): void {
+  reopen(changes: Partial<WorkOpen> = {}): void {
+    Object.assign(this.#open, changes)
     this.die()
     const { scheduler } = this.#cluster
     const { process, broker } = this.#cluster.front(this.#nextNode()) ?? {}
@@ -109,6 +110,11 @@ export class SimWorker {
   send(frame: WorkerFrame): void {
     const call = this.#call
     call?.process?.deliver(WIRE_US, 'frame', () => call.session?.receive(frame))
+  }
+
+  /** Tells that the handler of a job began `elapsedMs` ago. */
+  start({ token }, elapsedMs = 0): void {
+    this.send({ started: [{ token, elapsedMs }] })
   }
 
   finish({ token }, outcome: Outcome): void {

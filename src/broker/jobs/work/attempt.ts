@@ -2,7 +2,10 @@
 //
 //   token  := stream / ID of the entry / delivery / deadline / mark
 //   stream := number of the queue, and with partitions: . index . count
-//   mark   := what makes it unique, after _ if it runs alone, and before N if the job keeps no result
+//   mark   := [_ if it runs alone] what makes it unique [T time limit] [N if the job keeps no result]
+//
+// The numbers of a mark are in base 36. It has the time limit if that counts from the start of the handler. Earlier
+// builds do not look for it there, and go by the deadline.
 
 import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -16,22 +19,42 @@ export type StreamLocation = Readonly<Record<'queue' | 'index' | 'count', number
 const TOKEN =
   /^(\d{1,3})(?:\.(\d\d?)\.(\d\d?))?\/(\d{1,20}-\d{1,20})\/(\d{1,19})\/(\d{1,15})\/(\w{1,32})$/
 
+const LIMIT = /T([\da-z]{1,9})N?$/
+
+/** @param limitMs the time limit from the start of the handler; 0: none */
+export function markOf(
+  unique: number,
+  runsAlone: boolean,
+  limitMs: Ms,
+  keepsResult: boolean,
+): string {
+  const limit = limitMs === 0 ? '' : `T${limitMs.toString(36)}`
+  return (runsAlone ? '_' : '') + unique.toString(36) + limit + (keepsResult ? '' : 'N')
+}
+
 export class Attempt {
   readonly token: string
   readonly location: StreamLocation
   readonly runsAlone: boolean
   readonly keepsResult: boolean
   readonly entry: string
-  /** Digits, since a count may be too large for a number. */
+  /** The count is kept as digits, since it may be too large for a number. */
   readonly delivery: string
-  /** Unix ms; 0: it has no time limit. */
+  /** When the time limit ends if it counts from the delivery, in Unix ms; 0: the job has none. */
   readonly deadline: Ms
-  /** Monotonic. */
+  /** The time limit that counts from the start of the handler; 0: the deadline applies. */
+  readonly limitMs: Ms
+  /** An earlier call has delivered it. */
+  isAdopted = false
+  /** The newest progress that is not stored yet. The outcome waits for it. */
+  progress: Uint8Array | null = null
+  /** When the lease was last renewed, in monotonic time. */
   renewedAt: Ms = Number.NEGATIVE_INFINITY
   /** False: the lease has ended or is being ended, so there is nothing to renew or to fail. */
   isLeased = true
   /** `at` is monotonic. */
   cancelled: { readonly reason: CancelReason; readonly at: Ms } | null = null
+  /** Null: its time limit is not running. */
   stopTimer: Cancel | null = null
 
   /** @param queues how many the worker has */
@@ -63,5 +86,6 @@ export class Attempt {
     this.entry = entry
     this.delivery = delivery
     this.deadline = deadline
+    this.limitMs = deadline === 0 ? 0 : Number.parseInt(LIMIT.exec(mark)?.[1] ?? '0', 36)
   }
 }

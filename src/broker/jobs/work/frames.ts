@@ -32,6 +32,7 @@ export type WorkOpen = {
   readonly keys?: readonly Uint8Array[]
   readonly partitions?: readonly number[]
   readonly relocates?: boolean
+  readonly reportsStarts?: boolean
 }
 
 export type Outcome =
@@ -42,6 +43,7 @@ export type Outcome =
 export type WorkerFrame = {
   readonly running?: readonly string[]
   readonly progress?: readonly { readonly token: string; readonly value: Uint8Array }[]
+  readonly started?: readonly { readonly token: string; readonly elapsedMs: Ms }[]
   readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
   readonly drain?: boolean
 }
@@ -55,6 +57,8 @@ export type LeasedJob = {
   readonly delivery: number
   readonly keepResult: boolean
   readonly fields: EntryField[]
+  /** 0: the node expects no start. */
+  readonly timeoutMs: Ms
 }
 
 export type NodeFrame = {

@@ -10,14 +10,15 @@ import {
 } from '../../../machine/stream/jobs/format.ts'
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES } from '../replies.ts'
-import { Attempt, type CancelReason } from './attempt.ts'
+import { Attempt, type CancelReason, markOf } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
 import type { ReadEntry } from './job-reader.ts'
+import type { LinkHost } from './link.ts'
 import { isAck } from './outcome-sender.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 const TIMER_MS_MAX: Ms = 2 ** 31 - 1
-/** The outcome of a job from an earlier call may follow in the next frame. */
+/** A job from an earlier call may have ended in time, so its outcome gets this long to follow. */
 const ADOPTED_GRACE_MS: Ms = 1_000
 const DELIVERY_MAX = 0xffff_ffff
 
@@ -29,14 +30,18 @@ const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
 
 export class HeldJobs {
   readonly byToken = new Map<string, Attempt>()
+  /** How many of them earlier calls have delivered. Only those may exceed the concurrency. */
+  adoptedCount = 0
   readonly #commands: JobCommands
+  readonly #reportsStarts: boolean
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
   #marks: number
   #lastAttempt: Attempt | null = null
 
   /** @param out the next frame to the worker */
-  constructor(commands: JobCommands, queues: readonly WorkedQueue[], out: () => NodeFrame) {
+  constructor({ commands, open }: LinkHost, queues: readonly WorkedQueue[], out: () => NodeFrame) {
+    this.#reportsStarts = open.reportsStarts === true
     this.#commands = commands
     this.#queues = queues
     this.#out = out
@@ -60,7 +65,9 @@ export class HeldJobs {
     const now = this.#commands.ports.clock.now()
     for (const attempt of attempts.sort((a, b) => Number(a.delivery) - Number(b.delivery))) {
       this.#note(attempt)
-      this.#hold(attempt, Math.max(ADOPTED_GRACE_MS, attempt.deadline - now))
+      attempt.isAdopted = true
+      this.adoptedCount += 1
+      this.#hold(attempt, attempt.deadline - now)
       this.#streamOf(attempt).renewals.add(attempt)
     }
   }
@@ -72,13 +79,14 @@ export class HeldJobs {
     const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
     const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
     const keepResult = known.has(JOB_FIELDS.keepResult)
+    const limitMs = this.#reportsStarts ? timeoutMs : 0
     this.#marks += 1
     const attempt = new Attempt(
       location,
       read.entry,
       read.delivery,
       deadline,
-      (read.runsAlone ? '_' : '') + this.#marks.toString(36) + (keepResult ? '' : 'N'),
+      markOf(this.#marks, read.runsAlone, limitMs, keepResult),
     )
     const data = known.get(JOB_FIELDS.data)
     this.#note(attempt)
@@ -102,6 +110,7 @@ export class HeldJobs {
       delivery,
       keepResult,
       fields,
+      timeoutMs: limitMs,
     })
     return true
   }
@@ -113,22 +122,37 @@ export class HeldJobs {
     attempts.set(attempt.entry, attempt)
   }
 
+  /** @param leftMs the time until its deadline */
   #hold(attempt: Attempt, leftMs: Ms): void {
     this.byToken.set(attempt.token, attempt)
     if (attempt.runsAlone) this.#lastAttempt = attempt
-    if (attempt.deadline === 0) return
-    attempt.stopTimer = this.#commands.after(Math.min(leftMs, TIMER_MS_MAX), () =>
-      leftMs > TIMER_MS_MAX ? this.#hold(attempt, leftMs - TIMER_MS_MAX) : this.#timeOut(attempt),
-    )
+    const awaitsStart = this.#reportsStarts && attempt.limitMs > 0
+    if (attempt.deadline > 0 && !awaitsStart) this.#limit(attempt, leftMs)
+  }
+
+  /** The handler began `elapsedMs` ago. A repeated start gives the job no more time. */
+  noteStart(token: string, elapsedMs: Ms): void {
+    const attempt = this.byToken.get(token)
+    if (attempt === undefined || attempt.limitMs === 0) return
+    const leftMs = attempt.limitMs - elapsedMs
+    if (leftMs < 0 && !attempt.isAdopted) this.#timeOut(attempt)
+    else if (attempt.stopTimer === null) this.#limit(attempt, leftMs)
+  }
+
+  #limit(attempt: Attempt, leftMs: Ms): void {
+    const ms = Math.max(leftMs, attempt.isAdopted ? ADOPTED_GRACE_MS : 0)
+    attempt.stopTimer = this.#commands.after(Math.min(ms, TIMER_MS_MAX), () => {
+      if (ms > TIMER_MS_MAX) return this.#limit(attempt, ms - TIMER_MS_MAX)
+      this.#timeOut(attempt)
+      this.#streamOf(attempt).link.host.proceed()
+    })
   }
 
   /** The failure is stored first, or the worker could release the job by a later call, and it would not count. */
   #timeOut(attempt: Attempt): void {
     if (!attempt.isLeased) return
-    const { sender, link } = this.#streamOf(attempt)
     attempt.isLeased = false
-    sender.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
-    link.host.proceed()
+    this.#streamOf(attempt).sender.add(attempt, TIMED_OUT, () => this.cancel(attempt, 'timeout'))
   }
 
   cancel(attempt: Attempt, reason: CancelReason): void {
@@ -136,6 +160,7 @@ export class HeldJobs {
     const { attempts } = this.#streamOf(attempt).link
     if (reason === 'lost') {
       attempt.isLeased = false
+      attempt.progress = null
       if (attempts.get(entry) === attempt) attempts.delete(entry)
     }
     if (attempt.cancelled !== null || !this.byToken.has(token)) return
@@ -156,7 +181,7 @@ export class HeldJobs {
     const attempt = this.byToken.get(token)
     if (attempt === undefined) return
     const { link, renewals } = this.#streamOf(attempt)
-    // A copy, or it would keep its whole frame in memory.
+    // The value is copied, or it would keep its whole frame in memory.
     if (value.length <= PROGRESS_BYTES_MAX) renewals.add(attempt, Buffer.from(value))
     else
       link.warn(
@@ -173,6 +198,7 @@ export class HeldJobs {
     // Work that was done counts even after its lease, as any late ack does.
     const counts = attempt.isLeased || (reason === 'lost' && isAck(given))
     this.byToken.delete(token)
+    if (attempt.isAdopted) this.adoptedCount -= 1
     attempt.stopTimer?.()
     attempt.isLeased = false
     const outcome = reason === 'removed' ? REMOVED : this.#fitting(attempt, given)

@@ -1,9 +1,13 @@
 // Gets a worker its jobs from one stream, with one command at a time.
 //
-//   set-up -> replay -> ready
+//   set-up  joins the stream's group, and applies the worker's settings
+//   resume  reads the worker's pending entries, to find the jobs whose delivery was lost on its way
+//   ready   reads new jobs whenever the scheduler has capacity for them
+//   ended   does nothing more
 //
-// A replay finds the jobs whose delivery was lost on its way, so it follows each read that has failed or was cancelled.
+// A read that has failed or was cancelled may have leased jobs, so a resume follows it.
 
+import { assert } from '../../../base/assert.ts'
 import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
@@ -27,19 +31,40 @@ const READ_JOBS_MAX = 1_000
 const READ_BYTES_MAX = String(1024 * 1024)
 /** No entry is idle for so long. The reply has the delivery counts all the same. */
 const CLAIM_NOTHING = String(Number.MAX_SAFE_INTEGER)
-/** Then other workers are faster, or the group holds all its new entries back. */
+/** The reader backs off after this many empty reads: other workers got the jobs, or the group withholds them. */
 const EMPTY_READS_MAX = 3
-/** A slower read gives its places to other streams. Jobs that it brings later go back if they find none. */
+/** A slower read gives up its reservation. The jobs that it brings later go back if the worker is full by then. */
 const OVERDUE_MS: Ms = 1_000
+
+export type ReaderPhase = 'set-up' | 'resume' | 'ready' | 'ended'
+
+/** Ends a read's reservation. @param left how many jobs the read has left in the stream */
+type Release = (left: number) => void
+
+type State =
+  /** No command is under way, so the next step may begin. */
+  | { readonly phase: ReaderPhase; readonly step: 'idle' }
+  /** A command is under way, and its reply should come at once. A read may have reserved capacity. */
+  | { readonly phase: ReaderPhase; readonly step: 'asking'; readonly release?: Release }
+  /** A blocking read or a pause is under way. */
+  | { readonly phase: ReaderPhase; readonly step: 'waiting'; readonly cancel: Cancel }
+
+/** The phases that may follow each one. A failure leads to `set-up` if the queue is missing, and else to `resume`. */
+const TRANSITIONS: Readonly<Record<ReaderPhase, readonly ReaderPhase[]>> = {
+  'set-up': ['set-up', 'resume', 'ended'],
+  resume: ['set-up', 'resume', 'ready', 'ended'],
+  ready: ['set-up', 'resume', 'ready', 'ended'],
+  ended: ['ended'],
+}
 
 export type ReadEntry = {
   readonly entry: string
   /** Not `bulks`: the entry was deleted. */
   readonly fields: Reply | undefined
   readonly delivery: string
-  /** That of the queue; 0: none. */
+  /** The time limit for a job without its own; 0: none. */
   readonly timeoutMs: Ms
-  /** A last attempt, for a worker that has other streams. A stream itself sees to its own jobs. */
+  /** It is a last attempt, and the worker has other streams. Within one stream, the group keeps other jobs away. */
   readonly runsAlone: boolean
   /** About how many jobs wait behind it, if the reply tells. */
   readonly left: number | undefined
@@ -49,11 +74,11 @@ export type ReadEntry = {
 
 /** The queue of a reader. */
 export interface ReaderHost {
-  /** Null: the worker has no other stream, so a read may keep its places until a job comes. */
+  /** Null: the worker has no other stream, so a read may block until a job comes. */
   readonly backlogs: Backlogs | null
-  /** Places of the worker that reads have taken. */
+  /** The capacity of the worker that reads in flight have taken. It is never below zero. */
   reserved: number
-  /** A read from `shard` is overdue, so those of its other partitions would be too. */
+  /** A read from `shard` is overdue, so reads of the shard's other partitions would be too. */
   markOverdue(shard: ShardId): void
   /** @returns false: the queue cannot have any, or has them already */
   lookForPartitions(wrongType: ErrorReply): boolean
@@ -62,40 +87,44 @@ export interface ReaderHost {
 }
 
 export class JobReader implements BacklogReader {
-  phase: 'set-up' | 'replay' | 'ready' | 'ended'
-  /** A command or a pause is under way. */
-  isBusy = false
   readonly #link: QueueLink
   readonly #queue: ReaderHost
   readonly #deliver: (entries: readonly ReadEntry[]) => void
+  #state: State
   #backlog: Backlog | null = null
-  /** Frees the places of the read in flight. */
-  #endRead: ((left: number) => void) | null = null
-  #cancelWait: Cancel | null = null
-  #replayedTo = '0'
+  /** The last entry that the current resume has read. */
+  #resumedTo = '0'
   #emptyReads = 0
   #wasUnworked = false
-  #isDraining = false
 
   constructor(
     link: QueueLink,
     queue: ReaderHost,
-    phase: JobReader['phase'],
+    phase: ReaderPhase,
     deliver: (entries: readonly ReadEntry[]) => void,
   ) {
     this.#link = link
     this.#queue = queue
     this.#deliver = deliver
-    this.phase = phase
+    this.#state = { phase, step: 'idle' }
+  }
+
+  get phase(): ReaderPhase {
+    return this.#state.phase
+  }
+
+  /** Whether a command or a pause is under way. */
+  get isBusy(): boolean {
+    return this.#state.step !== 'idle'
   }
 
   get isPreparing(): boolean {
-    return this.phase === 'set-up' || this.phase === 'replay'
+    return this.phase === 'set-up' || this.phase === 'resume'
   }
 
   /** Whether it awaits a reply that should come at once. */
   get isAsking(): boolean {
-    return this.isBusy && this.#cancelWait === null
+    return this.#state.step === 'asking'
   }
 
   get mayRead(): boolean {
@@ -107,33 +136,33 @@ export class JobReader implements BacklogReader {
     return this.mayRead ? (this.#backlog?.estimate ?? READ_JOBS_MAX) : 0
   }
 
-  /** Takes the next step that needs no room in the worker. It must not be busy. */
+  /** Takes the next step that needs no capacity of the worker. The reader must not be busy. */
   prepare(): void {
-    if (this.phase === 'replay') this.#replay()
-    else if (this.#isDraining) this.retire()
+    if (this.phase === 'resume') this.#resume()
+    else if (this.#link.host.isDraining) this.retire()
     else if (this.phase === 'set-up') this.#setUp()
   }
 
-  read(room: number): void {
+  read(capacity: number): void {
+    assert(this.mayRead && capacity > 0, 'a read needs an idle reader and free capacity')
     const { commands } = this.#link.host
     const { isUpgraded } = commands
     const backlog = this.#backlog
-    const count = Math.min(room, READ_JOBS_MAX)
+    const count = Math.min(capacity, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
-    const take = this.#begin(reply => {
+    const take = this.#begin((reply, release) => {
       const entries = this.#entriesIn(reply, isUpgraded)
       // Without a count, only an empty read tells that nothing is left.
-      this.#endRead?.(entries.at(-1)?.left ?? entries.length)
+      release?.(entries.at(-1)?.left ?? entries.length)
       this.#emptyReads = backlog !== null && entries.length === 0 ? this.#emptyReads + 1 : 0
       const excess = this.#emptyReads - EMPTY_READS_MAX
       if (excess > 0) this.#rest(Math.min(RETRY_MS, 2 ** excess))
       this.#checkSetUp(entries.at(-1))
       this.#deliver(entries)
     })
-    if (backlog === null)
-      this.#cancelWait = commands.wait(blocks => this.#words(options, blocks), take)
+    if (backlog === null) this.#wait(commands.wait(blocks => this.#words(options, blocks), take))
     else {
-      this.#reserve(backlog, count)
+      this.#state = { phase: 'ready', step: 'asking', release: this.#reserve(backlog, count) }
       commands.run(this.#words(options, false), take)
     }
   }
@@ -141,32 +170,36 @@ export class JobReader implements BacklogReader {
   /** Another client may have deleted the stream and made it again between two reads. */
   #checkSetUp(last: ReadEntry | undefined): void {
     if (last === undefined) return
-    // A pinned setting can make it look so for good.
+    // A pinned setting can make a group look unworked for good.
     if (last.isUnworked && !this.#wasUnworked && this.#link.partition !== null)
-      this.phase = 'set-up'
+      this.#enter('set-up')
     this.#wasUnworked = last.isUnworked
   }
 
-  #reserve(backlog: Backlog, count: number): void {
+  #reserve(backlog: Backlog, count: number): Release {
     const { host } = this.#link
+    const queue = this.#queue
     const stop = host.commands.after(OVERDUE_MS, () => {
-      this.#queue.markOverdue(this.#link.shard)
+      queue.markOverdue(this.#link.shard)
       host.proceed()
     })
-    this.#queue.reserved += count
+    queue.reserved += count
     backlog.beginRead(this, count)
-    this.#endRead = left => {
+    return left => {
       stop()
-      this.#endRead = null
-      this.#queue.reserved -= count
+      queue.reserved -= count
+      assert(queue.reserved >= 0, 'a reservation is released once')
       backlog.endRead(count, left)
     }
   }
 
-  /** No read takes places until a PEEK has been answered. */
+  /** No read of this stream reserves capacity until a PEEK has been answered. */
   markOverdue(): void {
-    if (this.#endRead === null) this.#backlog?.endRead(0, 0)
-    else this.#endRead(0)
+    const state = this.#state
+    if (state.step === 'asking' && state.release !== undefined) {
+      this.#state = { phase: state.phase, step: 'asking' }
+      state.release(0)
+    } else this.#backlog?.endRead(0, 0)
   }
 
   offer(): void {
@@ -183,24 +216,31 @@ export class JobReader implements BacklogReader {
     }
   }
 
+  /** Ends a blocking read or a pause, since the worker takes no more jobs. */
   drain(): void {
-    this.#isDraining = true
-    if (this.#cancelWait === null) return
-    this.#cancelWait()
-    this.#cancelWait = null
-    this.isBusy = false
-    if (this.phase === 'ready') this.phase = 'replay'
+    if (this.#state.step === 'waiting') this.#enter(this.phase === 'ready' ? 'resume' : this.phase)
   }
 
   /** Replies that still come are ignored. */
   retire(): void {
-    this.#cancelWait?.()
+    this.#enter('ended')
     this.#leaveBacklog()
-    this.phase = 'ended'
+  }
+
+  /** Gives up the step that is under way, and becomes idle in `phase`. */
+  #enter(phase: ReaderPhase): void {
+    const state = this.#state
+    assert(TRANSITIONS[state.phase].includes(phase), () => `${phase} cannot follow ${state.phase}`)
+    this.#state = { phase, step: 'idle' }
+    if (state.step === 'waiting') state.cancel()
+    else if (state.step === 'asking') state.release?.(0)
+  }
+
+  #wait(cancel: Cancel): void {
+    this.#state = { phase: this.phase, step: 'waiting', cancel }
   }
 
   #leaveBacklog(): void {
-    this.#endRead?.(0)
     this.#backlog?.leave(this)
     this.#backlog = null
   }
@@ -214,7 +254,7 @@ export class JobReader implements BacklogReader {
     const plan = workerSetUp(key, open.group, open.settings, kind)
     const take = this.#begin<string>(warning => {
       if (warning !== '') link.warn(warning)
-      this.phase = 'replay'
+      this.#enter('resume')
     })
     setUp(commands, plan, outcome => {
       if (isPartition && this.phase !== 'ended' && isError(outcome) && isQueueMissing(outcome))
@@ -226,26 +266,26 @@ export class JobReader implements BacklogReader {
     })
   }
 
-  #replay(): void {
+  #resume(): void {
     const { commands } = this.#link.host
     const { isUpgraded } = commands
-    // Taken now: the reply may name entries that are settled before it comes.
+    // The copy is taken now, because the reply may name entries that are settled before it comes.
     const known = new Map(this.#link.attempts)
     const isLost = ({ entry, delivery }: ReadEntry): boolean =>
       isUpgraded ? known.get(entry)?.delivery !== delivery : !known.has(entry)
     const options = [...boundsOf(READ_JOBS_MAX), 'RESUME', ...(isUpgraded ? ['WITHLEASE'] : [])]
     const take = this.#begin(reply => {
       const entries = this.#entriesIn(reply, isUpgraded)
-      this.#replayedTo = entries.at(-1)?.entry ?? '0'
+      this.#resumedTo = entries.at(-1)?.entry ?? '0'
       if (entries.length === 0) this.#getReady()
       this.#deliver(entries.filter(isLost))
     })
-    commands.run(this.#words(options, false, this.#replayedTo), take)
+    commands.run(this.#words(options, false, this.#resumedTo), take)
   }
 
   #getReady(): void {
     const { key, host } = this.#link
-    this.phase = 'ready'
+    this.#enter('ready')
     this.#backlog ??= this.#queue.backlogs?.open(host.commands, key, host.open.group) ?? null
     this.#backlog?.join(this)
   }
@@ -266,45 +306,44 @@ export class JobReader implements BacklogReader {
     ]
   }
 
-  /** @returns what takes the outcome of the step that begins */
-  #begin<T = Reply>(take: (outcome: T) => void): (outcome: T | ErrorReply) => void {
-    this.isBusy = true
+  /** Begins a command. @returns the callback for its outcome, which passes a success on to `take` */
+  #begin<T = Reply>(
+    take: (outcome: T, release?: Release) => void,
+  ): (outcome: T | ErrorReply) => void {
+    assert(!this.isBusy, 'a reader has one command at a time')
+    this.#state = { phase: this.phase, step: 'asking' }
     return outcome => {
-      if (this.phase === 'ended') return
-      this.isBusy = false
-      this.#cancelWait = null
+      const state = this.#state
+      if (state.phase === 'ended') return
       if (isError(outcome)) this.#fail(outcome)
       else {
+        this.#state = { phase: state.phase, step: 'idle' }
         this.#link.succeeded()
-        take(outcome)
+        take(outcome, state.step === 'asking' ? state.release : undefined)
       }
       this.#link.host.proceed()
     }
   }
 
   #fail(error: ErrorReply): void {
+    this.#enter(isQueueMissing(error) || this.phase === 'set-up' ? 'set-up' : 'resume')
     this.#leaveBacklog()
+    this.#resumedTo = '0'
     if (isWrongType(error) && this.#queue.lookForPartitions(error)) return
     const delay = this.#link.failed(error)
-    // What a last replay would have found returns when its lease ends.
-    if (delay === null || this.#isDraining) {
-      this.phase = 'ended'
-      return
-    }
-    this.phase = isQueueMissing(error) || this.phase === 'set-up' ? 'set-up' : 'replay'
-    this.#replayedTo = '0'
-    // Without memory a replay succeeds and the next read fails again, so the pause would never grow.
-    this.#rest(error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay)
+    // The jobs that a last resume would have found return when their leases end.
+    if (delay === null || this.#link.host.isDraining || this.phase === 'ended') this.retire()
+    // Without memory a resume succeeds and the next read fails again, so the pause would never grow.
+    else this.#rest(error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay)
   }
 
   #rest(ms: Ms): void {
     const { host } = this.#link
-    this.isBusy = true
-    this.#cancelWait = host.commands.after(ms, () => {
-      this.isBusy = false
-      this.#cancelWait = null
+    const cancel = host.commands.after(ms, () => {
+      this.#enter(this.phase)
       host.proceed()
     })
+    this.#wait(cancel)
   }
 
   #entriesIn(reply: Reply, withLease: boolean): ReadEntry[] {

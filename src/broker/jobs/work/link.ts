@@ -16,6 +16,8 @@ const QUIET_MS: Ms = 5_000
 export interface LinkHost {
   readonly commands: JobCommands
   readonly open: WorkOpen
+  /** The worker takes no more jobs. */
+  readonly isDraining: boolean
   /** The minute of the last warning of each kind. */
   readonly warned: Map<string, number>
   warn(text: string): void
@@ -34,11 +36,11 @@ export class QueueLink {
   readonly name: string
   readonly key: Buffer
   readonly partition: number | null
-  /** As last heard; 0: leases do not end. */
+  /** The group's lease, as a reply has last told it; 0: leases do not end. */
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
   readonly attempts = new Map<string, Attempt>()
-  /** Monotonic; null: the last command has succeeded. */
+  /** When the failures began, in monotonic time; null: the last command has succeeded. */
   #failingSince: Ms | null = null
   readonly #slot: Slot
 
@@ -98,7 +100,7 @@ export class QueueLink {
     return Math.min(RETRY_MS + lasted / 8, RETRY_MS_MAX)
   }
 
-  /** Once a minute for each queue and kind of error. */
+  /** Warns once a minute for each queue and kind of error. */
   warnOf({ text }: ErrorReply): void {
     const { commands, warned } = this.host
     const minute = Math.floor(commands.ports.clock.monotonic() / 60_000)

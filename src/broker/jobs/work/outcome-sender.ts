@@ -30,6 +30,8 @@ export class OutcomeSender {
   readonly #link: QueueLink
   readonly #acks: Item[] = []
   readonly #nacks: Item[] = []
+  /** An outcome ends the lease, after which no progress is stored. So these wait for their last progress. */
+  #behindProgress: Item[] = []
   #inFlight = 0
 
   constructor(link: QueueLink) {
@@ -41,11 +43,19 @@ export class OutcomeSender {
     const item = { attempt, outcome, settled }
     this.count += 1
     this.bytes += bytesOf(item)
-    if (isAck(outcome)) this.#acks.push(item)
+    this.#enqueue(item)
+  }
+
+  #enqueue(item: Item): void {
+    if (item.attempt.progress !== null) this.#behindProgress.push(item)
+    else if (isAck(item.outcome)) this.#acks.push(item)
     else this.#nacks.push(item)
   }
 
   flush(): void {
+    const waiting = this.#behindProgress
+    if (waiting.length > 0) this.#behindProgress = []
+    for (const item of waiting) this.#enqueue(item)
     while (this.#inFlight < COMMANDS_MAX && this.#acks.length + this.#nacks.length > 0) {
       this.#inFlight += 1
       this.#send(this.#acks.length > 0 ? this.#takeAcks() : this.#nacks.splice(0, 1))

@@ -1,18 +1,25 @@
 // Renews the leases of a worker's jobs in one queue, and stores their progress.
 
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
-import { isQueueMissing, type Word } from '../commands.ts'
+import { isQueueMissing, reasonOf, type Word } from '../commands.ts'
 import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason } from './attempt.ts'
 import type { QueueLink } from './link.ts'
 
 const JOBS_MAX = 1_000
 
+/** The attempts of one command, each with the progress that it carries. */
+type Sent = Map<Attempt, Uint8Array | null>
+
+/** Lets the outcomes go on, except where newer progress has come meanwhile. */
+function forgetProgress(sent: Sent): void {
+  for (const [attempt, progress] of sent) if (attempt.progress === progress) attempt.progress = null
+}
+
 export class Renewals {
   readonly #link: QueueLink
   readonly #cancel: (attempt: Attempt, reason: CancelReason) => void
-  /** With the progress that is not stored yet. */
-  readonly #due = new Map<Attempt, Uint8Array>()
+  readonly #due = new Set<Attempt>()
   #isBusy = false
 
   constructor(link: QueueLink, cancel: (attempt: Attempt, reason: CancelReason) => void) {
@@ -20,8 +27,11 @@ export class Renewals {
     this.#cancel = cancel
   }
 
-  add(attempt: Attempt, progress: Uint8Array = this.#due.get(attempt) ?? NO_BYTES): void {
-    if (attempt.isLeased) this.#due.set(attempt, progress)
+  /** @param progress an empty one changes nothing */
+  add(attempt: Attempt, progress: Uint8Array = NO_BYTES): void {
+    if (!attempt.isLeased) return
+    if (progress.length > 0) attempt.progress = progress
+    this.#due.add(attempt)
   }
 
   flush(): void {
@@ -30,33 +40,36 @@ export class Renewals {
     const { commands, open } = host
     const { isUpgraded } = commands
     const words: Word[] = ['XCLAIM', key, open.group, open.worker, isUpgraded ? 'RENEW' : '0']
-    const sent = new Map<Attempt, Uint8Array>()
-    for (const [attempt, progress] of this.#due) {
+    const sent: Sent = new Map()
+    for (const attempt of this.#due) {
       if (sent.size === JOBS_MAX) break
       this.#due.delete(attempt)
-      if (!attempt.isLeased) continue
-      sent.set(attempt, progress)
+      // A job that has ended is still leased in the stream while its outcome waits for its progress.
+      if (!attempt.isLeased && attempt.progress === null) continue
+      sent.set(attempt, attempt.progress)
       words.push(attempt.entry)
-      if (isUpgraded) words.push(attempt.delivery, progress)
+      if (isUpgraded) words.push(attempt.delivery, attempt.progress ?? NO_BYTES)
     }
     if (sent.size === 0) return
     if (!isUpgraded) words.push('JUSTID', 'OWNED')
     this.#isBusy = true
     commands.run(words, reply => {
-      if (reply.kind === 'error' && !reply.text.startsWith('NOGROUP')) this.#retry(sent, reply)
-      else this.#take([...sent.keys()], reply, isUpgraded)
+      if (reply.kind === 'error' && reasonOf(reply) !== 'NOGROUP') return this.#retry(sent, reply)
+      forgetProgress(sent)
+      this.#take([...sent.keys()], reply, isUpgraded)
     })
   }
 
-  #retry(sent: ReadonlyMap<Attempt, Uint8Array>, error: ErrorReply): void {
+  #retry(sent: Sent, error: ErrorReply): void {
     const delay = this.#link.failed(error)
-    if (delay !== null && !isQueueMissing(error))
-      for (const [attempt, progress] of sent)
-        if (!this.#due.get(attempt)?.length) this.add(attempt, progress)
+    const repeats = delay !== null && !isQueueMissing(error)
+    // Outcomes free memory, so they must not wait for it.
+    if (!repeats || reasonOf(error) === 'OOM') forgetProgress(sent)
+    if (repeats) for (const attempt of sent.keys()) this.#due.add(attempt)
     this.#link.host.commands.after(delay ?? 0, () => this.#goOn())
   }
 
-  /** After NOGROUP, all are lost. */
+  /** After NOGROUP, all attempts are lost. */
   #take(sent: readonly Attempt[], reply: Reply, isUpgraded: boolean): void {
     const link = this.#link
     const items = itemsOf(reply)

@@ -76,13 +76,17 @@ export class WorkSession implements QueueHost {
     this.#all = shared.sessions.add(this)
     this.backlogs = shared.backlogs
     this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
-    this.#held = new HeldJobs(this.commands, this.#queues, () => this.#out())
+    this.#held = new HeldJobs(this, this.#queues, () => this.#out())
     this.#scheduler = new ReadScheduler(this.commands, open.concurrency, this.#queues, this.#held)
     this.#held.adopt(open.held)
     for (const queue of this.#queues) queue.start()
   }
 
-  /** Of results and reasons that have not reached their queues. */
+  get isDraining(): boolean {
+    return this.#scheduler.isDraining
+  }
+
+  /** The size of the results and reasons that have not reached their queues. */
   get outcomeBytes(): number {
     return this.streams.reduce((sum, { sender }) => sum + sender.bytes, 0)
   }
@@ -96,13 +100,16 @@ export class WorkSession implements QueueHost {
   }
 
   /** The session begins with the first frame, which may be empty. */
-  receive({ running = [], progress = [], outcomes = [], drain }: WorkerFrame): void {
+  receive({ running = [], progress = [], started = [], outcomes = [], drain }: WorkerFrame): void {
     if (!this.#all.has(this)) return
     const held = this.#held
     for (const token of running) held.renew(token, (this.#ping?.ms ?? 0) / 2)
     for (const { token, value } of progress) held.noteProgress(token, value)
-    // The last progress of a job goes ahead of its outcome.
-    if (progress.length > 0) for (const { renewals } of this.streams) renewals.flush()
+    for (const { token, elapsedMs } of started) {
+      const fault = rangeFault('the time since a start in ms', elapsedMs, 0)
+      if (fault === null) held.noteStart(token, elapsedMs)
+      else this.giveUp(fault)
+    }
     for (const { token, outcome } of outcomes) {
       const fault =
         outcome.kind === 'released' ? rangeFault('the delay in ms', outcome.delayMs, 0) : null
@@ -162,7 +169,7 @@ export class WorkSession implements QueueHost {
 
   proceed(): void {
     if (!this.#all.has(this)) return
-    // Outcomes go first, so that they share a log entry with the read that takes their places.
+    // Outcomes go first, so that they share a log entry with the read that takes the capacity they free.
     for (const { renewals, sender } of this.streams) {
       renewals.flush()
       sender.flush()

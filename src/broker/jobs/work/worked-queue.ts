@@ -119,8 +119,8 @@ export class WorkedQueue implements ReaderHost {
   prepare(): void {
     let busy: number[] | null = null
     for (const { reader, sender, link } of this.streams) {
-      // A replay could not tell a job that is being released from its next delivery.
-      if (reader.isBusy || (reader.phase === 'replay' && sender.count > 0)) continue
+      // A resume could not tell a job that is being released from its next delivery.
+      if (reader.isBusy || (reader.phase === 'resume' && sender.count > 0)) continue
       if (this.#isDraining) reader.prepare()
       else if (reader.isPreparing) {
         const { shard } = link
@@ -213,7 +213,7 @@ export class WorkedQueue implements ReaderHost {
     if (this.#isDraining) return
     const host = this.#host
     const { commands, open } = host
-    const phase = open.resumes && !this.#isDeleted ? 'replay' : 'set-up'
+    const phase = open.resumes && !this.#isDeleted ? 'resume' : 'set-up'
     this.#isDeleted = false
     this.streams = Array.from({ length: count || 1 }, (_, index) => {
       const stream = this.streamAt({ index, count })

@@ -43,5 +43,12 @@ function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
     writer.bytes(2, value)
     writer.close(fieldAt)
   }
+  if (job.timeoutMs > 0) {
+    writer.reserve(TAGS_BYTES)
+    const timeoutAt = writer.open(9, 0)
+    writer.uint(1, Math.floor(job.timeoutMs / 1_000))
+    writer.uint(2, (job.timeoutMs % 1_000) * 1_000_000)
+    writer.close(timeoutAt)
+  }
   writer.close(at)
 }

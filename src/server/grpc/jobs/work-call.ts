@@ -76,7 +76,11 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
       if (outcome === undefined) return fail('ERR an outcome must say how the job has ended')
       outcomes.push({ token, outcome: outcomeOf(outcome) })
     }
-    this.#work?.receive({ ...frame, outcomes })
+    const started = frame.started.map(({ token, elapsed }) => ({
+      token,
+      elapsedMs: msOf(elapsed) ?? 0,
+    }))
+    this.#work?.receive({ ...frame, started, outcomes })
     return null
   }
 
