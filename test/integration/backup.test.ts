@@ -8,6 +8,7 @@ import { DAY_MS } from '../support/backup/samples.ts'
 import { IS_FULL } from '../support/full.ts'
 import { SMALL_EXTENTS } from '../support/long-stream.ts'
 import { LARGE } from './backup/large.ts'
+import { LATE_ENTRIES } from './backup/late-entries.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
 import { MISTAKES } from './backup/mistakes.ts'
 import { OPERATING } from './backup/operating.ts'
@@ -23,6 +24,7 @@ const CASES = {
   ...SINGLE_KEYS,
   ...QUEUES,
   ...PARTITIONED,
+  ...LATE_ENTRIES,
   ...WHOLE,
   ...LONG_STREAMS,
   ...(IS_FULL && LARGE),

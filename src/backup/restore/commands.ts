@@ -2,6 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import {
+  PAYLOAD_HEADER_BYTES,
   payloadCount,
   payloadGrant,
   payloadLevel,
@@ -35,10 +36,23 @@ export function parseCommandId(text: string): CommandId | null {
 /** A payload with only the first `count` commands of `payload`. */
 export function shortened(payload: Buffer, count: number): Buffer {
   assert(count < payloadCount(payload), 'a command is left out')
-  const end = visitCommands(payload, count, () => {})
-  const start = Buffer.from(payload.subarray(0, end))
+  return withCommands(payload, payload.subarray(PAYLOAD_HEADER_BYTES, endOf(payload, count)), count)
+}
+
+/** A payload with the commands of `payload` that `shortened` leaves out. */
+export function remainder(payload: Buffer, count: number): Buffer {
+  const commands = payload.subarray(endOf(payload, count))
+  return withCommands(payload, commands, payloadCount(payload) - count)
+}
+
+function endOf(payload: Buffer, count: number): number {
+  return visitCommands(payload, count, () => {})
+}
+
+function withCommands(payload: Buffer, commands: Buffer, count: number): Buffer {
+  const made = Buffer.concat([payload.subarray(0, PAYLOAD_HEADER_BYTES), commands])
   writePayloadHeader(
-    start,
+    made,
     payloadNow(payload),
     count,
     payloadReplyBytes(payload),
@@ -46,5 +60,5 @@ export function shortened(payload: Buffer, count: number): Buffer {
     payloadStamp(payload),
     payloadGrant(payload),
   )
-  return start
+  return made
 }

@@ -14,7 +14,7 @@ import {
 } from '../../replay/replay.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import { ScratchFile } from '../../system/scratch-file.ts'
-import { type Catalog, Damage } from '../store/catalog.ts'
+import { asDamage, type Catalog, Damage } from '../store/catalog.ts'
 import {
   type Base,
   firstNeeded,
@@ -25,7 +25,7 @@ import {
 } from '../store/format.ts'
 import { inOrder } from '../store/in-order.ts'
 import { BaseReader } from './base-reader.ts'
-import { type CommandId, shortened } from './commands.ts'
+import { type CommandId, remainder, shortened } from './commands.ts'
 
 const SECTIONS_AT_ONCE = 8
 
@@ -46,6 +46,9 @@ export type History = {
 
 /** Where a replay stops: before a command, or before the first entry that is later than `time`. */
 export type Stop = { readonly time: Ms } | Pick<CommandId, 'index' | 'position'>
+
+/** The first command that a replay has not applied, and the first point that may have it. */
+export type NextCommand = Pick<CommandId, 'index' | 'position'> & { readonly point: number | null }
 
 export type ReplayOptions = {
   /** Null: after the last entry. */
@@ -131,7 +134,7 @@ export async function replay(
   { shard, base, steps }: History,
   machine: Replayed,
   { stop, after, onBytes }: ReplayOptions,
-): Promise<void> {
+): Promise<NextCommand> {
   if (base !== null) await restoreBase(catalog, shard, base, machine, onBytes)
   let applied = base?.index ?? 0
   await after?.(applied)
@@ -148,10 +151,11 @@ export async function replay(
       if (stop !== null && 'index' in stop && stop.index === index) {
         if (payload !== null && stop.position > 0)
           apply(shortened(payload, stop.position), index, term)
-        return
+        return { index, position: stop.position, point: step.number }
       }
       if (payload !== null) {
-        if (stop !== null && 'time' in stop && Math.floor(payloadNow(payload)) > stop.time) return
+        if (stop !== null && 'time' in stop && Math.floor(payloadNow(payload)) > stop.time)
+          return { index, position: 0, point: step.number }
         apply(payload, index, term)
       }
       applied = index
@@ -161,5 +165,51 @@ export async function replay(
     if (step.digest !== null && step.digest !== machine.digest())
       throw flawed(`gives shard ${shard} another state than the cluster had`)
     onBytes?.(bytes.length)
+  }
+  return { index: applied + 1, position: 0, point: null }
+}
+
+/**
+ * Goes on with a replay that has stopped, while `wantsMore` says so after each entry. It ends quietly at the time
+ * `until`, at the newest point, at a gap and at damage, since no restore needs these entries.
+ */
+export async function replayOn(
+  catalog: Catalog,
+  shard: ShardId,
+  machine: Replayed,
+  next: NextCommand & { readonly point: number },
+  { until, wantsMore }: { readonly until: Ms; readonly wantsMore: () => boolean },
+): Promise<void> {
+  let { index: wanted, position } = next
+  const { newest } = await catalog.extent()
+  for await (const point of catalog.points(next.point, newest)) {
+    if (point instanceof Damage) return
+    const { section = null, last = 0 } = point.shards.find(each => each.shard === shard) ?? {}
+    if (section === null || last < wanted) continue
+    const bytes = await catalog.entries(point, section).catch(asDamage)
+    if (bytes instanceof Damage || section.first > wanted) return
+    for (const { index, term, payload } of entriesIn(bytes, section.first)) {
+      if (index < wanted) continue
+      if (payload !== null) {
+        if (payloadNow(payload) > until) return
+        try {
+          const rest = position === 0 ? payload : remainder(payload, position)
+          applyEntry(
+            machine,
+            rest,
+            index,
+            term,
+            cause => new Damage(catalog, pointName(point.number), `${cause}`),
+          )
+        } catch (error) {
+          asDamage(error)
+          return
+        }
+      }
+      wanted = index + 1
+      position = 0
+      if (!wantsMore()) return
+    }
+    if (point.time > until) return
   }
 }

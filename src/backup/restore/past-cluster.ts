@@ -4,7 +4,7 @@
 // slot, and then for whoever takes the keys.
 
 import type { Ranges } from '../../base/slot-ownership.ts'
-import { META_SHARD, type ShardId } from '../../base/types.ts'
+import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { MetaMachine } from '../../topology/meta-machine.ts'
@@ -14,12 +14,17 @@ import {
   discard,
   type History,
   historiesOf,
+  type NextCommand,
   newMachine,
   replay,
+  replayOn,
   type Stop,
 } from './history.ts'
 import { type Moment, Unreachable } from './moment.ts'
 import { SlotSources, watchDrops } from './slot-sources.ts'
+
+/** A replay goes on for at most so much of the log's time, since a day of a busy log takes hours. */
+const BEYOND_MS_MAX: Ms = 3_600_000
 
 /** A shard up to a stop. */
 type Source = { readonly history: History; readonly stop: Stop | null }
@@ -28,6 +33,9 @@ type Source = { readonly history: History; readonly stop: Stop | null }
 export type Piece = { readonly machine: Machine; readonly ranges: Ranges }
 
 export type OnProgress = (done: number) => void
+
+/** Applies the entries after the moment to the machine, while `wantsMore` says so after each. */
+export type ReplayOn = (wantsMore: () => boolean) => Promise<void>
 
 export class PastCluster {
   readonly moment: Moment
@@ -54,7 +62,7 @@ export class PastCluster {
    * @throws Damage, Unreachable
    */
   async check<T>(
-    inspect: (machine: Machine) => Promise<T>,
+    inspect: (machine: Machine, replayOn: ReplayOn) => Promise<T>,
     onProgress: OnProgress,
   ): Promise<{ readonly found: T; readonly ranges: Ranges }[]> {
     const { start, end, time, stopOf } = this.moment
@@ -75,16 +83,24 @@ export class PastCluster {
       const after = watchDrops(machine.ownership, (index, fence) =>
         sources.addDropped({ history, stop: { index, position: 0 } }, fence),
       )
-      await replay(this.#catalog, history, machine, { stop: source.stop, after, onBytes })
+      const next = await replay(this.#catalog, history, machine, {
+        stop: source.stop,
+        after,
+        onBytes,
+      })
       sources.add(source, machine.ownership, founded.get(history.shard) ?? [])
-      findings.set(source, await inspect(machine))
+      findings.set(source, await inspect(machine, this.#replayOn(source, machine, next)))
     }
     const slots = end.mode === 'cluster' ? sources.assign() : wholeOf(findings.keys())
     if (slots === null) throw new Unreachable(time, 'slots were moving just when a base was taken')
     this.#slots = slots
     const results = []
     for (const [source, ranges] of slots) {
-      if (!findings.has(source)) findings.set(source, await inspect(await this.#stateOf(source)))
+      if (!findings.has(source)) {
+        const machine = this.#hold(source)
+        const next = await replay(this.#catalog, source.history, machine, { stop: source.stop })
+        findings.set(source, await inspect(machine, this.#replayOn(source, machine, next)))
+      }
       results.push({ found: findings.get(source) as T, ranges })
     }
     return results
@@ -107,6 +123,17 @@ export class PastCluster {
     this.close()
     this.#held = { source, machine: newMachine(this.#workDir) }
     return this.#held.machine
+  }
+
+  #replayOn({ history }: Source, machine: Machine, next: NextCommand): ReplayOn {
+    const { end, time } = this.moment
+    const from = { ...next, point: next.point ?? end.number + 1 }
+    return async wantsMore => {
+      const bounds = { until: time + BEYOND_MS_MAX, wantsMore }
+      await replayOn(this.#catalog, history.shard, machine, from, bounds)
+      // The machine no longer has the state of the moment.
+      this.close()
+    }
   }
 
   async #stateOf(source: Source): Promise<Machine> {

@@ -39,6 +39,8 @@ export type Placed = PastKey & {
   readonly meetsBlank?: boolean
   /** Of a merged stream: how many come back. */
   readonly entries?: number
+  /** A merged stream was trimmed, and not made again. */
+  readonly isTrimmed?: boolean
   /** Why the entries that a kept stream has lost cannot come back. */
   readonly obstacle?: string
   readonly warning?: string | undefined
@@ -147,7 +149,7 @@ async function placeStream(
   if (plan !== null)
     return 'why' in plan
       ? { ...kept, obstacle: obstacleText(name, plan) }
-      : { ...merged, entries: (plan.isAnew ? old : plan.front).length }
+      : { ...merged, entries: (plan.isAnew ? old : plan.front).length, isTrimmed: !plan.isAnew }
   if (!undoesTrim) return live === null ? { ...kept, warning: NO_JOINS } : kept
   // Such a queue lacks only what its groups have finished.
   const isIntact = live?.retention.policy === 'acked' && !equalIds(live.origin, MIN_ID)
@@ -155,7 +157,7 @@ async function placeStream(
   if (typeof entries === 'string') return isIntact ? kept : { ...kept, obstacle: entries }
   return entries === 0
     ? kept
-    : { ...merged, entries, warning: await passedGroups(executor, name, old) }
+    : { ...merged, entries, isTrimmed: true, warning: await passedGroups(executor, name, old) }
 }
 
 /** A companion gets the name that it would have beside its renamed stream. */

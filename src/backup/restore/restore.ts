@@ -15,12 +15,14 @@ import { type Glob, readGlob } from '../../machine/glob.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { type IfExists, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
 import { commandIdText } from './commands.ts'
 import { find } from './find.ts'
 import { type Counts, type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
+import { LateEntries, type LateStream } from './late-entries.ts'
 import { LiveQueues, misfitOf } from './live-queues.ts'
 import { locate, momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
@@ -65,8 +67,8 @@ export type RestorePlan = Pick<Forecast, 'counts' | 'keptNames' | 'warnings'> & 
   readonly isResumed: boolean
   /** It is the newest state of the target itself, which may be from after the mistake. */
   readonly mayBeLate: boolean
-  /** Lost streams return as of a time that the user chose, which may be well before their loss. */
-  readonly mayBeEarly: boolean
+  /** The warning that lost streams return as of a moment before their last entries; null: none does. */
+  readonly earlyWarning: string | null
   /** The patterns for which the backup has no key. */
   readonly unmatched: readonly string[]
 }
@@ -74,11 +76,12 @@ export type RestorePlan = Pick<Forecast, 'counts' | 'keptNames' | 'warnings'> & 
 /** `loaded`: the keys of all attempts. Null: no load was begun. */
 export type RestoreOutcome = RestorePlan & { readonly loaded: number | null }
 
-export const EARLY_WARNING =
+const EARLY_WARNING =
   'entries that a stream got between that time and its loss stay out, and a later restore can only put them into a copy, with --rename. `slotcast backup find` prints a restore from just before the loss'
 
 const REMOVALS = ['flushall', 'flushdb', 'del', 'unlink']
 const SEARCHED_MS: Ms = 3_600_000
+const LATE_NAMED_MAX = 5
 const NAME_DIGITS = 12
 /** A collection is large from this part of a node's free memory on, and from this size. */
 const LARGE_SHARE = 1 / 16
@@ -179,11 +182,16 @@ class Restore {
       mustMerge: this.#conflict === 'merge',
       isRebuilt: (value: Value): boolean => this.#isRebuilt(value),
     }
+    const late: LateStream[][] = []
     const parts = await past.check(
-      machine => {
+      async (machine, replayOn) => {
         const found = pastKeys(machine, ALL_SLOTS, filter)
         const all = placed(this.#seen?.newOf(found) ?? found, this.#target, this.#conflict)
-        return forecastsOf(all, this.#target, terms)
+        if (before === undefined) return forecastsOf(all, this.#target, terms)
+        const entries = new LateEntries(machine)
+        const forecasts = await forecastsOf(entries.noting(all), this.#target, terms)
+        late.push(await entries.find(replayOn))
+        return forecasts
       },
       done => this.#ports.onProgress('checking', done),
     )
@@ -206,7 +214,8 @@ class Restore {
     if (['open', 'aborting'].includes(past.meta.map.load?.state ?? ''))
       warnings.push('keys were being loaded at that time, so only some are there')
     const mayBeEarly = isOwn && keys !== null && at !== undefined && lostStreams > 0
-    if (mayBeEarly) warnings.push(EARLY_WARNING)
+    const earlyWarning = mayBeEarly ? EARLY_WARNING : this.#lateWarning(late.flat(), isOwn)
+    if (earlyWarning !== null) warnings.push(earlyWarning)
     const unmatched = keys?.patterns.filter(
       (_, i) => !filter.matched?.has(filter.patterns?.[i] as Glob),
     )
@@ -214,13 +223,30 @@ class Restore {
       counts,
       keptNames,
       mayBeLate,
-      mayBeEarly,
+      earlyWarning,
       time: filter.time,
       bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
       isResumed,
       warnings: [...warnings, ...fit.warnings],
       unmatched: unmatched?.map(pattern => spellKey(Buffer.from(pattern, 'latin1'))) ?? [],
     }
+  }
+
+  /** @param isOwn the target is the cluster of the backup, so a stream that it lacks was lost */
+  #lateWarning(late: readonly LateStream[], isOwn: boolean): string | null {
+    const streams = late.filter(
+      ({ restored, verdict }) =>
+        (isOwn || verdict === 'lost') && !this.#deleted.has(queueIdOf(restored)),
+    )
+    const queues = streams.map(({ restored }) => {
+      const { queue, parent, record } = restored
+      return queue?.name ?? parent ?? targetKeysOf(record.key)[0] ?? record.key
+    })
+    const names = [...new Set(queues)].sort()
+    if (names.length === 0) return null
+    const shown = names.slice(0, LATE_NAMED_MAX).map(name => spellKey(Buffer.from(name, 'latin1')))
+    const more = names.length > shown.length ? ` and ${names.length - shown.length} more` : ''
+    return `${shown.join(', ')}${more}: ${EARLY_WARNING}`
   }
 
   /** The agent stores a mistake like any write, and with it the empty streams that workers make. @throws Refused */

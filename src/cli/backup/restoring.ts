@@ -3,7 +3,6 @@
 import type { Command } from 'commander'
 import type { Counts } from '../../backup/restore/forecast.ts'
 import {
-  EARLY_WARNING,
   type RestoreOptions,
   type RestoreOutcome,
   type RestorePlan,
@@ -41,6 +40,7 @@ type Flags = StoreFlags &
   }
 
 const KEPT_SHOWN_MAX = 20
+const DECLINED = 'nothing was loaded'
 
 export function restoreCommand(command: Command, written: string): Promise<void> {
   const flags = command.opts<Flags>()
@@ -69,7 +69,12 @@ export function restoreCommand(command: Command, written: string): Promise<void>
         progress.clear()
         if (flags.dryRun === true || (flags.keys && keysIn(plan) === 0 && !plan.isResumed))
           return false
-        if (flags.yes !== true) await confirmLosses(plan)
+        const { earlyWarning } = plan
+        // Scripts only get the warning, since they have never needed --yes for this.
+        if (earlyWarning !== null && flags.yes !== true && process.stdin.isTTY)
+          await confirm(`warning: ${earlyWarning}`, DECLINED)
+        else if (earlyWarning !== null) progress.say(`warning: ${earlyWarning}`)
+        if (flags.yes !== true) await confirmReplacing(plan)
         // A process that is killed cannot say it later.
         progress.say(
           `${plan.isResumed ? 'going on with the load' : 'loading'}. If this stops, ${wayOn}`,
@@ -115,14 +120,11 @@ function keysOf({ keys, rename, replace, merge, each, before }: Flags): RestoreO
   return { patterns: keys.map(latin1Of), conflict }
 }
 
-async function confirmLosses({ counts, time, mayBeEarly }: RestorePlan): Promise<void> {
-  const declined = 'nothing was loaded'
-  // Scripts only get the warning, since they have never needed --yes for this.
-  if (mayBeEarly && process.stdin.isTTY) await confirm(`With --at, ${EARLY_WARNING}`, declined)
+async function confirmReplacing({ counts, time }: RestorePlan): Promise<void> {
   if (counts.replaced > 0)
     await confirm(
       `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`,
-      declined,
+      DECLINED,
     )
 }
 
