@@ -230,8 +230,12 @@ export class Broker {
     return aclLog
   }
 
-  #monitored(): Pick<QueuesPorts, 'ledShards' | 'overruns'> {
-    return { ledShards: this.#ledShards, overruns: () => this.jobs.overruns() }
+  #monitored(): Pick<QueuesPorts, 'ledShards' | 'overruns' | 'lastAttemptWaits'> {
+    return {
+      ledShards: this.#ledShards,
+      overruns: () => this.jobs.overruns(),
+      lastAttemptWaits: () => this.jobs.lastAttemptWaits(),
+    }
   }
 
   #makeJobs(ports: BrokerPorts): JobService {

@@ -252,7 +252,7 @@ test('a last attempt is alone in its worker', () => {
   add(1, 'before')
   crashed.die()
   site.pass(3_000)
-  add(2, 'after')
+  add(0, 'after')
   for (const data of ['before', 'poison', 'after']) {
     site.pass(2_500)
     assert.deepEqual(

@@ -28,6 +28,7 @@ export const Finding = z
       'paused',
       'growing-lag',
       'hung-handler',
+      'last-attempt',
       'long-job',
       'no-worker',
       'hot-partition',

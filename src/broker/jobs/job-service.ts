@@ -30,7 +30,7 @@ import {
 } from './settings.ts'
 import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
-import { type Overrun, WorkSession } from './work/work-session.ts'
+import { type LastAttemptWait, type Overrun, WorkSession } from './work/work-session.ts'
 
 export type { Done, JobList, QueueDescription }
 
@@ -82,6 +82,11 @@ export class JobService {
   /** The handlers of this node's workers that still run after they were cancelled. */
   *overruns(): Generator<Overrun> {
     for (const worker of this.#workers) yield* worker.overruns()
+  }
+
+  /** The last attempts that wait until a worker of this node has no other job. */
+  *lastAttemptWaits(): Generator<LastAttemptWait> {
+    for (const worker of this.#workers) yield* worker.lastAttemptWaits()
   }
 
   add(caller: JobCaller, request: AddRequest, done: Done<AddedJob[]>): Cancel {

@@ -13,7 +13,7 @@ import type { TrackedGroup } from './tracked-group.ts'
 import { wholeGroups } from './whole-group.ts'
 import { findingOf } from './wording.ts'
 import {
-  findOverruns,
+  findAtWorkers,
   findUnworked,
   noWorker,
   UNWORKED_KIND,
@@ -55,7 +55,7 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
   const offer = (finding: Finding): boolean => top.offer({ ...caseOf(finding), finding }, slicer)
   const unworked = new Shares(UNWORKED_KIND, partContext)
   const groups = { stuck: 0, warnings: yield* findUnworked(partContext, offer, unworked) }
-  yield* findOverruns(partContext, offer)
+  yield* findAtWorkers(partContext, offer)
   for (const tracker of trackers)
     for (const { key, withProblems, partition } of tracker.withProblems.values()) {
       if (slicer.spend(visibility.cost(key))) yield
@@ -77,11 +77,11 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
   return { findings, ...groups, groupShares, unworked: unworked.all(), missing: [] }
 }
 
-/** The groups whose only findings are hung handlers. No part counts them, since several nodes may report one group. */
-function onlyHung(all: readonly Finding[]): number {
+/** The groups whose only findings come from workers. No part counts them, since several nodes may report one group. */
+function onlyAtWorkers(all: readonly Finding[]): number {
   const byGroup = Map.groupBy(all, ({ key, group }) => `${key.length} ${key}${group}`)
   return sumOf([...byGroup.values()], own =>
-    Number(own.every(({ cause }) => cause === 'hung-handler')),
+    Number(own.every(({ cause }) => cause === 'hung-handler' || cause === 'last-attempt')),
   )
 }
 
@@ -102,7 +102,7 @@ export const FINDINGS_REPORT: Report<Findings> = {
         const shares = parts.flatMap(part => part.unworked ?? [])
         const unworked = addUp(UNWORKED_KIND, shares).map(noWorker)
         const all = [...parts, ...troubled].flatMap(({ findings }) => findings).concat(unworked)
-        const warnings = troubled.length - stuck + unworked.length + onlyHung(all)
+        const warnings = troubled.length - stuck + unworked.length + onlyAtWorkers(all)
         return {
           findings: all.sort((a, b) => worstFirst(caseOf(a), caseOf(b))).slice(0, count),
           stuck: stuck + sumOf(parts, part => part.stuck),

@@ -14,7 +14,7 @@ export const GROWTH_STEPS = 3
 /** The others are in worker-problems.ts and whole-group.ts. */
 export type GroupCause = Exclude<
   Cause,
-  'hung-handler' | 'no-worker' | 'hot-partition' | 'missing-partitions'
+  'hung-handler' | 'last-attempt' | 'no-worker' | 'hot-partition' | 'missing-partitions'
 >
 
 export type GroupProblem = {

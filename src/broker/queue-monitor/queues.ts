@@ -13,16 +13,20 @@ import { ShardTracker, type TrackerPorts } from './shard-tracker.ts'
 import { ReportSlicer, type Sliced, Slices } from './slices.ts'
 import { STEP_MS } from './timeline.ts'
 
+export type WorkerJob = Readonly<Record<'queue' | 'group' | 'worker' | 'entry', string>> & {
+  readonly database: Database
+}
 /** A handler that still runs `overMs` after it was cancelled. */
-export type HungHandler = Readonly<
-  Record<'queue' | 'group' | 'worker' | 'entry' | 'reason', string>
-> & { readonly database: Database; readonly overMs: Ms }
+export type HungHandler = WorkerJob & { readonly reason: string; readonly overMs: Ms }
+/** A last attempt that waits until the worker has no other job. */
+export type WaitingAttempt = WorkerJob & { readonly waitedMs: Ms }
 
 export type QueuesPorts = MeterPorts & {
   readonly settings: TrackerPorts['settings']
   readonly faults: Faults
   ledShards(): readonly Shard[]
   overruns(): Iterable<HungHandler>
+  lastAttemptWaits(): Iterable<WaitingAttempt>
 }
 
 export class Queues {
@@ -78,6 +82,11 @@ export class Queues {
   /** See `JobService.overruns`. */
   overruns(): Iterable<HungHandler> {
     return this.#context.overruns()
+  }
+
+  /** See `JobService.lastAttemptWaits`. */
+  lastAttemptWaits(): Iterable<WaitingAttempt> {
+    return this.#context.lastAttemptWaits()
   }
 
   /** Runs `work` in slices, for no client. `done` is called also after a bug in it. */

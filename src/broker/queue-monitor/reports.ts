@@ -29,6 +29,7 @@ export const CAUSES = [
   'given-back',
   'no-consumer',
   'hung-handler',
+  'last-attempt',
   'missing-partitions',
   'long-job',
   'no-worker',

@@ -6,7 +6,7 @@ import { FOR_EVER } from '../../machine/stream/delivery/management.ts'
 import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { type GroupCause, type GroupProblem, isStuck } from './group-problems.ts'
-import type { HungHandler } from './queues.ts'
+import type { HungHandler, WaitingAttempt } from './queues.ts'
 import { CAUSES, type Finding } from './reports.ts'
 import { FLAG, NAME, orNull, recordOf, type ShapeValue, TEXT, WHOLE, word } from './shape.ts'
 import type { TrackedGroup } from './tracked-group.ts'
@@ -196,5 +196,19 @@ export function overrunWords({ worker, entry, reason, overMs }: HungHandler, cou
       count === 1 ? '' : `, and ${count - 1} more`
     }`,
     advice: `Restart ${who}, and make its handler stop when the job's signal fires. Until it stops, it counts towards the worker's concurrency.`,
+  }
+}
+
+export function lastAttemptWords(
+  { worker, entry, waitedMs }: WaitingAttempt,
+  count: number,
+): Words {
+  const who = spellName(Buffer.from(worker), NAME_MAX)
+  return {
+    text: `the last attempt of job ${entry} must run alone, and has waited ${spellAge(waitedMs)} for the other jobs of ${who}${
+      count === 1 ? '' : `, like ${count - 1} more`
+    }`,
+    advice:
+      'Start another worker, or remove the job. Until it has run, the jobs behind it in its queue or partition wait.',
   }
 }

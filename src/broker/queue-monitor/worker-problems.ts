@@ -1,20 +1,22 @@
-// The problems that no survey of a group shows: a queue that has no group, and a handler that ignores its cancellation.
+// The problems that no survey of a group shows: a queue that has no group, a handler that ignores its cancellation, and
+// a last attempt that waits for a worker's other jobs.
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { partitionOfKey } from '../../base/partitions.ts'
+import type { Ms } from '../../base/types.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { latin1Of } from '../jobs/settings.ts'
 import { isFolded } from './partition-keys.ts'
-import type { HungHandler } from './queues.ts'
+import type { WorkerJob } from './queues.ts'
 import type { PartContext } from './report.ts'
-import type { Finding } from './reports.ts'
+import type { Cause, Finding } from './reports.ts'
 import { listOf, NAME, recordOf, type ShapeValue, WHOLE } from './shape.ts'
 import type { ShareKind, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
-import { noWorkerWords, overrunWords } from './wording.ts'
+import { lastAttemptWords, noWorkerWords, overrunWords } from './wording.ts'
 
-/** Cancelled handlers that one report looks at. */
-const OVERRUNS_MAX = 10_000
+/** Jobs that one report looks at for each problem of workers. */
+const JOBS_MAX = 10_000
 const CASE_UNITS = 20
 
 /** @returns whether the slice is spent */
@@ -69,31 +71,57 @@ export function* findUnworked(
   return found
 }
 
-/** One finding for each queue of each worker that is connected to this node. */
-export function* findOverruns(partContext: PartContext, offer: Offer): Sliced {
-  const { database, visibility, slicer, context } = partContext
-  const byWorker = new Map<string, { first: HungHandler; count: number }>()
-  let left = OVERRUNS_MAX
-  for (const overrun of context.queues.overruns()) {
+/** The problems of the workers that are connected to this node. */
+export function* findAtWorkers(partContext: PartContext, offer: Offer): Sliced {
+  const { queues } = partContext.context
+  yield* findAmong(partContext, offer, queues.overruns(), {
+    cause: 'hung-handler',
+    msOf: ({ overMs }) => overMs,
+    wordsOf: overrunWords,
+  })
+  yield* findAmong(partContext, offer, queues.lastAttemptWaits(), {
+    cause: 'last-attempt',
+    msOf: ({ waitedMs }) => waitedMs,
+    wordsOf: lastAttemptWords,
+  })
+}
+
+type Problem<Job> = {
+  readonly cause: Cause
+  /** How long it has lasted. */
+  msOf(job: Job): Ms
+  wordsOf(first: Job, count: number): Pick<Finding, 'text' | 'advice'>
+}
+
+/** Offers one finding for each queue of each worker. */
+function* findAmong<Job extends WorkerJob>(
+  { database, visibility, slicer, context }: PartContext,
+  offer: Offer,
+  jobs: Iterable<Job>,
+  { cause, msOf, wordsOf }: Problem<Job>,
+): Sliced {
+  const byWorker = new Map<string, { first: Job; count: number }>()
+  let left = JOBS_MAX
+  for (const job of jobs) {
     if (left === 0) break
     left -= 1
-    const { queue, group, worker, overMs } = overrun
+    const { queue, group, worker } = job
     if (slicer.spend(CASE_UNITS + visibility.cost(queue))) yield
-    if (overrun.database !== database || overMs < context.settings.stuckAfter) continue
+    if (job.database !== database || msOf(job) < context.settings.stuckAfter) continue
     if (!visibility.sees(latin1Of(queue))) continue
     const name = JSON.stringify([queue, group, worker])
-    getOrMake(byWorker, name, () => ({ first: overrun, count: 0 })).count += 1
+    getOrMake(byWorker, name, () => ({ first: job, count: 0 })).count += 1
   }
   for (const { first, count } of byWorker.values()) {
     const finding: Finding = {
-      ...overrunWords(first, count),
+      ...wordsOf(first, count),
       key: latin1Of(first.queue),
       group: latin1Of(first.group),
       consumer: latin1Of(first.worker),
       entryId: first.entry,
       count,
       severity: 'warning',
-      cause: 'hung-handler',
+      cause,
     }
     if (offer(finding) || slicer.spend(CASE_UNITS)) yield
   }

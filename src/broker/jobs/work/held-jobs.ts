@@ -72,8 +72,12 @@ export class HeldJobs {
     }
   }
 
-  /** @param hasRoom false: the job goes back @returns whether the worker gets it */
-  deliver({ location, link, sender }: WorkedStream, read: ReadEntry, hasRoom: boolean): boolean {
+  /** @param hasCapacity false: the job goes back @returns whether the worker gets it */
+  deliver(
+    { location, link, sender }: WorkedStream,
+    read: ReadEntry,
+    hasCapacity: boolean,
+  ): boolean {
     const { clock } = this.#commands.ports
     const { known, others: fields } = fieldsIn(read.fields)
     const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
@@ -90,7 +94,7 @@ export class HeldJobs {
     )
     const data = known.get(JOB_FIELDS.data)
     this.#note(attempt)
-    if (data === undefined || !hasRoom) {
+    if (data === undefined || !hasCapacity) {
       sender.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
       return false
     }

@@ -148,6 +148,7 @@ export class JobReader implements BacklogReader {
     const { commands } = this.#link.host
     const { isUpgraded } = commands
     const backlog = this.#backlog
+    this.#link.hasRead = true
     const count = Math.min(capacity, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
     const take = this.#begin((reply, release) => {
@@ -278,9 +279,19 @@ export class JobReader implements BacklogReader {
       const entries = this.#entriesIn(reply, isUpgraded)
       this.#resumedTo = entries.at(-1)?.entry ?? '0'
       if (entries.length === 0) this.#getReady()
-      this.#deliver(entries.filter(isLost))
+      this.#deliver(this.#own(entries.filter(isLost)))
     })
     commands.run(this.#words(options, false, this.#resumedTo), take)
+  }
+
+  /**
+   * Leaves out what another worker of the same name may hold. If that one has crashed, its leases end, and the attempts
+   * count. Without leases nothing else would bring the jobs back.
+   */
+  #own(pending: readonly ReadEntry[]): readonly ReadEntry[] {
+    const { host, hasRead, leaseMs } = this.#link
+    if (pending.length > 0 && host.isFirstCall && !hasRead) host.noteSharedName()
+    return host.isNameShared && leaseMs > 0 ? [] : pending
   }
 
   #getReady(): void {

@@ -18,9 +18,14 @@ export interface LinkHost {
   readonly open: WorkOpen
   /** The worker takes no more jobs. */
   readonly isDraining: boolean
+  /** The worker has had no call before, so it has no pending entries of its own yet. */
+  readonly isFirstCall: boolean
+  /** Another worker uses the same consumer, so a pending entry may be a job that runs there. */
+  readonly isNameShared: boolean
   /** The minute of the last warning of each kind. */
   readonly warned: Map<string, number>
   warn(text: string): void
+  noteSharedName(): void
   /** A stream may have jobs. */
   offer(): void
   /** No retry can help. */
@@ -40,6 +45,8 @@ export class QueueLink {
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
   readonly attempts = new Map<string, Attempt>()
+  /** This call has asked the stream for new jobs. */
+  hasRead = false
   /** When the failures began, in monotonic time; null: the last command has succeeded. */
   #failingSince: Ms | null = null
   readonly #slot: Slot

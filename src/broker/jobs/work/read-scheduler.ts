@@ -1,51 +1,48 @@
 // Decides which streams a worker reads next: earlier queues first, and the partitions of a queue in turn.
 //
-// Each read reserves places of the worker, so it never leases more than its concurrency.
+// Each read reserves capacity of the worker, so it never leases more than its concurrency.
 
-import type { Ms } from '../../../base/types.ts'
-import type { JobCommands } from '../commands.ts'
+import { assert } from '../../../base/assert.ts'
 import type { HeldJobs } from './held-jobs.ts'
 import type { ReadEntry } from './job-reader.ts'
+import { LastAttempts } from './last-attempts.ts'
+import type { LinkHost } from './link.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
-/** An estimate may be out of date, so a read asks for at least this part of the free places. */
+/** An estimate may be out of date, so a read asks for at least this part of the free capacity. */
 const SHARE_MIN = 1 / 4
-/** How often a worker that makes room for a last attempt looks whether another has taken it. */
-const RECHECK_MS: Ms = 1_000
 
 export class ReadScheduler {
   isDraining = false
-  readonly #commands: JobCommands
+  readonly lastAttempts: LastAttempts
   readonly #concurrency: number
   readonly #queues: readonly WorkedQueue[]
   readonly #held: HeldJobs
-  /** The stream whose last attempt the worker had to give back, because it had other jobs. */
-  #awaited: { readonly stream: WorkedStream; isDue: boolean } | null = null
 
-  constructor(
-    commands: JobCommands,
-    concurrency: number,
-    queues: readonly WorkedQueue[],
-    held: HeldJobs,
-  ) {
-    this.#commands = commands
-    this.#concurrency = concurrency
+  constructor(host: LinkHost, queues: readonly WorkedQueue[], held: HeldJobs) {
+    this.lastAttempts = new LastAttempts(host.commands, held, () => host.proceed())
+    this.#concurrency = host.open.concurrency
     this.#queues = queues
     this.#held = held
   }
 
-  get #room(): number {
-    if (this.isDraining || this.#held.hasLastAttempt) return 0
-    let room = this.#concurrency - this.#held.byToken.size
-    for (const { reserved } of this.#queues) room -= reserved
-    return room
+  /** How many more jobs the worker may get now. Adopted jobs can make it negative. */
+  get #capacity(): number {
+    let capacity = this.#concurrency - this.#held.byToken.size
+    for (const { reserved } of this.#queues) capacity -= reserved
+    assert(
+      capacity + this.#held.adoptedCount >= 0,
+      'held and reserved jobs stay within the concurrency, except adopted ones',
+    )
+    return this.isDraining || this.#held.hasLastAttempt ? 0 : capacity
   }
 
   read(): void {
-    if (this.#room <= 0 || this.#makesRoom()) return
+    if (this.#capacity <= 0) return
+    if (this.lastAttempts.awaited.size > 0 && this.#readLastAttempts()) return
     for (const queue of this.#queues) {
       const isLast = queue === this.#queues.at(-1)
-      // Later queues get the places that a read has left, so it takes all, and no other read overlaps it.
+      // Later queues get the capacity that a read has left, so it takes all, and no other read overlaps it.
       if (isLast || queue.reserved === 0) this.#readInTurn(queue, isLast ? SHARE_MIN : 1)
       if (isLast || queue.reserved > 0 || queue.isPreparing) return
     }
@@ -53,43 +50,50 @@ export class ReadScheduler {
 
   deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
     const held = this.#held
-    let room = this.#room
+    let capacity = this.#capacity
+    let awaited: string | null = null
     for (const entry of entries) {
       const mustWait = entry.runsAlone && held.byToken.size > 0
-      if (mustWait) this.#await(stream)
-      if (held.deliver(stream, entry, room > 0 && !mustWait)) room -= 1
+      if (mustWait) awaited = entry.entry
+      if (held.deliver(stream, entry, capacity > 0 && !mustWait)) capacity -= 1
     }
+    this.lastAttempts.noteRead(stream, awaited)
   }
 
   #readInTurn(queue: WorkedQueue, share: number): void {
     const { streams } = queue
-    for (let left = streams.length, room = this.#room; left > 0 && room > 0; left -= 1) {
+    let capacity = this.#capacity
+    for (let left = streams.length; left > 0 && capacity > 0; left -= 1) {
       queue.turn = (queue.turn + 1) % streams.length
-      const { reader, link, sender } = streams[queue.turn] as WorkedStream
+      const stream = streams[queue.turn] as WorkedStream
+      const { reader, link, sender } = stream
       const { available } = reader
       if (available === 0 || sender.count > (link.isFailing ? 0 : this.#concurrency)) continue
-      reader.read(Math.min(room, Math.max(available, Math.ceil(room * share))))
-      room = this.#room
+      if (this.lastAttempts.awaited.has(stream)) continue
+      reader.read(Math.min(capacity, Math.max(available, Math.ceil(capacity * share))))
+      capacity = this.#capacity
     }
   }
 
-  #await(stream: WorkedStream): void {
-    const awaited = { stream, isDue: false }
-    this.#awaited = awaited
-    this.#commands.after(RECHECK_MS, () => {
-      awaited.isDue = true
-      stream.link.host.proceed()
-    })
-  }
-
-  /** Whether the worker takes nothing else for now. If the attempt is still there, the read finds it again. */
-  #makesRoom(): boolean {
-    if (this.#awaited === null) return false
-    const { stream, isDue } = this.#awaited
-    const isFree = this.#room === this.#concurrency && stream.sender.count === 0
-    if (!isFree && !isDue) return true
-    this.#awaited = null
-    if (stream.reader.mayRead) stream.reader.read(this.#room)
-    return false
+  /**
+   * Reads the streams whose last attempts have gone back: when the worker is free, and now and then in case another
+   * worker has taken the attempt.
+   *
+   * @returns whether the worker reads no other stream now
+   */
+  #readLastAttempts(): boolean {
+    const { lastAttempts } = this
+    const isIdle = this.#held.byToken.size === 0
+    for (const { stream, isDue } of lastAttempts.awaited.values()) {
+      const { reader, link, sender } = stream
+      const capacity = this.#capacity
+      if (reader.phase !== 'ready' || link.isFailing) lastAttempts.noteRead(stream, null)
+      // The attempt must be back in its stream before a read can find it.
+      else if (!reader.mayRead || sender.count > 0) continue
+      // An idle worker asks with all its capacity, so that no other read brings a job beside the attempt.
+      else if (isIdle ? capacity === this.#concurrency : isDue && capacity > 0)
+        reader.read(isIdle ? capacity : 1)
+    }
+    return lastAttempts.awaited.size > 0 && lastAttempts.advance()
   }
 }

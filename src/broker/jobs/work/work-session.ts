@@ -10,7 +10,7 @@ import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
 import { rangeFault } from '../settings.ts'
-import type { Attempt, CancelReason } from './attempt.ts'
+import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
@@ -34,12 +34,13 @@ const unknownToken = fail(
   'ERR an outcome needs the token of a job that this call has sent, or that `held` has named, and comes once',
 )
 
-/** A handler that still runs after it was cancelled. */
-export type Overrun = Readonly<Record<'queue' | 'group' | 'worker' | 'entry', string>> & {
+type JobOfWorker = Readonly<Record<'queue' | 'group' | 'worker' | 'entry', string>> & {
   readonly database: Database
-  readonly reason: CancelReason
-  readonly overMs: Ms
 }
+/** A handler that still runs after it was cancelled. */
+export type Overrun = JobOfWorker & { readonly reason: CancelReason; readonly overMs: Ms }
+/** A last attempt that waits until the worker has no other job. */
+export type LastAttemptWait = JobOfWorker & { readonly waitedMs: Ms }
 
 export class WorkSession implements QueueHost {
   readonly commands: JobCommands
@@ -47,6 +48,8 @@ export class WorkSession implements QueueHost {
   readonly backlogs: Backlogs
   readonly streams: WorkedStream[] = []
   readonly warned = new Map<string, number>()
+  readonly isFirstCall: boolean
+  isNameShared = false
   readonly #scheduler: ReadScheduler
   readonly #client: WorkClient
   readonly #all: Set<WorkSession>
@@ -77,9 +80,30 @@ export class WorkSession implements QueueHost {
     this.backlogs = shared.backlogs
     this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
     this.#held = new HeldJobs(this, this.#queues, () => this.#out())
-    this.#scheduler = new ReadScheduler(this.commands, open.concurrency, this.#queues, this.#held)
+    this.#scheduler = new ReadScheduler(this, this.#queues, this.#held)
     this.#held.adopt(open.held)
+    this.isFirstCall = !open.resumes && open.held.length === 0
+    if (this.isFirstCall && open.worker !== '') this.#findNamesakes()
     for (const queue of this.#queues) queue.start()
+  }
+
+  #findNamesakes(): void {
+    const { worker, group, queues } = this.open
+    for (const other of this.#all) {
+      if (other === this || other.open.worker !== worker || other.open.group !== group) continue
+      if (other.commands.caller.database !== this.commands.caller.database) continue
+      if (!other.open.queues.some(queue => queues.includes(queue))) continue
+      other.noteSharedName()
+      this.noteSharedName()
+    }
+  }
+
+  noteSharedName(): void {
+    if (!this.isNameShared)
+      this.warn(
+        `another worker has or had the name ${this.open.worker}. Its jobs run again when their leases end. Give a worker a new name at each start`,
+      )
+    this.isNameShared = true
   }
 
   get isDraining(): boolean {
@@ -134,18 +158,31 @@ export class WorkSession implements QueueHost {
   }
 
   *overruns(): Generator<Overrun> {
+    const now = this.commands.ports.clock.monotonic()
+    for (const { cancelled, location, entry } of this.#held.byToken.values())
+      if (cancelled !== null)
+        yield {
+          ...this.#namesOf(location, entry),
+          reason: cancelled.reason,
+          overMs: now - cancelled.at,
+        }
+  }
+
+  *lastAttemptWaits(): Generator<LastAttemptWait> {
+    const now = this.commands.ports.clock.monotonic()
+    if (this.isDraining) return
+    for (const { stream, entry, since } of this.#scheduler.lastAttempts.awaited.values())
+      yield { ...this.#namesOf(stream.location, entry), waitedMs: now - since }
+  }
+
+  #namesOf({ queue, index, count }: StreamLocation, entry: string): JobOfWorker {
     const { group, worker, queues } = this.open
-    const { caller, ports } = this.commands
-    for (const { cancelled, location, entry } of this.#held.byToken.values()) {
-      if (cancelled === null) continue
-      const names = {
-        database: caller.database,
-        queue: queues[location.queue] as string,
-        group,
-        worker,
-        entry: entryIn(location.count === 0 ? null : location.index, entry),
-      }
-      yield { ...names, reason: cancelled.reason, overMs: ports.clock.monotonic() - cancelled.at }
+    return {
+      database: this.commands.caller.database,
+      queue: queues[queue] as string,
+      group,
+      worker,
+      entry: entryIn(count === 0 ? null : index, entry),
     }
   }
 

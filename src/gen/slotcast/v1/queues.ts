@@ -74,7 +74,7 @@ export interface Finding {
   /** `stuck` or `warning`. */
   severity: string;
   /**
-   * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`,
+   * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`, `last-attempt`,
    * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters` and `paused`.
    */
   cause: string;

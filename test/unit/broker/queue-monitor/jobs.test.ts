@@ -1,22 +1,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { JOBS_LEVEL } from '../../../../src/base/level.ts'
+import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../../src/base/level.ts'
 import type { NodeFrame } from '../../../../src/broker/jobs/work/frames.ts'
 import { isError } from '../../../../src/machine/command.ts'
 import { QueueRig } from './rig.ts'
 
 /** The worker `w` of the queue `q`, whose handler runs until `finish`. */
-function working(): { rig: QueueRig; causesAfter(seconds: number): string[]; finish(): void } {
-  const rig = new QueueRig(JOBS_LEVEL)
+function working(
+  queues = ['q'],
+  concurrency = 1,
+): { rig: QueueRig; causesAfter(seconds: number): string[]; finish(): void } {
+  const rig = new QueueRig(queues.length > 1 ? PARTITIONS_LEVEL : JOBS_LEVEL)
   const running: string[] = []
   const send = ({ jobs }: NodeFrame): void => void running.push(...jobs.map(({ token }) => token))
   const worker = rig.broker.jobs.work(
     { account: rig.asker.session.account, address: 'test:1', database: 0 },
     {
-      queues: ['q'],
+      queues,
       group: 'workers',
       worker: 'w',
-      concurrency: 1,
+      concurrency,
       settings: {},
       held: [],
       resumes: false,
@@ -66,6 +69,25 @@ test('a job within its time limit is not long, and a handler that outlasts the l
   rig.become('other', '+@all ~other')
   assert.deepEqual([rig.causes(), rig.findings().warnings], [[], 0])
   rig.become('owner', '+@all ~q')
+  finish()
+  assert.deepEqual(causesAfter(1), [])
+})
+
+test('a last attempt that waits for the other jobs of a worker is reported', () => {
+  const { rig, causesAfter, finish } = working(['bulk', 'q'], 2)
+  rig.run('XADD q * data 1')
+  causesAfter(1)
+  rig.run(
+    'XGROUP CFGSET bulk workers LEASE 2000 MAXDELIVERIES 2 BACKOFF 0 0',
+    'MULTI',
+    'XADD bulk 1-0 data 2',
+    'XREADGROUP GROUP workers crashed STREAMS bulk >',
+    'XNACK bulk workers FAIL IDS 1 1-0 REASON lease',
+    'EXEC',
+  )
+  assert.deepEqual([causesAfter(20), causesAfter(20)], [[], ['last-attempt 1 w']])
+  assert.match(`${rig.findings().findings[0]?.text}`, /must run alone, and has waited \d+ s/)
+  assert.equal(rig.findings().warnings, 1)
   finish()
   assert.deepEqual(causesAfter(1), [])
 })
