@@ -11,6 +11,7 @@ import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Refusals } from '../routes/refusals.ts'
 import { refusalOf } from '../session/refused.ts'
 import { ConsumeCall, type ConsumeCallHost } from './consume-call.ts'
+import { bytesOf, grantCredit } from './credit.ts'
 import { msOf } from './duration.ts'
 import type { Consumed, ConsumeFrame } from './frame-reader.ts'
 import type { Ledger } from './ledger.ts'
@@ -21,8 +22,7 @@ const AGAIN_BASE_MS = 50
 const AGAIN_CAP_MS = 1_000
 
 export interface CallsHost {
-  /** @param stream null: the call does not serve it any more, and its next call delivers the entries again */
-  deliver(call: ConsumeCall, stream: Stream | null, entries: readonly Consumed[]): void
+  deliver(stream: Stream, entries: readonly Consumed[]): void
   fail(error: Error): void
   onEvent(event: ConsumeEvent): void
 }
@@ -86,7 +86,7 @@ export class Calls implements ConsumeCallHost {
 
   close(): void {
     this.#isOver = true
-    for (const call of [...this.#calls.values(), ...this.#leaving]) call.close()
+    for (const call of this.#allCalls) call.close()
   }
 
   #serve(stream: Stream): void {
@@ -96,6 +96,8 @@ export class Calls implements ConsumeCallHost {
       this.#clusterMap.refresh()
       return
     }
+    // A call that is ending takes no streams. Its successor is opened once the node has let it go.
+    if (this.#calls.get(address)?.isEnding) return
     stream.call = this.#callTo(address)
     stream.call.streams.add(stream)
     // Its leases went on while it had no node.
@@ -122,14 +124,16 @@ export class Calls implements ConsumeCallHost {
       for (const { tag, batch } of this.#ledger.take(stream, now))
         call.sendBatch(tag, stream.key, batch)
     if (call.isLeaving || !this.#isReading) return
-    const { credit, creditBytes } = this.#plan
-    const part = call.streams.size / this.#streams.size
-    // Each idle stream holds one entry of credit, and the others must still get theirs.
-    const share = Math.max(Math.ceil(credit * part), 2 * call.streams.size - 1)
-    const missing = Math.max(0, share - call.granted)
-    const missingBytes =
-      creditBytes === 0 ? 0 : Math.max(0, Math.ceil(creditBytes * part) - call.grantedBytes)
-    if (missing + missingBytes > 0) call.grant(missing, missingBytes)
+    grantCredit(this.#plan, this.#streams, this.#allCalls, call)
+  }
+
+  /** An entry is finished, so any call may have room again. */
+  refill(): void {
+    for (const call of this.#calls.values()) call.schedule()
+  }
+
+  get #allCalls(): ConsumeCall[] {
+    return [...this.#calls.values(), ...this.#leaving]
   }
 
   received(call: ConsumeCall, frame: ConsumeFrame): void {
@@ -145,11 +149,15 @@ export class Calls implements ConsumeCallHost {
     }
     for (const { key, entries, resumeToken } of frame.entries) {
       const stream = this.#served(call, key)
-      if (stream !== null) {
+      call.unspent.entries -= entries.length
+      for (const { entry } of entries) call.unspent.bytes -= bytesOf(this.#plan, entry.fields)
+      // If the call does not serve the stream any more, its next call delivers the entries again.
+      if (stream === null) this.refill()
+      else {
         stream.token = resumeToken
         stream.failures = 0
+        this.#host.deliver(stream, entries)
       }
-      this.#host.deliver(call, stream, entries)
     }
     for (const settled of others) this.#settle(call, settled)
     for (const ended of frame.ended) this.#end(call, ended)
@@ -157,11 +165,14 @@ export class Calls implements ConsumeCallHost {
   }
 
   broke(call: ConsumeCall, reason: Error): void {
-    this.#host.onEvent({ type: 'broken', node: call.address, reason: reason.message })
+    const isExpected = call.isEnding && call.isLeaving
+    if (!isExpected)
+      this.#host.onEvent({ type: 'broken', node: call.address, reason: reason.message })
     this.#leave(call)
     this.#leaving.delete(call)
     for (const tag of call.replies) this.#ledger.repeat(tag, 0)
     call.replies.clear()
+    if (isExpected) return
     const refusal = refusalOf(reason)
     this.#noteRefusal(call.address, refusal)
     if (refusal === null) this.#clusterMap.suspect(call.address, reason)
@@ -208,6 +219,7 @@ export class Calls implements ConsumeCallHost {
       if (this.#calls.get(call.address) === call) this.#calls.delete(call.address)
     }
     for (const stream of call.streams) this.#lost(stream, 0)
+    this.refill()
   }
 
   #end(call: ConsumeCall, { key, reason }: ConsumeEnded): void {
@@ -221,9 +233,9 @@ export class Calls implements ConsumeCallHost {
       if (!isNews) this.#clusterMap.refresh()
       return
     }
-    const { code, retryDelay, text = 'ERR the stream ended' } = reason?.value ?? {}
+    const { code, retryDelay, reason: why, text = 'ERR the stream ended' } = reason?.value ?? {}
     if (code === 'CLUSTERDOWN') this.#clusterMap.refresh()
-    if (retryDelay === undefined) this.#host.fail(new ReplyError(text))
+    if (retryDelay === undefined) this.#host.fail(new ReplyError(text, false, why))
     else this.#lost(stream, msOf(retryDelay))
   }
 

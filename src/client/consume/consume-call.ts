@@ -26,10 +26,12 @@ export class ConsumeCall implements StreamCall {
   readonly streams = new Set<Stream>()
   /** Tags of acks, nacks and claims without a result. */
   readonly replies = new Set<bigint>()
-  /** Entries that the node may send, and those that the application has not finished. */
-  granted = 0
-  /** The credit of `granted` in bytes, if bytes are counted. */
-  grantedBytes = 0
+  /** The credit that the node still has. Its last entry may take the bytes below zero. */
+  readonly unspent = { entries: 0, bytes: 0 }
+  /** The node limits bytes only once it has been granted some. */
+  limitsBytes = false
+  /** This client has asked the node to end the call, and writes nothing more. */
+  isEnding = false
   /** The node delivers no more entries. */
   isLeaving = false
   readonly #host: ConsumeCallHost
@@ -69,8 +71,9 @@ export class ConsumeCall implements StreamCall {
   }
 
   grant(entries: number, bytes: number): void {
-    this.granted += entries
-    this.grantedBytes += bytes
+    this.unspent.entries += entries
+    this.unspent.bytes += bytes
+    this.limitsBytes ||= bytes > 0
     const before = this.#frame.credit
     this.#frame.credit = {
       entries: (before?.entries ?? 0n) + BigInt(entries),
@@ -92,11 +95,12 @@ export class ConsumeCall implements StreamCall {
     }
   }
 
-  /** The application has finished an entry, or never got it. */
-  giveBack(bytes: number): void {
-    this.granted -= 1
-    this.grantedBytes -= bytes
-    this.schedule()
+  /** Takes back the node's credit, which only the end of a call does. The node answers with `goAway`. */
+  end(): void {
+    if (this.isEnding) return
+    if (this.#isDirty) this.#write()
+    this.isEnding = true
+    this.#call.halfClose()
   }
 
   /** There is something to send at the end of the turn. */
@@ -110,14 +114,14 @@ export class ConsumeCall implements StreamCall {
     this.#isScheduled = true
     setImmediate(() => {
       this.#isScheduled = false
-      if (this.#call.isOver) return
+      if (this.#call.isOver || this.isEnding) return
       this.#host.gather(this)
       if (this.#isDirty) this.#write()
     })
   }
 
   #write(): void {
-    this.#call.write(this.#frame)
+    if (!this.isEnding) this.#call.write(this.#frame)
     this.#frame = ConsumeRequest.fromPartial({}) as ConsumeRequest
     this.#isDirty = false
   }

@@ -15,6 +15,7 @@ import { Fifo } from '../session/fifo.ts'
 import type { AppendOptions } from '../typed/append-options.ts'
 import type { Streams } from '../typed/streams.ts'
 import { Calls } from './calls.ts'
+import { bytesOf } from './credit.ts'
 import { type AckAction, Delivery, type DeliveryHost, type Failure } from './delivery.ts'
 import { DeliveryQueue } from './delivery-queue.ts'
 import type { Consumed } from './frame-reader.ts'
@@ -22,13 +23,11 @@ import { Leases } from './leases.ts'
 import { Ledger } from './ledger.ts'
 import { type ConsumeOptions, type ConsumePlan, type LossReason, planOf } from './options.ts'
 import { giveBackStrays } from './strays.ts'
-import { type Held, Stream, type StreamCall } from './stream.ts'
+import { type Held, Stream } from './stream.ts'
 
 export type { ConsumeEvent, ConsumeOptions } from './options.ts'
 
 const TICK_MS = 25
-/** Bytes that an entry costs in addition to its names and values, as ConsumeCredit says. */
-const ENTRY_BYTES = 32
 /** The nack for an entry that the application has not finished when the consumer ends. */
 const STOPPED: Failure = { delayMs: 0, reason: 'stopped' }
 const LOSSES: Readonly<Record<LossReason, string>> = {
@@ -80,7 +79,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     setMaxListeners(streams.length, this.#closed.signal)
     this.#queue = new DeliveryQueue(streams.map(({ priority }) => priority))
     this.#calls = new Calls(clusterMap, settings, this.#plan, streams, this.#ledger, {
-      deliver: (call, stream, entries) => this.#deliver(call, stream, entries),
+      deliver: (stream, entries) => this.#deliver(stream, entries),
       fail: error => this.#fail(error),
       onEvent: event => options.onEvent?.(event),
     })
@@ -177,11 +176,11 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   // Entries that arrive.
 
-  #deliver(call: StreamCall, stream: Stream | null, entries: readonly Consumed[]): void {
+  #deliver(stream: Stream, entries: readonly Consumed[]): void {
     const now = performance.now()
     for (const found of entries) {
-      if (stream !== null && this.#admit(stream, found, now)) this.#take(call, stream, found, now)
-      else call.giveBack(this.#bytesOf(found.entry.fields))
+      if (this.#admit(stream, found, now)) this.#take(stream, found, now)
+      else this.#calls.refill()
     }
   }
 
@@ -207,13 +206,14 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     return false
   }
 
-  #take(call: StreamCall, stream: Stream, found: Consumed, now: number): void {
+  #take(stream: Stream, found: Consumed, now: number): void {
     const { entry, redelivered } = found
     const context = contextOf(this.#settings.propagator, entry)
     const delivery = new Delivery(this, stream.name, entry, found, context)
     const renewal = stream.renewals
-    const held = { delivery, call, since: now, isHanded: false, forwards: 0, renewal }
+    const held = { delivery, since: now, isHanded: false, forwards: 0, renewal }
     stream.held.set(entry.id, held)
+    stream.heldBytes += bytesOf(this.#plan, entry.fields)
     const waiting = this.#waiting.shift()
     if (waiting === undefined) this.#queue.push(stream.priority, held)
     else waiting.resolve(this.#handed(held))
@@ -288,7 +288,8 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     const held = stream.heldOf(delivery)
     if (held === undefined) return
     stream.held.delete(delivery.id)
-    held.call.giveBack(this.#bytesOf(delivery.entry.fields))
+    stream.heldBytes -= bytesOf(this.#plan, delivery.entry.fields)
+    this.#calls.refill()
   }
 
   async forward(
@@ -315,12 +316,6 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   #streamOf(delivery: Delivery): Stream {
     return this.#streams.get(delivery.stream) as Stream
-  }
-
-  /** Bytes of credit that an entry costs, as nodes count them. */
-  #bytesOf(fields: readonly Buffer[]): number {
-    if (this.#plan.creditBytes === 0) return 0
-    return fields.reduce((sum, bytes) => sum + bytes.length, ENTRY_BYTES)
   }
 }
 

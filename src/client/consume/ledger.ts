@@ -136,7 +136,7 @@ export class Ledger {
     if (again) this.repeat(tag, performance.now() + AGAIN_MS)
     else {
       this.#close(tag, batch)
-      batch.reject(new ReplyError(outcome.value.text))
+      batch.reject(new ReplyError(outcome.value.text, false, outcome.value.reason))
     }
     return again ? batch.stream : null
   }

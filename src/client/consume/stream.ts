@@ -10,15 +10,12 @@ export interface StreamCall {
   readonly streams: Set<Stream>
   add(stream: Stream): void
   remove(stream: Stream): void
-  giveBack(bytes: number): void
   schedule(): void
 }
 
 /** An entry that is queued, or that the application has. */
 export type Held = {
   readonly delivery: Delivery
-  /** The call whose credit it uses. */
-  readonly call: StreamCall
   /** When it arrived, or when the application got or touched it. Milliseconds of `performance.now()`. */
   since: number
   isHanded: boolean
@@ -35,6 +32,8 @@ export class Stream {
   readonly priority: number
   /** The entries that the consumer holds, by ID. */
   readonly held = new Map<string, Held>()
+  /** What `held` costs of the credit in bytes, if bytes are counted. */
+  heldBytes = 0
   /**
    * Entries that the application had for too long: their earlier deliveries by ID. Their leases must end, so that the
    * failures count.

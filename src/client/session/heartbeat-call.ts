@@ -59,6 +59,11 @@ export class HeartbeatCall<Q, A> {
     this.#stream.write(frame)
   }
 
+  /** Tells the node that no more frames follow. */
+  halfClose(): void {
+    this.#stream.end()
+  }
+
   /** Stops reading, so that HTTP/2 holds the node back. */
   pause(): void {
     this.#isPaused = true
