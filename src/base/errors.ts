@@ -313,6 +313,20 @@ export const ERROR_TABLE = {
     retry: 'useless',
     advice: 'The leader cannot take forwarded commands. Upgrade it, or call it directly.',
   },
+  REPLY_TOO_LARGE: {
+    word: 'ERR',
+    text: 'ERR the reply is too large',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'Ask for less at a time.',
+  },
+  ID_NOT_HIGHER: {
+    word: 'ERR',
+    text: 'ERR The ID specified in XADD is equal or smaller than the target stream top item',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'The stream already has this ID or a higher one. Give a higher ID, or `*`.',
+  },
   NO_SUCH_CLIENT: {
     word: 'ERR',
     text: 'ERR No such client',

@@ -3,6 +3,8 @@
 // `retryable`: the same call may succeed later without a change. The client has already retried it as far as deadline
 // and budget allowed.
 
+import { clientErrorOf } from '../base/errors.ts'
+
 /** Base class of all errors of the client. */
 export class SlotcastError extends Error {
   override readonly name: string = 'SlotcastError'
@@ -21,9 +23,14 @@ export class SlotcastError extends Error {
  */
 export class ReplyError extends SlotcastError {
   override readonly name = 'ReplyError'
+  /** Tells apart errors that share a `code`, such as `QUOTA`. docs/reference/errors.md lists the reasons. */
+  readonly reason: string
 
-  constructor(text: string, retryable = false) {
+  /** @param reason as the node has sent it */
+  constructor(text: string, retryable = false, reason = '') {
     super(text.split(' ', 1)[0] ?? 'ERR', text, retryable)
+    // Nodes before 0.5 send no reason, or only the code for rows that they lack. Their texts are fixed.
+    this.reason = reason === '' || reason === this.code ? clientErrorOf(text).reason : reason
   }
 }
 

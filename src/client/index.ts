@@ -24,6 +24,7 @@ export {
 export type { CallOptions, ExecuteOptions } from './executor.ts'
 export { AddManyError } from './jobs/adder.ts'
 export { Job, type JobHandler, RetryLater } from './jobs/job.ts'
+export type { JobName } from './jobs/job-name.ts'
 export type { AddedJob, AddOptions, NewJob } from './jobs/new-job.ts'
 export type { Schema } from './jobs/payload.ts'
 export { type DeadJob, Queue, type QueueOptions, type RunOptions } from './jobs/queue.ts'

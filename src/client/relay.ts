@@ -24,7 +24,6 @@ const AGAIN_BASE_MS = 100
 const AGAIN_CAP_MS = 2_000
 /** How long `stop` lets a round go on. */
 const STOP_MS = 5_000
-const ID_NOT_HIGHER = 'equal or smaller than the target stream top item'
 
 export type RelayOptions = {
   readonly from: string
@@ -165,7 +164,7 @@ export class Relay {
     try {
       await this.#send(['XADD', to, id, ...fields])
     } catch (error) {
-      if (!(error instanceof ReplyError && error.message.includes(ID_NOT_HIGHER))) throw error
+      if (!(error instanceof ReplyError && error.reason === 'ID_NOT_HIGHER')) throw error
       if (entriesOf(await this.#send(['XRANGE', to, id, id])).length > 0) return
       const info = namedOf(await this.#send(['XINFO', 'STREAM', to]))
       // If the target has removed entries, this may have been one of them.

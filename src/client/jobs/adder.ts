@@ -1,4 +1,4 @@
-// Adds jobs by commands of the producer session, which are done once and in the order of their calls.
+// Adds jobs by commands of the producer session, which are done once. Each `order` keeps the order of the calls.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
@@ -10,7 +10,8 @@ import { Fifo } from '../session/fifo.ts'
 import { SHARD_WINDOW } from '../session/window.ts'
 import { companionKeyOf } from '../typed/companion-key.ts'
 import type { Locator } from './locator.ts'
-import type { AddedJob, PreparedJob } from './new-job.ts'
+import { type AddedJob, type PreparedJob, rememberWordOf } from './new-job.ts'
+import { OrderGate } from './order-gate.ts'
 import { type Partition, Partitioner } from './partitioner.ts'
 import { reasonOf } from './payload.ts'
 
@@ -37,7 +38,7 @@ type Added = [entryId: string, isDuplicate: number, isOld?: number]
 /** `addMany` has stopped at the error `cause`. */
 export class AddManyError extends SlotcastError {
   override readonly name = 'AddManyError'
-  /** One for each job that was sent, in their order. The jobs after those were not added. */
+  /** One for each job up to the last that was sent, in their order. The jobs after those were not added. */
   readonly outcomes: readonly (AddedJob | Error)[]
 
   constructor(outcomes: readonly (AddedJob | Error)[], cause: unknown) {
@@ -47,10 +48,20 @@ export class AddManyError extends SlotcastError {
   }
 }
 
+/** The outcome of a job that was waiting for an earlier one of its `order` when `addMany` stopped. */
+class NotSentError extends SlotcastError {
+  override readonly name = 'NotSentError'
+
+  constructor() {
+    super('NOTSENT', 'the job was not sent', true)
+  }
+}
+
 export class Adder {
   readonly #executor: Executor
   readonly #locator: Locator
   readonly #partitioner: Partitioner
+  readonly #gate: OrderGate
   readonly #hasRoom: () => boolean
   /** How the last job with an `id` was added. */
   #way: 'unknown' | 'script' | 'command' = 'unknown'
@@ -62,12 +73,14 @@ export class Adder {
     this.#partitioner = new Partitioner(locator, settings, (job, partition, call) =>
       partition === null ? this.#toStream(job, call) : this.#toPartition(job, partition, call),
     )
+    this.#gate = new OrderGate(settings)
     // The other half is left to the application's other calls.
-    this.#hasRoom = () => open() + this.#partitioner.held < settings.maxQueued / 2
+    this.#hasRoom = () => open() + this.#partitioner.held + this.#gate.held < settings.maxQueued / 2
   }
 
   add(job: PreparedJob, { deadlineMs, signal }: CallOptions): Promise<AddedJob> {
-    return this.#partitioner.add(job, { deadlineMs, signal } as CallOptions)
+    const given = { deadlineMs, signal } as CallOptions
+    return this.#gate.pass(job, given, call => this.#partitioner.add(job, call))
   }
 
   async #toPartition(
@@ -75,7 +88,7 @@ export class Adder {
     { key, index }: Partition,
     call: CallOptions,
   ): Promise<AddedJob | null> {
-    const once = id === undefined ? [] : ['JOB', to.rememberIdsMs]
+    const once = id === undefined ? [] : ['JOB', rememberWordOf(to)]
     const reply = await this.#executor.execute(['XADD', key, 'NOMKSTREAM', ...once, ...words], call)
     if (reply === null) return null
     this.#way = 'command'
@@ -85,7 +98,7 @@ export class Adder {
   }
 
   async #toStream(job: PreparedJob, call: CallOptions): Promise<AddedJob> {
-    const { to, id, prefix, words, novelty } = job
+    const { to, id, prefix, words, optionNeedingUpgrade } = job
     try {
       if (id === undefined) {
         const entryId = prefix + (await this.#executor.execute(['XADD', to.name, ...words], call))
@@ -95,13 +108,15 @@ export class Adder {
       this.#way = isOld ? 'script' : 'command'
       return { id, entryId, duplicate: isDuplicate === 1 }
     } catch (error) {
-      if (novelty === null || !isTooOld(error)) throw error
-      throw new ReplyError(`${NOT_UPGRADED.text()}: ${novelty} needs cluster version 11`)
+      if (optionNeedingUpgrade === null || !isTooOld(error)) throw error
+      throw new ReplyError(
+        `${NOT_UPGRADED.text()}: ${optionNeedingUpgrade} needs cluster version 11`,
+      )
     }
   }
 
   #addOnce(job: PreparedJob, call: CallOptions): Promise<Added> {
-    if (job.novelty !== null) return this.#byCommand(job, call)
+    if (job.optionNeedingUpgrade !== null) return this.#byCommand(job, call)
     if (this.#way === 'command')
       return this.#byCommand(job, call).catch(error =>
         isTooOld(error) ? this.#byScript(job, call) : Promise.reject(error),
@@ -115,13 +130,13 @@ export class Adder {
   }
 
   #byCommand({ to, words }: PreparedJob, call: CallOptions): Promise<Added> {
-    const args = ['XADD', to.name, 'JOB', to.rememberIdsMs, ...words]
+    const args = ['XADD', to.name, 'JOB', rememberWordOf(to), ...words]
     return this.#executor.execute(args, call) as Promise<Added>
   }
 
   #byScript({ to, id, prefix, words }: PreparedJob, call: CallOptions): Promise<Added> {
     const keys = [to.name, companionKeyOf(to.name, `id:${id}`)]
-    const args = ['EVAL', ADD_AT_ANY_LEVEL, 2, ...keys, to.rememberIdsMs, prefix, ...words]
+    const args = ['EVAL', ADD_AT_ANY_LEVEL, 2, ...keys, rememberWordOf(to), prefix, ...words]
     return this.#executor.execute(args, call) as Promise<Added>
   }
 
@@ -138,7 +153,8 @@ export class Adder {
         const { length } = this.#locator.keysOf(job.to.name)
         while (batch.goesOn() && (batch.isFull(length) || !this.#hasRoom())) await batch.collect()
         if (!batch.goesOn()) break
-        batch.push(job.dataLength, this.add(job, call))
+        const send = (): Promise<AddedJob> => batch.send(() => this.#partitioner.add(job, call))
+        batch.push(job.dataLength, this.#gate.pass(job, null, send))
         // It is sent again if the user may run no scripts, and later jobs must not overtake it.
         if (job.id !== undefined && this.#way === 'unknown') await batch.collectAll()
       }
@@ -146,8 +162,10 @@ export class Adder {
       batch.errors.push(error)
     }
     await batch.collectAll()
-    if (batch.errors.length > 0) throw new AddManyError(batch.outcomes, batch.errors[0])
-    return batch.outcomes as AddedJob[]
+    const { outcomes, errors } = batch
+    if (errors.length === 0) return outcomes as AddedJob[]
+    while (outcomes.at(-1) instanceof NotSentError) outcomes.pop()
+    throw new AddManyError(outcomes, errors[0])
   }
 }
 
@@ -158,6 +176,7 @@ class Batch {
   readonly #signal: AbortSignal | undefined
   readonly #open = new Fifo<{ length: number; outcome: Promise<AddedJob | Error> }>()
   #openLength = 0
+  #hasFailed = false
 
   constructor(signal: AbortSignal | undefined) {
     this.#signal = signal
@@ -173,11 +192,23 @@ class Batch {
     return this.errors.length === 0
   }
 
+  /** Notes a failure before the next job of the same `order` gets its turn, so that no job follows a gap. */
+  send(add: () => Promise<AddedJob>): Promise<AddedJob> {
+    if (this.#signal?.aborted) this.#fail(new AbortedError(this.#signal.reason))
+    if (this.#hasFailed) return Promise.reject(new NotSentError())
+    const added = add()
+    added.catch(this.#fail)
+    return added
+  }
+
+  readonly #fail = (error: Error): Error => {
+    if (!this.#hasFailed) this.errors.push(error)
+    this.#hasFailed = true
+    return error
+  }
+
   push(length: number, added: Promise<AddedJob>): void {
-    const outcome = added.catch((error: Error) => {
-      this.errors.push(error)
-      return error
-    })
+    const outcome = added.catch(this.#fail)
     this.#open.push({ length, outcome })
     this.#openLength += length
   }
@@ -198,5 +229,5 @@ class Batch {
 /** A node of release 0.3 takes an option that it does not know for the entry's ID. */
 function isTooOld(error: unknown): boolean {
   if (!(error instanceof ReplyError)) return false
-  return NOT_UPGRADED.matches(error.message) || error.message.includes('Invalid stream ID')
+  return error.reason === 'NOT_UPGRADED' || error.message.includes('Invalid stream ID')
 }

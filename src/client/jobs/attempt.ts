@@ -13,11 +13,15 @@ export class Attempt {
   outcome: Outcome | null = null
   progress: Buffer | null = null
   isCancelled = false
+  /** The present call has not been told that the handler has begun. */
+  owesStart = false
+  #startedAt: number | null = null
+  #endedAt: number | null = null
   readonly #changed: (attempt: Attempt) => void
   /** Made on demand, since it is costly. */
   #controller: AbortController | null = null
 
-  /** @param changed there is progress or an outcome to send */
+  /** @param changed there is a start, progress or an outcome to send */
   constructor(leased: LeasedJob, changed: (attempt: Attempt) => void) {
     this.leased = leased
     this.#changed = changed
@@ -32,6 +36,20 @@ export class Attempt {
   get signal(): AbortSignal {
     this.#controller ??= new AbortController()
     return this.#controller.signal
+  }
+
+  /** How long the handler has run. The wait of its outcome for a frame does not count. Null: no limit is running. */
+  get elapsedMs(): number | null {
+    if (this.#startedAt === null) return null
+    return Math.floor((this.#endedAt ?? performance.now()) - this.#startedAt)
+  }
+
+  /** The handler begins, and so does the job's time limit. */
+  start(): void {
+    if (this.leased.timeout === undefined || this.outcome !== null) return
+    this.#startedAt = performance.now()
+    this.owesStart = true
+    this.#changed(this)
   }
 
   cancel(reason: string): void {
@@ -49,6 +67,7 @@ export class Attempt {
   /** Only the first outcome counts. A handler may return early because of its signal, with the work undone. */
   end(outcome: Outcome): void {
     if (this.outcome !== null) return
+    if (this.#startedAt !== null) this.#endedAt = performance.now()
     this.outcome = this.isCancelled ? RELEASED : outcome
     this.#changed(this)
   }

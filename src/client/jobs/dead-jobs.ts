@@ -94,7 +94,7 @@ export async function redrive(host: Host, queue: string, options: RedriveOptions
 /** A queue has no group until its first worker starts. */
 function ifUnused<T>(nothing: T): (error: unknown) => T {
   return error => {
-    if (error instanceof ReplyError && /^(?:NOGROUP|ERR no such key)/.test(error.message))
+    if (error instanceof ReplyError && ['NOGROUP', 'NO_SUCH_KEY'].includes(error.reason))
       return nothing
     throw error
   }

@@ -10,6 +10,7 @@ import type { JobCalls } from './job-calls.ts'
 
 const QUEUES_MAX = 4_096
 const TIMER_MS_MAX = 2 ** 31 - 1
+const CANNOT_ASK = ['NOPERM', 'NOT_UPGRADED']
 const NONE: readonly string[] = []
 
 export type Question = {
@@ -69,7 +70,7 @@ export class Locator {
       return keys
     } catch (error) {
       // Programs without partitions need neither the right nor the version, and expect WRONGTYPE.
-      if (wrongType && error instanceof ReplyError && /^NOPERM|upgraded/.test(error.message))
+      if (wrongType && error instanceof ReplyError && CANNOT_ASK.includes(error.reason))
         throw new ReplyError(`${wrongType.message}; if it has partitions: ${error.message}`)
       throw error
     } finally {
@@ -122,9 +123,18 @@ export function watchLookUp(
   signal: AbortSignal | undefined,
   fail: (error: Error) => void,
 ): () => void {
+  return watchCall(`no node has told the partitions of ${queue}`, endsAt, signal, fail)
+}
+
+/** Fails a call that waits in the client, at its deadline or signal. @returns ends that */
+export function watchCall(
+  why: string,
+  endsAt: number,
+  signal: AbortSignal | undefined,
+  fail: (error: Error) => void,
+): () => void {
   const abort = (): void => fail(new AbortedError(signal?.reason))
-  const expire = (): void =>
-    fail(new DeadlineError(`the deadline passed: no node has told the partitions of ${queue}`))
+  const expire = (): void => fail(new DeadlineError(`the deadline passed: ${why}`))
   const timer = setTimeout(expire, Math.max(0, Math.min(endsAt - performance.now(), TIMER_MS_MAX)))
   signal?.addEventListener('abort', abort)
   return () => {

@@ -13,6 +13,9 @@ import { SETTING_HINTS } from './queue-settings.ts'
 /** Jobs wait in another stream, whose IDs may equal those of the queue. */
 export const LATER = 'later:'
 
+/** The value of `XADD JOB` that asks for one day from when the job is due. Older clusters take it as a time. */
+const REMEMBER_DEFAULT = 86_400_001
+
 type JobOptions = Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
   /** A job with an `id` that the queue remembers is not added again. Not with `every`. */
   readonly id?: string
@@ -43,7 +46,8 @@ export type Destination = {
   /** The count that the handle has declared. */
   readonly partitions: number | undefined
   readonly schema: Schema<unknown> | null
-  readonly rememberIdsMs: number
+  /** Undefined: the broker's default applies. */
+  readonly rememberIdsMs: number | undefined
   readonly propagator: Propagator | null
 }
 
@@ -59,7 +63,7 @@ export type PreparedJob = {
   readonly words: readonly Word[]
   readonly dataLength: number
   /** The option that needs cluster version 11, if any. */
-  readonly novelty: string | null
+  readonly optionNeedingUpgrade: string | null
 }
 
 const ofQueue = (setting: string): string => `give ${setting} to configure or work`
@@ -104,9 +108,24 @@ function withJson(to: Destination, json: string, options: JobOptions): PreparedJ
   if (keepResult) words.push('keep-result', 1)
   // Another context would be other fields, which replace the schedule.
   if (every === undefined) addContextWords(words, to.propagator)
-  const novelty = keepResult ? 'a result' : skipIfWaiting ? 'skipIfWaiting' : null
+  const optionNeedingUpgrade = keepResult ? 'a result' : skipIfWaiting ? 'skipIfWaiting' : null
   const partitionBy = order ?? id ?? every?.name
-  return { to, id, order, partitionBy, prefix, words, dataLength: json.length, novelty }
+  return {
+    to,
+    id,
+    order,
+    partitionBy,
+    prefix,
+    words,
+    dataLength: json.length,
+    optionNeedingUpgrade,
+  }
+}
+
+/** The argument of JOB. A user's time that happens to be the mark of the default is shortened by a millisecond. */
+export function rememberWordOf({ rememberIdsMs }: Destination): number {
+  if (rememberIdsMs === undefined) return REMEMBER_DEFAULT
+  return rememberIdsMs === REMEMBER_DEFAULT ? REMEMBER_DEFAULT - 1 : rememberIdsMs
 }
 
 function check({ id, order, every, timeoutMs, keepResult, skipIfWaiting }: JobOptions): void {

@@ -1,8 +1,10 @@
 // Finds a node for a call of JobService. Any node serves any queue, and its leader needs no forwarding.
 // A partitioned queue has many leaders, so its calls take the nodes in turn.
 
-import { type ServiceError, status } from '@grpc/grpc-js'
+import { type Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { clientErrorOf } from '../../base/errors.ts'
+import { ErrorInfo } from '../../gen/google/rpc/error_details.ts'
+import { Status } from '../../gen/google/rpc/status.ts'
 import { CODE_TRAILER } from '../../grpc/grpc-message.ts'
 import { ReplyError } from '../errors.ts'
 import { slotOfKey } from '../key-slot.ts'
@@ -15,6 +17,14 @@ const DOUBLINGS_MAX = 3
 /** How long a node that gave no answer loses its turns. */
 const SKIP_MS = 10_000
 const OLD = 'ERR the node has no JobService: nodes must be upgraded before client libraries'
+
+/** The reason of the ErrorInfo in a failed call's trailers. It is empty if a proxy has dropped them. */
+function reasonIn(trailers: Metadata): string {
+  const [packed] = trailers.get('grpc-status-details-bin')
+  const details = Buffer.isBuffer(packed) ? Status.decode(packed).details : []
+  const info = details.find(({ typeUrl }) => typeUrl.endsWith('/google.rpc.ErrorInfo'))
+  return info ? ErrorInfo.decode(info.value).reason : ''
+}
 
 export class NodeTurns {
   readonly #failedAt = new Map<string, number>()
@@ -88,9 +98,10 @@ export class NodeSearch {
       return new ReplyError(
         OLD,
         !this.#clusterMap.addresses().every(each => this.#failed.get(each)),
+        'NOT_UPGRADED',
       )
     if (metadata?.get(CODE_TRAILER).length)
-      return new ReplyError(details, clientErrorOf(details).retry !== 'useless')
+      return new ReplyError(details, clientErrorOf(details).retry !== 'useless', reasonIn(metadata))
     this.#turns.failed(address)
     this.#clusterMap.suspect(address, reason)
     this.#clusterMap.refresh()

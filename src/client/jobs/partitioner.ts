@@ -37,8 +37,6 @@ type Lane = {
   isLookingUp: boolean
   /** An add without a question only waits for earlier ones. */
   readonly held: Map<Add, { readonly question: Question | null; readonly unwatch: () => void }>
-  /** By `order`, the last add that has succeeded after a miss. */
-  readonly passed: Map<string | undefined, number>
 }
 
 export class Partitioner {
@@ -82,7 +80,7 @@ export class Partitioner {
     this.#advance(lane)
   }
 
-  /** A lane of former keys comes first, since it may have earlier jobs with the same `order`. */
+  /** A lane of former keys comes first, since it may have earlier jobs. */
   #laneOf(add: Add, keys: readonly string[]): Lane {
     const queue = add.job.to.name
     const lanes = this.#lanes.get(queue) ?? []
@@ -95,7 +93,6 @@ export class Partitioner {
       sent: 0,
       isLookingUp: false,
       held: new Map(),
-      passed: new Map(),
     }
     lanes.push(lane)
     this.#lanes.set(queue, lanes)
@@ -117,10 +114,7 @@ export class Partitioner {
     try {
       const added = await this.#send(job, key === undefined ? null : { key, index }, add.call)
       if (added === null) this.#hold(lane, add, { partitions: job.to.partitions, missing: key })
-      else {
-        if (lane.held.size > 0 && job.order !== undefined) lane.passed.set(job.order, add.number)
-        add.resolve(added)
-      }
+      else add.resolve(added)
     } catch (error) {
       if (key === undefined && isWrongType(error)) this.#hold(lane, add, { wrongType: error })
       else add.reject(error)
@@ -132,8 +126,7 @@ export class Partitioner {
   #hold(lane: Lane, add: Add, question: Question | null): void {
     const { signal } = add.call
     if (signal?.aborted) add.reject(new AbortedError(signal.reason))
-    else if (question !== null && ++add.lookUps > LOOK_UPS_MAX)
-      add.reject(notAdded(lane, 'is still missing'))
+    else if (question !== null && ++add.lookUps > LOOK_UPS_MAX) add.reject(stillMissing(lane))
     else {
       const unwatch = watchLookUp(lane.queue, add.endsAt, signal, error => {
         this.#release(lane, add)
@@ -187,14 +180,16 @@ export class Partitioner {
       if (add.endsAt <= now) continue
       this.#release(lane, add)
       add.call = { ...add.call, deadlineMs: Math.ceil(add.endsAt - now) }
-      if (add.number > (lane.passed.get(add.job.order) ?? 0)) this.#place(add)
-      else add.reject(notAdded(lane, 'was missing, and now has a later job with the same order'))
+      this.#place(add)
     }
   }
 }
 
-function notAdded({ queue }: Lane, why: string): ReplyError {
-  return new ReplyError(`TRYAGAIN the job was not added: its partition of ${queue} ${why}`, true)
+function stillMissing({ queue }: Lane): ReplyError {
+  return new ReplyError(
+    `TRYAGAIN the job was not added: its partition of ${queue} is still missing`,
+    true,
+  )
 }
 
 /** That of zlib, which Node.js offers only from 20.15 on. */

@@ -21,6 +21,7 @@ import type { Adder } from './adder.ts'
 import { type DeadLetterOptions, deadLettersOf, type RedriveOptions, redrive } from './dead-jobs.ts'
 import type { JobHandler } from './job.ts'
 import type { JobCalls } from './job-calls.ts'
+import { type JobName, type Selector, selectorOf } from './job-name.ts'
 import type { Locator } from './locator.ts'
 import {
   type AddedJob,
@@ -41,13 +42,11 @@ import {
 } from './queue-settings.ts'
 import {
   descriptionOf,
-  type JobName,
   type JobState,
   type JobStatus,
   type QueueDescription,
   type Schedule,
   scheduleOf,
-  selectorOf,
   stateNumberOf,
   statusOf,
 } from './status.ts'
@@ -55,7 +54,6 @@ import { resultOf, type WaitOptions } from './waiting.ts'
 import type { WorkOptions } from './work-options.ts'
 import type { Worker } from './worker.ts'
 
-const DAY_MS = 86_400_000
 const RUN_WAIT_MS = 30_000
 /** How much longer than its wait an `id` that `run` has made up is remembered. */
 const RUN_SPARE_MS = 60_000
@@ -64,7 +62,10 @@ const PAGE_JOBS = 500
 export type QueueOptions<Data, Input = Data> = {
   /** `add` refuses data that it rejects, and workers get its output. */
   readonly schema?: Schema<Data, Input>
-  /** How long an `id` is remembered after its first `add`, and a state after its last change. Default: one day. */
+  /**
+   * How long an `id` makes a duplicate after its first `add`, and how long a finished job's state is kept. Default: one
+   * day, which for a delayed job counts from when it is due.
+   */
   readonly rememberIdsMs?: number
   /** The first call creates the queue with so many partitions, or fails if the name is taken by anything else. */
   readonly partitions?: number
@@ -134,7 +135,7 @@ export class Queue<Data = unknown, Input = Data> {
     if (!hasCompanions(name))
       throw new UsageError('the name of a queue may have a } only with a hash tag')
     QUEUE_NAMES.check(options)
-    const { schema = null, rememberIdsMs = DAY_MS, partitions } = options
+    const { schema = null, rememberIdsMs, partitions } = options
     if (schema !== null && typeof schema['~standard']?.validate !== 'function')
       throw new UsageError('schema must be a Standard Schema, such as one of zod')
     checkWhole('rememberIdsMs', rememberIdsMs, 1)
@@ -156,8 +157,8 @@ export class Queue<Data = unknown, Input = Data> {
   /**
    * Adds a job, exactly once.
    *
-   * @returns the ID of its entry, or that of the first job with its `id`. For a job that waits, it begins with
-   *   `later:`, and is only for `cancel`.
+   * @returns the ID of its entry, or that of the first job with its `id`. For a delayed job it begins with
+   *   `later:`. `get`, `wait`, `retry` and `remove` take it.
    */
   async add(data: Input, options: AddOptions = {}, ...more: never[]): Promise<string> {
     if (more.length > 0) throw new UsageError('add takes data and options; a job has no name')
@@ -167,7 +168,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /**
-   * Adds any number of jobs in their order, each exactly once. It takes them only as fast as the cluster does.
+   * Adds any number of jobs, each exactly once, and those of one `order` in their order. It takes them only as fast as
+   * the cluster does.
    *
    * @param options `deadlineMs` applies to each job
    * @throws AddManyError, which tells the jobs that were added
@@ -201,21 +203,29 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Waits until a job is done. @returns its result, if that was kept @throws JobError */
-  async wait<Result = unknown>(id: string, options: WaitOptions = {}): Promise<Result> {
+  async wait<Result = unknown>(job: JobName, options: WaitOptions = {}): Promise<Result> {
     WAIT_NAMES.check(options)
-    checkText('id', id ?? '')
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
-    await this.#declare(options)
-    return (await resultOf(this.#host.calls, this.name, id, options)) as Result
+    const { by } = await this.#select(job, options)
+    return (await resultOf(this.#host.calls, this.name, by.value, options)) as Result
   }
 
   /** @returns undefined: the queue does not know what became of it */
   async get(job: JobName, options: CallOptions = {}): Promise<JobStatus | undefined> {
     CALL_NAMES.check(options)
-    const request = { queue: this.name, job: selectorOf(job) }
+    const found = await this.#get(await this.#select(job, options), options)
+    return found && statusOf(found)
+  }
+
+  async #get(job: Selector, options: CallOptions): Promise<wire.Job | undefined> {
     await this.#declare(options)
-    const found = await this.#host.calls.repeating(service.get, request, options)
-    return found.job && statusOf(found.job)
+    return (await this.#host.calls.repeating(service.get, { queue: this.name, job }, options)).job
+  }
+
+  async #select(job: JobName, options: CallOptions): Promise<Selector> {
+    const selector = await selectorOf(job, byId => this.#get(byId, options))
+    await this.#declare(options)
+    return selector
   }
 
   /** The jobs in a state, fetched page by page. Of those that are done, only jobs with an `id` are known. */
@@ -248,25 +258,25 @@ export class Queue<Data = unknown, Input = Data> {
   /** Lets a dead or delayed job run now. @returns false: it is neither */
   async retry(job: JobName, options: CallOptions = {}): Promise<boolean> {
     CALL_NAMES.check(options)
-    const request = { queue: this.name, job: selectorOf(job) }
-    await this.#declare(options)
+    const request = { queue: this.name, job: await this.#select(job, options) }
     return (await this.#host.calls.once(service.retry, request, options)).retried
   }
 
   /** Deletes a job, and frees its `id`. A running handler gets its signal. @returns false: it is unknown */
   async remove(job: JobName, options: CallOptions = {}): Promise<boolean> {
-    return await this.#remove(selectorOf(job), options)
+    CALL_NAMES.check(options)
+    return await this.#remove(await this.#select(job, options), options)
   }
 
   /** Ends a recurring job. @returns false: none has this name */
   async removeSchedule(name: string, options: CallOptions = {}): Promise<boolean> {
     checkText('the name of a schedule', name ?? '')
+    CALL_NAMES.check(options)
+    await this.#declare(options)
     return await this.#remove({ by: { $case: 'schedule', value: name } }, options)
   }
 
   async #remove(job: wire.JobSelector, options: CallOptions): Promise<boolean> {
-    CALL_NAMES.check(options)
-    await this.#declare(options)
     const request = { queue: this.name, job, beforeArrival: false }
     return (await this.#host.calls.once(service.remove, request, options)).removed
   }

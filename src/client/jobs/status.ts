@@ -1,8 +1,7 @@
-// What a queue tells of its jobs, and how callers name one. Times are Unix ms.
+// What a queue tells of its jobs. Times are Unix ms.
 
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../gen/slotcast/v1/job_service.ts'
-import { checkText } from '../arguments.ts'
 import { msOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import { storedValueOf } from './payload.ts'
@@ -35,9 +34,6 @@ export type JobStatus = {
   >
 }
 
-/** An `id`, or a job from `list` or `addMany`. */
-export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<JobStatus>)
-
 export type Schedule = {
   readonly name: string
   readonly rule: string | number
@@ -59,17 +55,6 @@ export type QueueDescription = {
 export function stateNumberOf(state: JobState): wire.JobState {
   if (!STATES.includes(state)) throw new UsageError(`state must be one of ${STATES.join(', ')}`)
   return (STATES.indexOf(state) + 1) as wire.JobState
-}
-
-export function selectorOf(job: JobName): wire.JobSelector {
-  if (typeof job !== 'object' || job === null) {
-    checkText('id', job ?? '')
-    return { by: { $case: 'id', value: job } }
-  }
-  // Its entry is probably deleted.
-  if (job.state === 'done' && job.id !== undefined) return selectorOf(job.id)
-  checkText('the entryId of a listed job', job.entryId ?? '')
-  return { by: { $case: 'entry', value: job.entryId } }
 }
 
 export function statusOf(job: wire.Job): JobStatus {

@@ -6,7 +6,7 @@ import type {
   JobServiceWorkResponse,
   WorkOpen,
 } from '../../gen/slotcast/v1/work.ts'
-import { msOf } from '../consume/duration.ts'
+import { durationOf, msOf } from '../consume/duration.ts'
 import type { ClientSettings } from '../options.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Refusals } from '../routes/refusals.ts'
@@ -108,7 +108,10 @@ export class WorkLink {
       received: frame => this.#received(address, frame),
       broke: reason => this.#broke(address, reason),
     })
-    for (const attempt of this.#held.values()) this.#unsent.add(attempt)
+    for (const attempt of this.#held.values()) {
+      attempt.owesStart = attempt.elapsedMs !== null
+      this.#unsent.add(attempt)
+    }
     this.#flush({ ...this.#open, keys: [], held: [...this.#held.keys()], resumes: this.#wasReady })
   }
 
@@ -179,7 +182,7 @@ export class WorkLink {
 
   readonly #changed = (attempt: Attempt): void => {
     this.#unsent.add(attempt)
-    if (attempt.outcome !== null) this.#schedule()
+    if (attempt.outcome !== null || attempt.owesStart) this.#schedule()
     else this.#progressTimer ??= setTimeout(() => this.#flush(), PROGRESS_MS)
   }
 
@@ -200,13 +203,17 @@ export class WorkLink {
     const running = this.#isPinged ? [...this.#held.keys()] : []
     let frame = { ...emptyFrame(), open, running, drain: this.#isDraining }
     let bytes = 0
-    for (const { leased, progress, outcome } of this.#unsent) {
+    for (const attempt of this.#unsent) {
+      const { leased, progress, outcome } = attempt
       if (bytes >= FRAME_BYTES_SOFT_MAX) {
         this.#call.write(frame)
         frame = emptyFrame()
         bytes = 0
       }
       const { token } = leased
+      if (attempt.owesStart)
+        frame.started.push({ token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
+      attempt.owesStart = false
       if (progress !== null) frame.progress.push({ token, value: progress })
       if (outcome !== null) frame.outcomes.push({ token, outcome })
       bytes += token.length + (progress?.length ?? 0)

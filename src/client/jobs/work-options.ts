@@ -17,7 +17,10 @@ import {
 const CONCURRENCY_MAX = 65_536
 const HOST_LENGTH_MAX = 64
 
-/** A worker sets its queue's settings as it starts. Absent ones get their defaults, unless `configure` has set them. */
+/**
+ * A worker sends only the settings that it is given, and logs those that it inherits from running workers.
+ * `rate: null` and `timeoutMs: 0` ask for no limit.
+ */
 export type WorkOptions<Data = unknown> = Omit<
   QueueSettings,
   'paused' | 'retentionMs' | 'groups'
@@ -59,7 +62,7 @@ export function openOf(
     queues: queues.map(each => each.name),
     partitions: queues.map(each => each.partitions ?? 0),
     relocates: true,
-    reportsStarts: false,
+    reportsStarts: true,
     group: group ?? '',
     worker,
     concurrency,

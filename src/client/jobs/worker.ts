@@ -51,7 +51,8 @@ export class Worker {
   readonly #handler: JobHandler<unknown>
   readonly #onFailure: WorkOptions['onFailure']
   readonly #link: WorkLink
-  readonly #unstarted = new Fifo<Attempt>()
+  /** Each of these begins a handler, or the validation of its data. */
+  readonly #steps = new Fifo<() => void>()
   readonly #running = new Set<Attempt>()
   /** Resolves when `done` settles. */
   readonly #ended: Promise<void>
@@ -72,7 +73,7 @@ export class Worker {
     this.#schemas = new Map(queues.map(({ name, schema }) => [name, schema]))
     if (this.#schemas.size < queues.length) throw new UsageError('a queue is given twice')
     this.#link = new WorkLink(source, openOf(queues, options), {
-      arrived: attempts => void this.#start(attempts),
+      arrived: attempts => void this.#takeTurns(attempts.map(each => () => this.#begin(each))),
       ended: fault => this.#unlinked(fault),
     })
     this.#settings = source.settings
@@ -123,14 +124,18 @@ export class Worker {
     this.#wake()
   }
 
-  async #start(attempts: readonly Attempt[]): Promise<void> {
-    for (const attempt of attempts) this.#unstarted.push(attempt)
+  #begin(attempt: Attempt): void {
+    if (this.#isClosing || attempt.isCancelled) attempt.end(RELEASED)
+    else void this.#process(attempt)
+  }
+
+  async #takeTurns(steps: readonly (() => void)[]): Promise<void> {
+    for (const step of steps) this.#steps.push(step)
     if (this.#isStarting) return
     this.#isStarting = true
     let since = performance.now()
-    for (let next = this.#unstarted.shift(); next; next = this.#unstarted.shift()) {
-      if (this.#isClosing || next.isCancelled) next.end(RELEASED)
-      else void this.#process(next)
+    for (let step = this.#steps.shift(); step; step = this.#steps.shift()) {
+      step()
       // The handler may compute only after its first `await`.
       await Promise.resolve()
       if (performance.now() - since < BURST_MS) continue
@@ -145,12 +150,14 @@ export class Worker {
     this.#running.add(attempt)
     let job: Job<unknown> | null = null
     try {
-      const value = decode(data, this.#schemas.get(queue) ?? null)
-      job = new Job(
-        attempt,
-        value instanceof Promise ? await value : value,
-        this.#contextOf(attempt),
-      )
+      let value = decode(data, this.#schemas.get(queue) ?? null)
+      if (value instanceof Promise) {
+        value = await value
+        // Handlers whose validations end together would run back to back, and each would seem to take the time of all.
+        await new Promise<void>(resolve => void this.#takeTurns([resolve]))
+      }
+      job = new Job(attempt, value, this.#contextOf(attempt))
+      attempt.start()
       const result = await this.#handler(job)
       attempt.end(keepResult && result !== undefined ? doneWith(attempt, result) : DONE)
     } catch (error) {

@@ -39,10 +39,8 @@ const LOOK_MS = 50
 /** How long a client must be unused before `disconnectWhenIdle` acts, at least. */
 const IDLE_MS = 100
 const BULKY = '/b'
-const FORGOTTEN = 'no longer remembered'
-const STALE_EPOCH = 'ERR producer epoch is older'
 /** Refused before the shard looks for the answer to an earlier attempt. */
-const UNASKED = /^(?:NOPERM|NOAUTH|ERR producer epoch is older)/
+const UNASKED = ['NOPERM', 'NOAUTH', 'PRODUCER_FENCED']
 /** The longest that another attempt after a refused login takes: the pause before it, and the late answer. */
 const LOGIN_MS = 3_000
 
@@ -300,22 +298,22 @@ export class Dispatcher implements NodeHost {
     else this.#again(call, 0)
   }
 
-  failed(call: Call, { code, text, retryDelay }: ErrorMessage): void {
+  failed(call: Call, { code, text, retryDelay, reason }: ErrorMessage): void {
     this.#leave(call)
+    const reply = new ReplyError(text, retryDelay !== undefined, reason)
+    call.lastError = reply
     if (code === 'INDOUBT') {
       call.isDoubtful = true
-      call.lastError = new ReplyError(text)
-      if (call.isRepeatable && !text.includes(FORGOTTEN)) this.#again(call, 0)
+      if (call.isRepeatable && reply.reason !== 'REPLY_FORGOTTEN') this.#again(call, 0)
       else this.#fail(call, new InDoubtError(text))
     } else if (retryDelay !== undefined) {
-      call.lastError = new ReplyError(text, true)
       // The node may be cut off, and then cannot name its successor.
       if (code === 'CLUSTERDOWN') this.topology.refresh()
       this.#again(call, Number(retryDelay.seconds) * 1_000 + retryDelay.nanos / 1e6)
     } else {
-      const error = text.startsWith(STALE_EPOCH) ? new FencedError(text) : new ReplyError(text)
+      const error = reply.reason === 'PRODUCER_FENCED' ? new FencedError(text) : reply
       call.lastError = error
-      this.#fail(call, (UNASKED.test(text) ? this.#unproven(call) : null) ?? error)
+      this.#fail(call, (UNASKED.includes(reply.reason) ? this.#unproven(call) : null) ?? error)
     }
   }
 

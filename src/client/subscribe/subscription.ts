@@ -380,9 +380,13 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
       this.#elsewhere(topic, this.#clusterMap.redirect(reason.value.moved), 'moved')
       return
     }
-    const { retryDelay, text = 'ERR the subscription was refused' } = reason?.value ?? {}
+    const {
+      retryDelay,
+      reason: why,
+      text = 'ERR the subscription was refused',
+    } = reason?.value ?? {}
     if (retryDelay === undefined) {
-      const error = new ReplyError(text)
+      const error = new ReplyError(text, false, why)
       // An error ends the subscription if the topic worked before or was one of the initial ones.
       if (topic.group === null || topic.group === this.#first) this.#fail(error)
       topic.group?.refused(error)

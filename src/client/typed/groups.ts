@@ -17,7 +17,6 @@ import {
 const REDRIVE_COUNT = 100
 /** Dead letters that one command searches, if they have 16 KiB each. It searches 10,000 small ones. */
 const REDRIVE_SEARCHED = 1_000
-const TOO_LARGE = 'ERR the reply is too large'
 
 export type Pending = {
   readonly id: string
@@ -101,7 +100,7 @@ export class Groups {
     try {
       return entriesOf(await this.#executor.execute(args, options))
     } catch (error) {
-      if (!(count > 1 && error instanceof ReplyError && error.message.startsWith(TOO_LARGE)))
+      if (!(count > 1 && error instanceof ReplyError && error.reason === 'REPLY_TOO_LARGE'))
         throw error
     }
     const half = Math.floor(count / 2)

@@ -66,17 +66,16 @@ test('a new count lets no job pass one that is on its way to a former partition'
   assert.deepEqual(open(), ['d1 new', 'a1 new', 'a2 new'])
 })
 
-test('a job is refused rather than added after a later one, or sent for ever', async () => {
+test('a job whose partition stays missing is not sent for ever', async () => {
   const { add, reply, tell, outcomes } = await rig(['p'])
-  for (const id of ['a1', 'd1', 'a2']) void add(id)
-  await reply('a1 p', null)
+  for (const id of ['d1', 'a1']) void add(id)
   await reply('d1 p', null)
-  await reply('a2 p')
+  await reply('a1 p')
   for (let i = 0; i < 3; i += 1) {
     await tell('p', ['p'])
     await reply('d1 p', null)
   }
-  assert.deepEqual(outcomes, { a1: 'TRYAGAIN', a2: 'added', d1: 'TRYAGAIN' })
+  assert.deepEqual(outcomes, { a1: 'added', d1: 'TRYAGAIN' })
 })
 
 test('held jobs are bounded, keep their deadlines and signals, and hold up no other partition', async () => {

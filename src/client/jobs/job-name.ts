@@ -1,0 +1,46 @@
+// How callers name a job, and which selector then finds it.
+
+import { splitEntry } from '../../base/partitions.ts'
+import type * as wire from '../../gen/slotcast/v1/job.ts'
+import { checkText } from '../arguments.ts'
+import { ReplyError } from '../errors.ts'
+import { type JobStatus, statusOf } from './status.ts'
+
+/** An `id`, what `add` has returned, or a job from `addMany`, `list`, `get` or a handler. */
+export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<Omit<JobStatus, 'data'>>)
+
+export type Selector = { readonly by: { readonly $case: 'id' | 'entry'; readonly value: string } }
+
+/**
+ * The broker takes a text as an `id`, or else as an entry. An object's entry changes when its job moves, and its `id`
+ * may since have been given to another job. So the `id` counts only if the job that has it now can be the same one.
+ *
+ * @param get asks for the job
+ * @throws UsageError
+ */
+export async function selectorOf(
+  job: JobName,
+  get: (selector: Selector) => Promise<wire.Job | undefined>,
+): Promise<Selector> {
+  if (typeof job !== 'object' || job === null) {
+    checkText('id', job ?? '')
+    return { by: { $case: 'id', value: job } }
+  }
+  checkText('the entryId of a listed job', job.entryId ?? '')
+  checkText('id', job.id)
+  const byEntry = { by: { $case: 'entry', value: job.entryId } } as const
+  if (job.id === undefined || job.id === job.entryId) return byEntry
+  const byId = { by: { $case: 'id', value: job.id } } as const
+  const holder = await get(byId).catch(error => {
+    // A user may have the right to change jobs, and none to read them.
+    if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
+  })
+  return holder && canBeSame(job, statusOf(holder)) ? byId : byEntry
+}
+
+/** A job never changes its partition, and none of its entries is older than its add. */
+function canBeSame(job: Exclude<JobName, string>, holder: JobStatus): boolean {
+  if (splitEntry(job.entryId).index !== splitEntry(holder.entryId).index) return false
+  const addedBy = job.times?.addedAt ?? Number(/\d+/.exec(job.entryId)?.[0])
+  return (holder.times.addedAt ?? 0) <= addedBy
+}
