@@ -22,8 +22,9 @@ type attempt struct {
 	done   atomic.Pointer[pb.JobOutcome] // the outcome with its result, if there is one
 
 	// These need the worker's lock.
-	progress []byte
-	outcome  *pb.JobOutcome
+	progress           []byte
+	outcome            *pb.JobOutcome
+	startedAt, endedAt time.Time // only a job with a time limit has them
 }
 
 func (a *attempt) id() string {
@@ -68,9 +69,35 @@ func (a *attempt) run() {
 		if handler, err = a.worker.bind(a); err != nil {
 			return err
 		}
-		return handler(a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields)))
+		ctx := a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields))
+		if a.Timeout != nil {
+			a.start()
+			defer a.stop()
+		}
+		return handler(ctx)
 	})
 }
+
+// start tells the node that the handler begins, and with it the job's time limit.
+func (a *attempt) start() {
+	w := a.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a.outcome == nil {
+		a.startedAt, w.starts = time.Now(), append(w.starts, a)
+		w.wakeSend.raise()
+	}
+}
+
+func (a *attempt) stop() {
+	now := time.Now()
+	a.worker.mu.Lock()
+	defer a.worker.mu.Unlock()
+	a.endedAt = now
+}
+
+// elapsed needs the worker's lock. The time that an outcome waits for its frame does not count.
+func (a *attempt) elapsed() time.Duration { return cmp.Or(a.endedAt, time.Now()).Sub(a.startedAt) }
 
 // log ignores nil.
 func (a *attempt) log(message string, err error) {

@@ -17,6 +17,22 @@ local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
 redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
 return {added, 0}`
 
+// rememberDefault is the value of XADD JOB that asks for one day from when the job is due. Older clusters take it as a
+// time.
+const rememberDefault = 86_400_001
+
+// rememberWord shortens a user's time that happens to be the mark of the default by a millisecond.
+func rememberWord(given time.Duration) int64 {
+	switch ms := milliseconds(given); {
+	case given == 0:
+		return rememberDefault
+	case ms == rememberDefault:
+		return ms - 1
+	default:
+		return ms
+	}
+}
+
 // addition is a job that is ready to be sent.
 type addition struct {
 	request
@@ -46,7 +62,7 @@ func (q *Queue[T]) prepare(ctx context.Context, data T, o AddOptions) (*addition
 		arrival = append(arrival, "SKIP")
 	}
 	if o.ID != "" {
-		head = append(head, "JOB", milliseconds(cmp.Or(q.options.RememberIDs, 24*time.Hour)))
+		head = append(head, "JOB", rememberWord(q.options.RememberIDs))
 		fields = append(fields, "id", o.ID)
 	}
 	if o.Order != "" {
@@ -119,11 +135,10 @@ func nextBatch(jobs []*addition, shares int, keyOf func(*addition) string) (batc
 	return batch
 }
 
-// needsUpgrade knows the refusal of an old node too, which takes a new option for the entry's ID.
+// needsUpgrade knows the refusal of a node of release 0.3 too, which takes a new option for the entry's ID.
 func needsUpgrade(err error) bool {
 	reply, ok := errors.AsType[*ReplyError](err)
-	return ok && (strings.Contains(reply.Text, "not before all nodes are upgraded") ||
-		strings.Contains(reply.Text, "Invalid stream ID"))
+	return ok && (reply.Reason == "NOT_UPGRADED" || strings.Contains(reply.Text, "Invalid stream ID"))
 }
 
 func (a *addition) fitsScript() bool { return a.options.ID != "" && !a.options.KeepResult }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -114,7 +113,7 @@ func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDou
 			last = err
 		}
 		isUnsafe := !doubtSince.IsZero() && (!cmd.marked || time.Since(doubtSince) > doubtTimeMax)
-		if !again || isUnsafe || strings.Contains(err.Error(), "no longer remembered") {
+		if !again || isUnsafe || hasReason(err, "REPLY_FORGOTTEN") {
 			return giveUp(err)
 		}
 		if !sleep(ctx, wait) {
@@ -132,5 +131,5 @@ func isOutcome(err error) bool {
 
 func leavesDoubt(err error) bool {
 	reply, ok := err.(*ReplyError)
-	return ok && (reply.is("INDOUBT") || strings.HasPrefix(reply.Text, "ERR internal error"))
+	return ok && (reply.is("INDOUBT") || reply.Reason == "INTERNAL")
 }

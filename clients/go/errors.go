@@ -1,6 +1,7 @@
 package slotcast
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -41,6 +43,8 @@ var (
 type ReplyError struct {
 	Code string // such as WRONGTYPE
 	Text string // the code and the message
+	// Reason tells apart errors that share a Code, such as QUOTA. docs/reference/errors.md lists the reasons.
+	Reason string
 
 	retryDelay time.Duration // 0 if waiting does not help
 }
@@ -79,8 +83,42 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))
 }
 
+// Nodes before 0.5 send no reason, or only the code. These answers of theirs are fixed.
+var reasonsOfReleasedNodes = map[string]string{
+	"TRYAGAIN the quota of user ":                                         "QUOTA",
+	"INDOUBT the reply to this producer sequence is no longer remembered": "REPLY_FORGOTTEN",
+	"ERR not before all nodes are upgraded":                               "NOT_UPGRADED",
+	"ERR no such key":                                                     "NO_SUCH_KEY",
+	"ERR The XGROUP subcommand requires the key to exist":                 "NO_SUCH_STREAM",
+	"ERR the reply is too large":                                          "REPLY_TOO_LARGE",
+	"ERR internal error":                                                  "INTERNAL",
+}
+
+func newReplyError(code, text, reason string) *ReplyError {
+	if reason = cmp.Or(reason, code); reason == code {
+		for start, known := range reasonsOfReleasedNodes {
+			if strings.HasPrefix(text, start) {
+				reason = known
+			}
+		}
+	}
+	return &ReplyError{Code: code, Text: text, Reason: reason}
+}
+
+// statusError reads the status of a call that a node has ended with an error.
+func statusError(err error) *ReplyError {
+	ended, reason := status.Convert(err), ""
+	for _, detail := range ended.Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok {
+			reason = info.Reason
+		}
+	}
+	code, _, _ := strings.Cut(ended.Message(), " ")
+	return newReplyError(code, ended.Message(), reason)
+}
+
 func replyError(failure *pb.Error) *ReplyError {
-	err := &ReplyError{Code: failure.GetCode(), Text: failure.GetText()}
+	err := newReplyError(failure.GetCode(), failure.GetText(), failure.GetReason())
 	if delay := failure.GetRetryDelay(); delay != nil {
 		err.retryDelay = max(delay.AsDuration(), time.Millisecond)
 	}
@@ -103,13 +141,16 @@ func callError(address string, err error) error {
 	if err == io.EOF {
 		return linkError{address, "the node ended the call"}
 	}
-	text := status.Convert(err).Message()
-	code, _, _ := strings.Cut(text, " ")
-	if refusal := (&ReplyError{Code: code, Text: text}); refusal.refusesLogin() || refusal.is("NOPERM", "LOADING") {
+	refusal := statusError(err)
+	text := refusal.Text
+	if refusal.refusesLogin() || refusal.is("NOPERM", "LOADING") {
 		return refusal
 	}
 	if status.Code(err) == codes.InvalidArgument {
-		return &ReplyError{Code: "ERR", Text: text}
+		if refusal.Code != "ERR" {
+			return newReplyError("ERR", text, "")
+		}
+		return refusal
 	}
 	if strings.Contains(text, "server preface") {
 		text += " (is this the gRPC port, and does it need TLS?)"
@@ -122,6 +163,11 @@ func hasCode(err error, codes ...string) bool {
 	return ok && reply.is(codes...)
 }
 
+func hasReason(err error, reasons ...string) bool {
+	reply, ok := errors.AsType[*ReplyError](err)
+	return ok && slices.Contains(reasons, reply.Reason)
+}
+
 // isPermanent tells whether trying again is useless.
 func isPermanent(err error) bool {
 	reply, ok := errors.AsType[*ReplyError](err)
@@ -130,7 +176,5 @@ func isPermanent(err error) bool {
 
 // isMissing tells whether a stream or its group does not exist.
 func isMissing(err error) bool {
-	reply, ok := errors.AsType[*ReplyError](err)
-	return ok && (reply.is("NOGROUP") || strings.HasPrefix(reply.Text, "ERR no such key") ||
-		strings.HasPrefix(reply.Text, "ERR The XGROUP subcommand requires the key to exist"))
+	return hasReason(err, "NOGROUP", "NO_SUCH_KEY", "NO_SUCH_STREAM")
 }

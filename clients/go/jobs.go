@@ -50,7 +50,8 @@ type JobInfo[T any] struct {
 	AddedAt, DueAt, StartedAt, EndedAt time.Time
 }
 
-// Get returns the job that was added with an ID, or [ErrJobUnknown].
+// Get returns the job that was added with an ID, or [ErrJobUnknown]. Like Wait, Retry and Remove, it also takes the ID
+// of an entry, as from Add, AddMany or a handler's Job.
 func (q *Queue[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
 	var response pb.JobServiceGetResponse
 	err := q.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: q.name, Job: byID(id)}, &response)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -81,8 +80,7 @@ func (s stream) receiveOfJobs(frame any) error {
 	switch code := status.Code(err); {
 	case err == nil || err == io.EOF:
 	case len(s.Trailer().Get("slotcast-code")) > 0:
-		reply := &ReplyError{Text: status.Convert(err).Message()}
-		reply.Code, _, _ = strings.Cut(reply.Text, " ")
+		reply := statusError(err)
 		if code == codes.Unavailable || code == codes.ResourceExhausted {
 			reply.retryDelay = 100 * time.Millisecond
 		}

@@ -27,8 +27,8 @@ type Queue[T any] struct {
 type QueueOptions[T any] struct {
 	// Validate checks data. Add refuses what it rejects, and a worker makes that a dead letter.
 	Validate func(T) error
-	// RememberIDs is how long the ID of a job is remembered after its first Add, and its state after the last change;
-	// one day by default.
+	// RememberIDs is how long the ID of a job makes a duplicate after its first Add, and how long a finished job's state
+	// is kept. The default is one day, which for a delayed job counts from when it is due.
 	RememberIDs time.Duration
 	// Partitions spreads the queue over the shards. Its first call creates it with so many, or fails. Others then need
 	// only the name.

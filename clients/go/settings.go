@@ -12,8 +12,12 @@ import (
 	"slotcast/internal/pb"
 )
 
-// Unlimited is for MaxDeliveries and KeepFinished.
-const Unlimited = -1
+const (
+	// Unlimited is for MaxDeliveries and KeepFinished, and in [WorkOptions] also for Timeout and the Count of Rate.
+	Unlimited = -1
+	// KeepNone is for the KeepFinished of [WorkOptions], where 0 leaves the setting out.
+	KeepNone = -2
+)
 
 // Backoff is the wait after a failure, which doubles from Min to Max.
 type Backoff struct{ Min, Max time.Duration }

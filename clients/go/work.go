@@ -71,15 +71,15 @@ type WorkOptions struct {
 	// OnFailure is called when the handler fails or panics. By default that is logged with log/slog.
 	OnFailure func(err error, jobID string, delivery int)
 
-	// The rest are settings of the queue, which each worker sets as it starts. Those that are zero get their defaults,
-	// unless Configure has set them.
+	// The rest are settings of the queue, of which a worker sends only those that are not zero. It logs those that it
+	// inherits from running workers.
 
 	Lease         time.Duration // how long a dead worker's jobs wait for another; 30 s by default
 	MaxDeliveries int           // after these a failing job is a dead letter; 5 by default, or Unlimited
 	Backoff       *Backoff      // from 1 s to 1 min by default
-	Rate          Rate          // none by default
-	KeepFinished  int           // finished jobs are deleted while the stream is longer than this; or Unlimited
-	Timeout       time.Duration // the time limit of jobs without their own; zero leaves it as it is
+	Rate          Rate          // none by default; a Count of Unlimited asks for none
+	KeepFinished  int           // finished jobs are deleted while the stream is longer than this; or Unlimited, or KeepNone
+	Timeout       time.Duration // this group's time limit for jobs without their own; or Unlimited
 }
 
 // Work runs the handler for each job. A job is acknowledged if the handler returns nil, and runs again after an error
@@ -141,6 +141,15 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 		Lease: ifSet(o.Lease), MaxDeliveries: ifSet(o.MaxDeliveries), Backoff: o.Backoff,
 		Rate: ifSet(o.Rate), KeepFinished: ifSet(o.KeepFinished), Timeout: ifSet(o.Timeout),
 	}
+	if o.Rate.Count == Unlimited {
+		settings.Rate = &Rate{}
+	}
+	if o.KeepFinished == KeepNone {
+		settings.KeepFinished = new(0)
+	}
+	if o.Timeout == Unlimited {
+		settings.Timeout = new(time.Duration(0))
+	}
 	switch err := settings.check(); {
 	case err != nil:
 		return nil, err
@@ -149,7 +158,10 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 	case o.ShutdownTimeout < 0:
 		return nil, invalid("ShutdownTimeout is negative")
 	}
-	return &pb.WorkOpen{Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire()}, nil
+	return &pb.WorkOpen{
+		Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire(),
+		ReportsStarts: true,
+	}, nil
 }
 
 func ifSet[T comparable](value T) *T {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"slotcast/internal/pb"
 )
@@ -90,9 +91,12 @@ func (w *worker) reopen() *pb.WorkOpen {
 	defer w.mu.Unlock()
 	open := proto.CloneOf(w.open)
 	open.Relocates = w.slot != everySlot
-	w.outcomes = nil
+	w.starts, w.outcomes = nil, nil
 	for token, a := range w.held {
 		open.Held = append(open.Held, token)
+		if !a.startedAt.IsZero() {
+			w.starts = append(w.starts, a)
+		}
 		if a.progress != nil {
 			w.progress[token] = a.progress
 		}
@@ -155,16 +159,26 @@ func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	frame, size := &pb.JobServiceWorkRequest{}, 0
-	for token, value := range w.progress {
+	for _, a := range w.starts {
+		frame.Started = append(frame.Started, &pb.JobStart{Token: a.Token, Elapsed: durationpb.New(a.elapsed())})
+	}
+	w.starts = nil
+	addProgress := func(token string) {
+		if value, ok := w.progress[token]; ok {
+			frame.Progress, size = append(frame.Progress, &pb.JobProgress{Token: token, Value: value}), size+len(token)+len(value)
+			delete(w.progress, token)
+		}
+	}
+	for token := range w.progress {
 		if size >= workFrameBytes {
 			break
 		}
-		frame.Progress, size = append(frame.Progress, &pb.JobProgress{Token: token, Value: value}), size+len(token)+len(value)
-		delete(w.progress, token)
+		addProgress(token)
 	}
 	count := 0
 	// One goes in any case, or constant progress could hold outcomes back.
 	for ; count < len(w.outcomes) && (size < workFrameBytes || count == 0); count++ {
+		addProgress(w.outcomes[count].Token) // the node ignores progress that follows the outcome
 		size += proto.Size(w.outcomes[count])
 	}
 	frame.Outcomes, w.outcomes = w.outcomes[:count], append([]*pb.JobOutcome(nil), w.outcomes[count:]...)

@@ -35,6 +35,7 @@ type worker struct {
 	held    map[string]*attempt // by token, until the outcome is confirmed
 	running int                 // those without an outcome
 	// What the present call has still to send.
+	starts   []*attempt
 	outcomes []*pb.JobOutcome
 	progress map[string][]byte
 	pinged   bool

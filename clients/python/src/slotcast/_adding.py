@@ -20,6 +20,8 @@ from ._settings import arrival
 LATER = "later:"
 # Half of a producer's window, which leaves room for other calls.
 _BATCH_JOBS = 256
+# The value of XADD JOB that asks for one day from when the job is due. Older clusters take it as a time.
+REMEMBER_DEFAULT = 86_400_001
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,11 +54,12 @@ class NotSentError(SlotcastError):
 class Adder:
     """Serves one call. `put` works in any thread, so a blocking caller's iterator stays in its own."""
 
-    def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int) -> None:
+    def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None) -> None:
         self._sender = Sender(link, queue)
         self._key = queue.key
         self._format = format
-        self._remember_ms = remember_ms
+        # A user's time that happens to be the mark of the default is shortened by a millisecond.
+        self._remember_ms = REMEMBER_DEFAULT - 1 if remember_ms == REMEMBER_DEFAULT else remember_ms or REMEMBER_DEFAULT
         self._batch: list[Addition] = []
         self._bytes = 0
         self._outcomes: list[Added | SlotcastError] = []

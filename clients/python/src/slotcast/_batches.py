@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from ._arguments import decode
 from ._command import Command, value_of
 from ._errors import ReplyError, SlotcastError
 from ._link import Link
@@ -19,15 +20,21 @@ if first then return {first, 1} end
 local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
 redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
 return {added, 0}"""
-_NOT_UPGRADED = "not before all nodes are upgraded"
 _RELOCATIONS_MAX = 3
 
 
-class Added(NamedTuple):
+class _Pair(NamedTuple):
     entry_id: str
     """What `add` returns."""
     duplicate: bool
     """The queue remembers the job's `id`, and has not added it again."""
+
+
+class Added(_Pair):
+    """A job of `add_many`, which `get`, `wait`, `retry` and `remove` take."""
+
+    id: str | None = None
+    """The `id` that it was given. It is no item of the tuple, which programs unpack as a pair."""
 
 
 @dataclass(slots=True)
@@ -56,6 +63,7 @@ class Addition:
     def take(self, value: object, suffix: str = "") -> None:
         entry_id, duplicate = value if isinstance(value, list) else (f"{self.prefix}{value}", 0)
         self.outcome = Added(entry_id + suffix, bool(duplicate))
+        self.outcome.id = None if self.id is None else decode(self.id)
 
     def script(self) -> Command | None:
         if self.id is None or self.keeps_result:
@@ -153,7 +161,7 @@ class Sender:
                 if command is commands[-1] and job.script():
                     return len(replies) - 1
                 needs = "run, keep_result and skip_if_waiting need cluster version 11. See `slotcast ctl upgrade`"
-                job.outcome = ReplyError(f"ERR {_NOT_UPGRADED}: {needs}")
+                job.outcome = ReplyError(f"ERR not before all nodes are upgraded: {needs}", reason="NOT_UPGRADED")
             else:
                 job.outcome = reply
         return len(replies)
@@ -171,4 +179,5 @@ def _distinct(keys: Iterable[bytes | None]) -> int | None:
 
 
 def _is_too_old(error: SlotcastError) -> bool:
-    return isinstance(error, ReplyError) and (_NOT_UPGRADED in str(error) or "Invalid stream ID" in str(error))
+    """A node of release 0.3 takes an option that it does not know for the entry's ID."""
+    return isinstance(error, ReplyError) and (error.reason == "NOT_UPGRADED" or "Invalid stream ID" in str(error))

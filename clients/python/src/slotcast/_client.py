@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from datetime import timedelta
 from typing import Any, Self, Unpack, overload
 
 from ._arguments import Duration, Name, Word, check_callable, encode, milliseconds, name_of, names_of, time_limit, whole
@@ -21,8 +20,6 @@ from ._signals import on_signals
 from ._subscription import Subscription
 from ._target import DEFAULT_ADDRESS, Tls, target_of
 from ._worker import Shift, Worker
-
-ONE_DAY = timedelta(days=1)
 
 
 class Client:
@@ -54,14 +51,14 @@ class Client:
         return str(await self._link.ask("XADD", name_of(stream, "the name of a stream"), *trim, "*", *words))
 
     @overload
-    def queue(self, name: Name, *, remember_ids: Duration = ..., partitions: int | None = ...) -> Queue[Any]: ...
+    def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
     def queue(
         self,
         name: Name,
         *,
         validator: Callable[[Any], Data],
-        remember_ids: Duration = ...,
+        remember_ids: Duration | None = ...,
         partitions: int | None = ...,
     ) -> Queue[Data]: ...
     def queue(
@@ -69,7 +66,7 @@ class Client:
         name: Name,
         *,
         validator: Callable[[Any], Any] | None = None,
-        remember_ids: Duration = ONE_DAY,
+        remember_ids: Duration | None = None,
         partitions: int | None = None,
     ) -> Queue[Any]:
         """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns.

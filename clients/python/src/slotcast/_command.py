@@ -62,5 +62,5 @@ def value_of(reply: Reply, binary: bool) -> Any:
         case "map":
             return {value_of(pair.key, binary): value_of(pair.value, binary) for pair in reply.map.pairs}
         case "error":
-            return ReplyError(reply.error.text)
+            return ReplyError(reply.error.text, reason=reply.error.reason)
     return None

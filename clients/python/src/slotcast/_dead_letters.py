@@ -75,7 +75,7 @@ async def _read_stream(
         try:
             rows = await link.ask("XRANGE", stream, "-" if after is None else f"({after}", "+", "COUNT", page)
         except ReplyError as error:
-            if page == 1 or "too large" not in str(error):
+            if page == 1 or error.reason != "REPLY_TOO_LARGE":
                 raise
             page = math.ceil(page / 8)
             continue
@@ -101,4 +101,4 @@ async def _group_settings(link: Link, key: bytes) -> dict[str, Any]:
 
 def _is_missing(error: ReplyError) -> bool:
     """Whether it says that the stream or its group does not exist."""
-    return error.code == "NOGROUP" or any(words in str(error) for words in ("no such key", "requires the key to exist"))
+    return error.reason in ("NOGROUP", "NO_SUCH_KEY", "NO_SUCH_STREAM")

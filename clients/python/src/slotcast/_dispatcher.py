@@ -38,6 +38,7 @@ class _Progress:
     silences: int = 0
     last_failure: str = "no answer came"
     has_failed: bool = False
+    is_forgotten: bool = False
 
     def doubt(self) -> None:
         self.doubt_since = self.doubt_since or time.monotonic()
@@ -51,13 +52,14 @@ class _Progress:
         if not (str(retry).startswith("MOVED") and self.has_failed):
             self.last_failure, self.has_failed = str(retry), True
         self.silences += isinstance(retry, Silence)
+        self.is_forgotten |= retry.reason == "REPLY_FORGOTTEN"
         if retry.in_doubt:
             self.doubt()
 
     def give_up_if_unsafe(self) -> None:
         if self.outcome is None and self.doubt_since and not self.command.reads:
-            is_forgotten = "no longer remembered" in self.last_failure
-            if not self.mark or is_forgotten or time.monotonic() - self.doubt_since > _DOUBT_SECONDS_MAX:
+            is_too_late = time.monotonic() - self.doubt_since > _DOUBT_SECONDS_MAX
+            if not self.mark or self.is_forgotten or is_too_late:
                 self.give_up(SlotcastError(self.last_failure))
 
 
@@ -164,6 +166,8 @@ class Dispatcher:
         if isinstance(result, Exception):
             # Many commands share this error, and each `raise` would add to its traceback.
             failure = type(result)(*result.args)
+            if isinstance(result, ReplyError):
+                failure = ReplyError(str(result), reason=result.reason)
         elif result.HasField("reply"):
             progress.outcome = result.reply
             return 0

@@ -8,6 +8,16 @@ from ._arguments import Duration, milliseconds
 
 log = logging.getLogger("slotcast")
 
+# Nodes before 0.5 send no reason, or only the code. These answers of theirs are fixed.
+_REASONS_OF_RELEASED_NODES = {
+    "TRYAGAIN the quota of user ": "QUOTA",
+    "INDOUBT the reply to this producer sequence is no longer remembered": "REPLY_FORGOTTEN",
+    "ERR not before all nodes are upgraded": "NOT_UPGRADED",
+    "ERR no such key": "NO_SUCH_KEY",
+    "ERR The XGROUP subcommand requires the key to exist": "NO_SUCH_STREAM",
+    "ERR the reply is too large": "REPLY_TOO_LARGE",
+}
+
 
 class SlotcastError(Exception):
     """The base of the client's errors."""
@@ -19,6 +29,18 @@ class ConnectError(SlotcastError):
 
 class ReplyError(SlotcastError):
     """A node refused the command or the login."""
+
+    def __init__(self, text: object = "", *more: object, reason: str = "") -> None:
+        super().__init__(text, *more)
+        self._reason = reason
+
+    @property
+    def reason(self) -> str:
+        """Tells apart errors that share a `code`, such as `QUOTA`. docs/reference/errors.md lists the reasons."""
+        if self._reason not in ("", self.code):
+            return self._reason
+        known = (reason for start, reason in _REASONS_OF_RELEASED_NODES.items() if str(self).startswith(start))
+        return next(known, self.code)
 
     @property
     def code(self) -> str:

@@ -33,7 +33,8 @@ def in_tasks(formats: Formats, handler: Callable[[Any], object], on_failure: OnF
         except UnrecoverableError as error:
             return unreadable(attempt, error)
         try:
-            result = await _complete(handler(job))
+            with attempt.timed():
+                result = await _complete(handler(job))
         except BaseException as error:
             outcome = raised(error)
             _pass_on_interruption(error)

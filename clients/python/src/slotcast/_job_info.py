@@ -9,9 +9,8 @@ from google.protobuf.duration_pb2 import Duration
 from google.protobuf.timestamp_pb2 import Timestamp
 
 from . import _json
-from ._arguments import text_name
 from ._errors import JobError
-from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobSelector
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
 from ._settings import QueueSettings, Rate
 
@@ -119,15 +118,6 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         groups=list(stored.groups),
         partitions=[PartitionInfo(key=each.key, counts=_counts(each.counts)) for each in queue.partitions],
     )
-
-
-def selector_of(job: str | JobInfo) -> JobSelector:
-    if not isinstance(job, JobInfo):
-        return JobSelector(id=text_name(job, "id"))
-    if job.schedule:
-        return JobSelector(schedule=job.schedule)
-    # The id of an old job may be forgotten or taken again. A job that is done may have no entry.
-    return JobSelector(id=job.id) if job.id and job.state == "done" else JobSelector(entry=job.entry_id)
 
 
 def _counts(counts: JobCounts) -> dict[str, int]:

@@ -11,7 +11,7 @@ from ._cluster import Cluster, Response
 from ._duplex import PATIENCE
 from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyRequest, GetTopologyResponse
-from ._retry import ELSEWHERE, Backoff, Retry, Silence, failure_of_status
+from ._retry import ELSEWHERE, Backoff, Retry, Silence, details_of, failure_of_status, refusal_of
 from ._slots import slot_of
 
 _PROBE_AFTER = 0.75
@@ -43,12 +43,11 @@ class Route:
         if error.code() == grpc.StatusCode.UNIMPLEMENTED:
             self._old.add(address)
             if self._old.issuperset(self.cluster.slots.addresses):
-                return ReplyError(f"ERR no node has JobService: {_TOO_OLD}")
+                return ReplyError(f"ERR no node has JobService: {_TOO_OLD}", reason="NOT_UPGRADED")
             return Retry(f"{address} has no JobService: {_TOO_OLD}")
         trailers = dict(tuple(error.trailing_metadata() or ()))
         if "slotcast-code" in trailers and error.code() != grpc.StatusCode.INTERNAL:
-            refusal, details = ReplyError(error.details()), trailers.get("grpc-status-details-bin")
-            has_delay = isinstance(details, bytes) and b"/google.rpc.RetryInfo" in details
+            refusal, has_delay = refusal_of(error), "google.rpc.RetryInfo" in details_of(error)
             if has_delay or refusal.code in (*ELSEWHERE, "INDOUBT", "TRYAGAIN"):
                 return Retry(str(refusal), in_doubt=refusal.code == "INDOUBT")
             return refusal

@@ -14,7 +14,7 @@ from typing import Any, Generic, Never, Unpack
 from google.protobuf.message import Message
 
 from . import _dead_letters
-from ._adding import LATER, Adder, NewJob
+from ._adding import LATER, REMEMBER_DEFAULT, Adder, NewJob
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
 from ._batches import Added
 from ._cluster import Response
@@ -24,7 +24,8 @@ from ._generated import job_service_pb2 as wire
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._handling import in_tasks
 from ._job import Data, DeadLetter, Format, Job
-from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result, selector_of
+from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result
+from ._job_name import JobName, selector_of
 from ._link import Link
 from ._partitions import Locator, split_entry
 from ._settings import GROUP, QueueSettings, refuse_options, unix_ms, write_settings
@@ -39,7 +40,7 @@ _RUN_REMEMBERED_MS = 60_000
 
 class Queue(Generic[Data]):
     def __init__(
-        self, link: Link, name: Name, format: Format[Data], remember_ids: Duration, partitions: int | None
+        self, link: Link, name: Name, format: Format[Data], remember_ids: Duration | None, partitions: int | None
     ) -> None:
         self._key = name_of(name, "the name of a queue")
         if b"}" in self._key and not HASH_TAG.match(self._key):
@@ -48,7 +49,7 @@ class Queue(Generic[Data]):
         self._locator = Locator(link.directory, self._key, partitions)
         self._link = link
         self._format = format
-        self._remember_ms = milliseconds(remember_ids, "remember_ids", 0.001)
+        self._remember_ms = None if remember_ids is None else milliseconds(remember_ids, "remember_ids", 0.001)
 
     async def add(
         self,
@@ -69,8 +70,7 @@ class Queue(Generic[Data]):
 
         A job with an `id` that the queue remembers is not added again. Jobs with the same `order` run one at a time.
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
-        `later:`, and is only for `cancel`. An attempt fails after `timeout`. `keep_result` stores what the handler
-        returns, for `get` and `wait`.
+        `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
         """
         refuse_options("add", unknown)
         job = NewJob(
@@ -118,23 +118,23 @@ class Queue(Generic[Data]):
         """Adds a job, and returns its handler's result. Raises `JobError` if there is none within `wait`."""
         refuse_options("run", unknown)
         remember_ms = milliseconds(wait, "wait") + _RUN_REMEMBERED_MS
-        if id is None:
-            id = str(uuid.uuid4())
-        else:
-            id, remember_ms = text_name(id, "id"), max(remember_ms, self._remember_ms)
-        await self._add(NewJob(data, id=id, order=order, timeout=timeout, keep_result=True), remember_ms)
+        is_own_enough = id is not None and remember_ms < (self._remember_ms or REMEMBER_DEFAULT)
+        id = str(uuid.uuid4()) if id is None else text_name(id, "id")
+        job = NewJob(data, id=id, order=order, timeout=timeout, keep_result=True)
+        await self._add(job, None if is_own_enough else remember_ms)
         return await self.wait(id, wait)
 
-    async def get(self, job: str | JobInfo) -> JobInfo | None:
-        """The job with this `id`, or None if its state is unknown."""
-        request = wire.JobServiceGetRequest(queue=self._text, job=selector_of(job))
-        found = await self._ask("Get", request, wire.JobServiceGetResponse)
-        return read_job(found.job) if found.HasField("job") else None
+    async def get(self, job: JobName) -> JobInfo | None:
+        """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown."""
+        return await self._get(await selector_of(job, self._get))
 
-    async def wait(self, id: str, timeout: Duration | None = None) -> Any:
+    async def wait(self, id: JobName, timeout: Duration | None = None) -> Any:
         """Waits until the job is done, and returns its result if that is kept. Raises `JobError` at any other end."""
-        request = wire.JobServiceWaitRequest(queue=self._text, id=text_name(id, "id"))
         limit = math.inf if timeout is None else seconds(timeout, "timeout")
+        if (selector := await selector_of(id, self._get)).schedule:
+            raise ValueError("a schedule has no end to wait for")
+        id = selector.id or selector.entry
+        request = wire.JobServiceWaitRequest(queue=self._text, id=id)
         end, last = time.monotonic() + limit, "no answer came"
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None if limit == math.inf else limit + PATIENCE):
@@ -165,14 +165,14 @@ class Queue(Generic[Data]):
         request = wire.JobServiceListRequest(queue=self._text, schedules=True)
         return [job async for page in self._pages(request) for job in page]
 
-    async def retry(self, job: str | JobInfo) -> bool:
-        """Lets a dead or delayed job run now, by its `id` or as it was listed. Returns whether there was one."""
-        request = wire.JobServiceRetryRequest(queue=self._text, job=selector_of(job))
+    async def retry(self, job: JobName) -> bool:
+        """Lets a dead or delayed job run now. Returns whether there was one."""
+        request = wire.JobServiceRetryRequest(queue=self._text, job=await selector_of(job, self._get))
         return (await self._ask("Retry", request, wire.JobServiceRetryResponse)).retried
 
-    async def remove(self, job: str | JobInfo) -> bool:
+    async def remove(self, job: JobName) -> bool:
         """Deletes a job and frees its `id`. A running handler gets `lost`. Returns whether there was such a job."""
-        return await self._remove(selector_of(job))
+        return await self._remove(await selector_of(job, self._get))
 
     async def remove_schedule(self, name: str) -> bool:
         """Ends a recurring job. Returns whether there was one."""
@@ -306,6 +306,10 @@ class Queue(Generic[Data]):
             if not page.next_page_token:
                 return
             request.page_token = page.next_page_token
+
+    async def _get(self, job: JobSelector) -> JobInfo | None:
+        found = await self._ask("Get", wire.JobServiceGetRequest(queue=self._text, job=job), wire.JobServiceGetResponse)
+        return read_job(found.job) if found.HasField("job") else None
 
     async def _remove(self, job: JobSelector) -> bool:
         request = wire.JobServiceRemoveRequest(queue=self._text, job=job)

@@ -4,6 +4,10 @@ import asyncio
 import random
 
 import grpc
+from google.protobuf.any_pb2 import Any
+from google.protobuf.empty_pb2 import Empty
+from google.protobuf.unknown_fields import UnknownFieldSet
+from google.protobuf.wrappers_pb2 import StringValue
 
 from ._errors import ReplyError
 from ._generated.reply_pb2 import Error, Redirect
@@ -11,6 +15,7 @@ from ._slots import SlotMap
 
 # After these, another node may do better.
 ELSEWHERE = {"CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY", "UNBLOCKED"}
+_STATUS_DETAILS_FIELD = 3
 _REFUSALS = {
     grpc.StatusCode.FAILED_PRECONDITION,
     grpc.StatusCode.INVALID_ARGUMENT,
@@ -23,10 +28,11 @@ _REFUSALS = {
 class Retry(Exception):
     """An attempt has failed, and the next may succeed."""
 
-    def __init__(self, text: str, delay: float = 0, *, in_doubt: bool = False) -> None:
+    def __init__(self, text: str, delay: float = 0, *, in_doubt: bool = False, reason: str = "") -> None:
         super().__init__(text)
         self.delay = delay
         self.in_doubt = in_doubt
+        self.reason = reason
 
 
 class Silence(Retry):
@@ -42,16 +48,33 @@ def failure_of(outcome: Redirect | Error, slots: SlotMap, address: str) -> Retry
     if isinstance(outcome, Redirect):
         slots.redirect(outcome.moved, address)
         return Retry(outcome.text)
+    error = ReplyError(outcome.text, reason=outcome.reason)
     if not is_passing(outcome):
-        return ReplyError(outcome.text)
+        return error
     if outcome.code in ELSEWHERE:
         slots.suspect(address)
-    return Retry(outcome.text, outcome.retry_delay.ToMilliseconds() / 1000, in_doubt=outcome.code == "INDOUBT")
+    delay = outcome.retry_delay.ToMilliseconds() / 1000
+    return Retry(outcome.text, delay, in_doubt=outcome.code == "INDOUBT", reason=error.reason)
+
+
+def details_of(error: grpc.aio.AioRpcError) -> dict[str, bytes]:
+    """The details of a call's google.rpc.Status by their types. The stubs for that would be another dependency."""
+    packed = dict(tuple(error.trailing_metadata() or ())).get("grpc-status-details-bin")
+    status = UnknownFieldSet(Empty.FromString(packed if isinstance(packed, bytes) else b""))
+    fields = (status[index] for index in range(len(status)))
+    details = (Any.FromString(field.data) for field in fields if field.field_number == _STATUS_DETAILS_FIELD)
+    return {detail.TypeName(): detail.value for detail in details}
+
+
+def refusal_of(error: grpc.aio.AioRpcError) -> ReplyError:
+    # The reason is the first field of ErrorInfo, as the value is of StringValue.
+    reason = StringValue.FromString(details_of(error).get("google.rpc.ErrorInfo", b"")).value
+    return ReplyError(error.details() or error.code().name, reason=reason)
 
 
 def failure_of_status(error: grpc.aio.AioRpcError, address: str) -> Retry | ReplyError:
     text = error.details() or error.code().name
-    return ReplyError(text) if error.code() in _REFUSALS else Retry(f"{address}: {text}")
+    return refusal_of(error) if error.code() in _REFUSALS else Retry(f"{address}: {text}")
 
 
 class Backoff:

@@ -40,7 +40,7 @@ class Rate(NamedTuple):
 
 
 class QueueSettings(TypedDict, total=False):
-    """A worker sets them as it starts. Those that it leaves out get their defaults, unless `configure` has set them."""
+    """A worker sends only those that it is given, and logs those that it inherits from running workers."""
 
     lease: Duration
     """How long a dead worker's jobs wait for another. 30 s by default."""
@@ -49,11 +49,11 @@ class QueueSettings(TypedDict, total=False):
     backoff: tuple[Duration, Duration]
     """The wait after the first failure, which doubles up to the second figure. 1 s and 60 s by default."""
     rate: tuple[int, Duration] | None
-    """A `Rate`. None by default."""
+    """A `Rate`, or None for no limit, which is the default."""
     keep_finished: int | float
     """Finished jobs are deleted while the stream is longer than this. 0 by default. `math.inf` keeps all."""
     timeout: Duration | None
-    """The time limit of jobs that have none of their own. None at first. A worker without it changes nothing."""
+    """The time limit of jobs that have none of their own. None is no limit. A worker's applies to its group."""
 
 
 def refuse_options(function: str, names: Iterable[str]) -> None:

@@ -1,10 +1,11 @@
 """A worker's call of JobService.Work, which is opened again after each break."""
 
 import asyncio
+import contextlib
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import grpc
 
@@ -37,9 +38,22 @@ class Attempt:
             self.id = next((decode(field.value) for field in job.fields if field.name == b"id"), self.id)
         self.lost = asyncio.Event()
         self.lost_for_threads = threading.Event()
+        self.started_at: float | None = None  # only a job with a time limit has one
+        self.ended_at: float | None = None
 
     def __str__(self) -> str:
         return f"job {self.id!r} of {self.queue!r}"
+
+    @contextlib.contextmanager
+    def timed(self) -> Iterator[None]:
+        """Surrounds the handler, in any thread. The job's time limit counts from here."""
+        if self.job.HasField("timeout"):
+            self.started_at = time.monotonic()
+            self.call.task.get_loop().call_soon_threadsafe(self.call.report_start, self)
+        try:
+            yield
+        finally:
+            self.ended_at = time.monotonic()
 
     def lose(self) -> None:
         self.lost.set()
@@ -66,6 +80,7 @@ class WorkCall:
         self._running: dict[str, Attempt] = {}
         self._unconfirmed: dict[str, JobOutcome] = {}
         self._progress: dict[str, bytes] = {}
+        self._started: dict[str, Attempt] = {}
         self._is_draining = False
         self._backoff = Backoff()
         self._silences = 0
@@ -74,6 +89,7 @@ class WorkCall:
         self._duplex: Duplex[JobServiceWorkResponse] | None = None
         self._unsent: deque[JobOutcome] = deque()
         self._unsent_progress: set[str] = set()
+        self._unsent_starts: set[str] = set()
         self._is_open = self._has_sent_drain = False
         self._pings = 0
         self._beat_at = 0.0
@@ -86,8 +102,15 @@ class WorkCall:
             self._unsent_progress.add(attempt.token)
             self._wake()
 
+    def report_start(self, attempt: Attempt) -> None:
+        if attempt.started_at is not None and attempt.token in self._running and attempt.token not in self._started:
+            self._started[attempt.token] = attempt
+            self._unsent_starts.add(attempt.token)
+            self._wake()
+
     def finish(self, attempt: Attempt, outcome: JobOutcome) -> None:
         """Only the first outcome counts."""
+        self.report_start(attempt)  # a handler that has blocked the loop ends before its own report runs
         if self._running.pop(attempt.token, None):
             if attempt.lost.is_set():
                 outcome = released()  # the handler may have returned early because of that, with the work undone
@@ -158,6 +181,13 @@ class WorkCall:
             frame.open.relocates = self._route.slot is not None
             frame.open.held.extend([*self._unconfirmed, *self._running])
             self._unsent, self._unsent_progress = deque(self._unconfirmed.values()), set(self._progress)
+            self._unsent_starts = set(self._started)
+        while self._unsent_starts:
+            attempt = self._started[self._unsent_starts.pop()]
+            assert attempt.started_at is not None
+            # The time that an outcome has waited for this frame does not count.
+            elapsed = (attempt.ended_at or time.monotonic()) - attempt.started_at
+            frame.started.add(token=attempt.token).elapsed.FromMilliseconds(int(elapsed * 1000))
         if self._is_draining and not self._has_sent_drain:
             frame.drain = self._has_sent_drain = True
         if (now := time.monotonic()) >= self._beat_at:
@@ -180,6 +210,8 @@ class WorkCall:
         for token in frame.confirmed:
             self._unconfirmed.pop(token, None)
             self._progress.pop(token, None)
+            self._started.pop(token, None)
+            self._unsent_starts.discard(token)
         for cancelled in frame.cancelled:
             if (attempt := self._running.get(cancelled.token)) and not attempt.lost.is_set():
                 log.warning("%s is cancelled: %s", attempt, cancelled.reason)

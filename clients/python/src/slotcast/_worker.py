@@ -43,6 +43,7 @@ class Worker:
             partitions=[queue.declared or 0 for queue in queues],
             group=text_name(group, "group"),
             worker=self.name,
+            reports_starts=True,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),
         )

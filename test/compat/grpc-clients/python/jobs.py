@@ -30,6 +30,7 @@ traceparent: contextvars.ContextVar[str | None] = contextvars.ContextVar("tracep
 printing = threading.Lock()
 postponed: set[tuple[str, str]] = set()
 workers: dict[str, Any] = {}
+last_added: dict[str, list[slotcast.Added]] = {}
 
 
 class Propagator:
@@ -63,10 +64,18 @@ def answering(order: Order) -> Iterator[Callable[[object], None]]:
             yield lambda entry_id: tell("added", tag=tag, entryId=entry_id)
         return
     show: Callable[[Any], object] = (lambda dead: [each.id for each in dead]) if order["do"] == "deadIds" else plain
+
+    def answer(value: Any) -> None:
+        if order["do"] == "addMany":
+            last_added[order["queue"]] = value
+        tell("answered", tag=tag, value=show(value))
+
     try:
-        yield lambda value: tell("answered", tag=tag, value=show(value))
+        yield answer
     except Exception as error:
-        tell("refused", tag=tag, text=str(error), why=error.why if isinstance(error, slotcast.JobError) else None)
+        tell(
+            "refused", tag=tag, text=str(error), why=getattr(error, "why", None), reason=getattr(error, "reason", None)
+        )
 
 
 def plain(value: object) -> object:
@@ -140,21 +149,32 @@ def options_of(order: Order) -> dict[str, Any]:
     if "backoffMs" in order:
         options["backoff"] = tuple(ms / 1000 for ms in order["backoffMs"])
     if "rate" in order:
-        options["rate"] = slotcast.Rate(order["rate"]["count"], order["rate"]["perMs"] / 1000)
+        options["rate"] = order["rate"] and slotcast.Rate(order["rate"]["count"], order["rate"]["perMs"] / 1000)
+    if order.get("timeoutMs") == 0:
+        options["timeout"] = None
     return options
+
+
+def handle_options(order: Order) -> dict[str, Any]:
+    remember_ms = order.get("rememberIdsMs")
+    return {"partitions": order.get("partitions"), "remember_ids": remember_ms and remember_ms / 1000}
 
 
 def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, listed: list[slotcast.JobInfo]) -> Any:
     """With asyncio, the result is to be awaited."""
     options = options_of(order)
+
+    def chosen() -> Any:
+        return last_added[jobs.name][order["added"]] if "added" in order else order.get("id") or listed[0]
+
     calls: dict[str, Callable[[], object]] = {
         "add": lambda: jobs.add(order["data"], **options),
         "addMany": lambda: jobs.add_many(slotcast.NewJob(job["data"], **options_of(job)) for job in order["jobs"]),
         "run": lambda: jobs.run(order["data"], **options),
-        "wait": lambda: jobs.wait(order["id"], options.get("wait")),
-        "get": lambda: jobs.get(order["id"]),
-        "retry": lambda: jobs.retry(order.get("id") or listed[0]),
-        "remove": lambda: jobs.remove(order.get("id") or listed[0]),
+        "wait": lambda: jobs.wait(chosen(), options.get("wait")),
+        "get": lambda: jobs.get(chosen()),
+        "retry": lambda: jobs.retry(chosen()),
+        "remove": lambda: jobs.remove(chosen()),
         "schedules": jobs.schedules,
         "removeSchedule": lambda: jobs.remove_schedule(order["name"]),
         "configure": lambda: jobs.configure(**options),
@@ -187,6 +207,11 @@ def begin(job: AnyJob) -> Order:
     return job.data if isinstance(job.data, dict) else {}
 
 
+def block(plan: Order) -> None:
+    if "blockMs" in plan:
+        time.sleep(plan["blockMs"] / 1000)
+
+
 def end(job: AnyJob, plan: Order) -> object:
     if job.lost.is_set():
         tell("lost", queue=job.queue, entryId=job.entry_id)
@@ -207,7 +232,7 @@ def end(job: AnyJob, plan: Order) -> object:
 def with_threads(addresses: str) -> None:
     def serve(order: Order) -> None:
         with answering(order) as answer:
-            jobs = client.queue(order["queue"], partitions=order.get("partitions"))
+            jobs = client.queue(order["queue"], **handle_options(order))
             listed = list(jobs.list(order["state"])) if "state" in order else []
             answer(listed if order["do"] == "list" else call(jobs, order, listed))
 
@@ -215,6 +240,7 @@ def with_threads(addresses: str) -> None:
         plan = begin(job)
         if "progress" in plan:
             job.progress(plan["progress"])
+        block(plan)
         time.sleep(plan.get("hangMs", 0) / 1000)
         job.lost.wait(plan.get("sleepMs", 0) / 1000)
         return end(job, plan)
@@ -233,7 +259,7 @@ def with_threads(addresses: str) -> None:
 async def with_asyncio(addresses: str) -> None:
     async def serve(order: Order) -> None:
         with answering(order) as answer:
-            jobs = client.queue(order["queue"], partitions=order.get("partitions"))
+            jobs = client.queue(order["queue"], **handle_options(order))
             listed = [job async for job in jobs.list(order["state"])] if "state" in order else []
             answer(listed if order["do"] == "list" else await call(jobs, order, listed))
 
@@ -241,6 +267,7 @@ async def with_asyncio(addresses: str) -> None:
         plan = begin(job)
         if "progress" in plan:
             await job.progress(plan["progress"])
+        block(plan)
         hangs_until = loop.time() + plan.get("hangMs", 0) / 1000
         while loop.time() < hangs_until:
             with contextlib.suppress(asyncio.CancelledError):

@@ -28,14 +28,14 @@ class Client(Closing[_client.Client]):
         return self._core.redirects
 
     @overload
-    def queue(self, name: Name, *, remember_ids: Duration = ..., partitions: int | None = ...) -> Queue[Any]: ...
+    def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
     def queue(
         self,
         name: Name,
         *,
         validator: Callable[[Any], Data],
-        remember_ids: Duration = ...,
+        remember_ids: Duration | None = ...,
         partitions: int | None = ...,
     ) -> Queue[Data]: ...
     def queue(self, name: Name, **options: Any) -> Queue[Any]:

@@ -127,7 +127,9 @@ def start_worker(
         except UnrecoverableError as error:
             return unreadable(attempt, error)
         try:
-            if inspect.iscoroutine(result := handler(job)):
+            with attempt.timed():
+                result = handler(job)
+            if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(_NEEDS_AIO)
         except BaseException as error:

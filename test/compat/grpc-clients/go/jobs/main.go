@@ -38,10 +38,10 @@ type request struct {
 	State           slotcast.JobState
 	Jobs            []request
 
-	Partitions            int
-	Group, After, EntryID string
-	Count                 *int
-	Time                  int64
+	Partitions, RememberIdsMs int
+	Group, After, EntryID     string
+	Count, Added              *int
+	Time                      int64
 
 	Tag, Data                 json.RawMessage
 	ID, Order, Traceparent    string
@@ -55,7 +55,7 @@ type request struct {
 	Concurrency                                     int
 	LeaseMs, TimeoutMs, MaxDeliveries, KeepFinished *int
 	BackoffMs                                       *[2]int
-	Rate                                            *struct{ Count, PerMs int }
+	Rate                                            json.RawMessage // null asks for no limit
 	Paused                                          *bool
 	RetentionMs                                     *int
 	Groups                                          []string
@@ -99,7 +99,9 @@ func (trace) Extract(ctx context.Context, fields map[string]string) context.Cont
 func orZero[T any](value *T) T { return *cmp.Or(value, new(T)) }
 
 func (r request) open(client *slotcast.Client, name string) *queue {
-	return slotcast.NewQueue(client, name, &slotcast.QueueOptions[json.RawMessage]{Partitions: r.Partitions})
+	return slotcast.NewQueue(client, name, &slotcast.QueueOptions[json.RawMessage]{
+		Partitions: r.Partitions, RememberIDs: ms(r.RememberIdsMs),
+	})
 }
 
 func (r request) addOptions() *slotcast.AddOptions {
@@ -135,7 +137,9 @@ func (r request) settings() slotcast.QueueSettings {
 		s.Backoff = &slotcast.Backoff{Min: ms(r.BackoffMs[0]), Max: ms(r.BackoffMs[1])}
 	}
 	if r.Rate != nil {
-		s.Rate = &slotcast.Rate{Count: r.Rate.Count, Per: ms(r.Rate.PerMs)}
+		var rate struct{ Count, PerMs int }
+		check(json.Unmarshal(r.Rate, &rate))
+		s.Rate = &slotcast.Rate{Count: rate.Count, Per: ms(rate.PerMs)}
 	}
 	return s
 }
@@ -158,6 +162,9 @@ func answer(q *queue, r request) {
 		tell(event{"event": "answered", "tag": r.Tag, "value": value})
 	default:
 		line := event{"event": "refused", "tag": r.Tag, "text": err.Error()}
+		if reply, ok := errors.AsType[*slotcast.ReplyError](err); ok {
+			line["reason"] = reply.Reason
+		}
 		for why, kind := range refusals {
 			if errors.Is(err, kind) {
 				line["why"] = why
@@ -169,6 +176,10 @@ func answer(q *queue, r request) {
 
 func call(ctx context.Context, q *queue, r request) (any, error) {
 	var result json.RawMessage
+	if r.Added != nil {
+		names, _ := lastAdded.Load(r.Queue)
+		r.ID = names.([]string)[*r.Added]
+	}
 	switch r.Do {
 	case "add":
 		return q.Add(ctx, r.Data, r.addOptions())
@@ -239,7 +250,10 @@ func addMany(ctx context.Context, q *queue, r request) ([]event, error) {
 		jobs[i].Data, jobs[i].Options = job.Data, *job.addOptions()
 	}
 	added, err := q.AddMany(ctx, jobs)
-	for _, each := range added {
+	var names []string
+	defer func() { lastAdded.Store(r.Queue, names) }()
+	for i, each := range added {
+		names = append(names, cmp.Or(r.Jobs[i].ID, each.EntryID))
 		lines = append(lines, event{"entryId": each.EntryID, "duplicate": each.Duplicate})
 	}
 	return lines, err
@@ -306,6 +320,9 @@ func describe(ctx context.Context, q *queue) (event, error) {
 // By queue, what ends its last worker. By queue and entry, the jobs that have asked for a retry.
 var closers, postponed sync.Map
 
+// By queue, the ID or else the entry of each job of its last addMany.
+var lastAdded sync.Map
+
 func work(ctx context.Context, client *slotcast.Client, r request) {
 	s := r.settings()
 	options := &slotcast.WorkOptions{
@@ -313,6 +330,15 @@ func work(ctx context.Context, client *slotcast.Client, r request) {
 		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout), Group: r.Group,
 		// Go takes this at the start, before `close` names one. It outlasts the jobs that SIGTERM lets end.
 		ShutdownTimeout: 15 * time.Second,
+	}
+	if s.Rate != nil && s.Rate.Count == 0 {
+		options.Rate.Count = slotcast.Unlimited
+	}
+	if s.Timeout != nil {
+		options.Timeout = cmp.Or(*s.Timeout, slotcast.Unlimited)
+	}
+	if s.KeepFinished != nil {
+		options.KeepFinished = cmp.Or(*s.KeepFinished, slotcast.KeepNone)
 	}
 	if r.Queues == nil {
 		r.Queues = []string{r.Queue}
@@ -336,16 +362,16 @@ func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error)
 		"data": job.Data, "traceparent": ctx.Value(trace{}),
 	})
 	var wish struct {
-		HangMs, SleepMs, LaterMs, ResultBytes int
-		Fail, Reject                          *string
-		Progress, Result                      json.RawMessage
-		BadResult                             bool
+		BlockMs, HangMs, SleepMs, LaterMs, ResultBytes int
+		Fail, Reject                                   *string
+		Progress, Result                               json.RawMessage
+		BadResult                                      bool
 	}
 	_ = json.Unmarshal(job.Data, &wish) // only an object has wishes
 	if wish.Progress != nil {
 		check(job.Progress(wish.Progress))
 	}
-	time.Sleep(ms(wish.HangMs))
+	time.Sleep(ms(wish.BlockMs + wish.HangMs))
 	select {
 	case <-time.After(ms(wish.SleepMs)):
 	case <-ctx.Done():

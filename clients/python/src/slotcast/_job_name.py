@@ -1,0 +1,49 @@
+"""How callers name a job, and which selector then finds it."""
+
+import re
+from collections.abc import Awaitable, Callable
+
+from ._arguments import text_name
+from ._batches import Added
+from ._errors import ReplyError
+from ._generated.job_pb2 import JobSelector
+from ._job_info import JobInfo
+from ._partitions import split_entry
+
+JobName = str | Added | JobInfo
+
+
+async def selector_of(job: JobName, get: Callable[[JobSelector], Awaitable[JobInfo | None]]) -> JobSelector:
+    """The broker takes a text as an `id`, or else as an entry.
+
+    An object's entry changes when its job moves, and its `id` may since have been given to another job. So the `id`
+    counts only if the job that has it now can be the same one.
+    """
+    if not isinstance(job, Added | JobInfo):
+        return JobSelector(id=text_name(job, "id"))
+    if isinstance(job, JobInfo) and job.schedule:
+        return JobSelector(schedule=job.schedule)
+    if job.id:
+        try:
+            holder = await get(by_id := JobSelector(id=text_name(job.id, "id")))
+        except ValueError:  # an id that is not UTF-8 fits no selector
+            holder = None
+        except ReplyError as error:
+            if error.code != "NOPERM":  # a user may have the right to change jobs, and none to read them
+                raise
+            holder = None
+        if holder and _can_be_same(job, holder):
+            return by_id
+    return JobSelector(entry=job.entry_id)
+
+
+def _can_be_same(job: Added | JobInfo, holder: JobInfo) -> bool:
+    """A job never changes its partition, and none of its entries is older than its add."""
+    if split_entry(job.entry_id)[1] != split_entry(holder.entry_id)[1]:
+        return False
+    if not holder.added_at:
+        return True
+    if isinstance(job, JobInfo) and job.added_at:
+        return holder.added_at <= job.added_at
+    entry_ms = re.search(r"\d+", job.entry_id)
+    return entry_ms is not None and round(holder.added_at.timestamp() * 1000) <= int(entry_ms[0])
