@@ -298,6 +298,14 @@ export const ERROR_TABLE = {
     retry: 'useless',
     advice: 'Wait for the deletion. If it was interrupted, delete the queue again.',
   },
+  JOB_NEEDS_ID: {
+    word: 'ERR',
+    text: 'ERR the job needs an id',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice:
+      'An entry is not enough for this call, and nothing was changed. Add jobs with an `id` and name them by it, or list the jobs to get their current entries.',
+  },
   NOT_UPGRADED: {
     word: 'ERR',
     text: 'ERR not before all nodes are upgraded',

@@ -4,6 +4,7 @@ import { type Done, type JobCommands, onSuccess } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { bytesIn, itemsOf, numberIn, textIn } from './replies.ts'
+import { deleteOwnEntries } from './shared-companions.ts'
 
 /** A pass may miss keys that are added or moved meanwhile. Producers may refill a plain queue for ever. */
 const PASSES_MAX = 3
@@ -14,14 +15,16 @@ function sweep(commands: JobCommands, key: string, done: Done<boolean>): void {
     commands.persist(
       ['XJOB', 'KEYS', key, cursor],
       onSuccess(done, reply => {
-        const [next, found] = itemsOf(reply)
+        const [next, found, shared] = itemsOf(reply)
         const keys = itemsOf(found).map(bytesIn)
-        const hasKeys = hadKeys || keys.length > 0
-        const goOn = (): void => {
+        const turnPage = (hadEntries: boolean): void => {
+          const hasKeys = hadKeys || hadEntries || keys.length > 0
           if (textIn(next) !== '0') page(textIn(next), pass, hasKeys)
           else if (hasKeys && pass < PASSES_MAX) page('0', pass + 1, false)
           else done(pass > 1)
         }
+        const goOn = (): void =>
+          deleteOwnEntries(commands, key, itemsOf(shared).map(bytesIn), onSuccess(done, turnPage))
         if (keys.length === 0) goOn()
         else commands.persist(['UNLINK', ...keys], onSuccess(done, goOn))
       }),

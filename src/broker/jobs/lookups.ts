@@ -1,16 +1,21 @@
 // Finds, awaits and lists the jobs of a queue, in whichever of its streams they are.
+//
+// `add` returns an entry, and callers pass that back as an `id`. So a text that is no job's `id` is tried as an entry.
 
+import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import { splitEntry } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import type { Reply } from '../../machine/replies/reply.ts'
+import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
+import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
-import { type Done, type JobCommands, onSuccess } from './commands.ts'
+import { type Done, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
-import { itemsOf, type JobInfo, jobIn, numberIn, textIn } from './replies.ts'
+import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
 import { search } from './search.ts'
 
 /** A trim touches no record, so a wait looks again this often. */
@@ -20,6 +25,18 @@ const PAGE_JOBS_DEFAULT = 100
 const PAGE_BYTES_MIN = 512 * 1024
 /** Commands of one call of `list`. */
 const PAGE_READS_MAX = 128
+/** An entry without its partition. Longer numbers would not fit an ID. */
+const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}$/
+
+const cannotAwait = fail(
+  'ERR the job needs an id: a queue notes the outcome only of the job that an id names. Add the job with an id of its own, and wait for that id',
+)
+const hasEnded = fail(
+  'ERR the job needs an id: no unfinished job has this entry, and an outcome is noted only under the id that was given to add. Wait for that id',
+)
+const ambiguous = fail(
+  'ERR the job needs an id: no job has this one, but it is the entry of a job whose id has the same form. Name that job by its id',
+)
 
 export type JobName = { readonly by: 'id' | 'entry' | 'schedule'; readonly name: string }
 export type PageRequest = {
@@ -28,7 +45,18 @@ export type PageRequest = {
   readonly pageToken?: string | undefined
 }
 export type JobList = { readonly jobs: readonly JobInfo[]; readonly nextPageToken: string }
-type Found = { readonly index: number; readonly job: JobInfo }
+type Action = 'RETRY' | 'REMOVE'
+/** `isIdFree`: the job's `id` is no longer remembered, so a newer job may have it. */
+type Found = { readonly index: number; readonly job: JobInfo; readonly isIdFree: boolean }
+
+/** Whether it is an entry with a time of this era, as a queue gives them out. A text such as `2027-1` is rather an `id`. */
+function isIssuedEntry(text: string): boolean {
+  return /^(?:later:|dead:)?\d{13}-\d+(?:@\d+)?$/.test(text)
+}
+
+function needsId(outcome: unknown): boolean {
+  return isError(outcome) && reasonOf(outcome) === 'JOB_NEEDS_ID'
+}
 
 export class Lookups {
   readonly #commands: JobCommands
@@ -57,42 +85,50 @@ export class Lookups {
           onSuccess(done, reply => done(numberIn(reply) === 1)),
         )
     })
-    this.#find(job, take)
+    // Wherever a job has gone from its entry, it has arrived.
+    this.#find(job, found => take(needsId(found) ? null : found))
   }
 
   /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
-  change(action: 'RETRY' | 'REMOVE', job: JobName, done: Done<boolean>): void {
+  change(action: Action, job: JobName, done: Done<boolean>): void {
     const layout = this.#layout
-    const run = (index: number, { by, name }: JobName, end = done): Cancel =>
-      this.#commands.run(
-        ['XJOB', action, layout.keys[index] as string, by, name],
-        onSuccess(end, reply => end(numberIn(reply) === 1)),
-      )
+    const orAsEntry = onSuccess<boolean>(done, isChanged =>
+      isChanged || !this.#mayBeEntry(job)
+        ? done(isChanged)
+        : this.#changeAsEntry(action, job, done),
+    )
     // The record of a trimmed job is found by no search, and still takes its `id`.
     const everywhere = (): void =>
       inAll<boolean>(
         layout,
-        (_, end, i) => run(i, job, end),
-        onSuccess(done, all => done(all.includes(true))),
+        (_, end, index) => this.#changeIn(index, action, job, end),
+        onSuccess(done, all => orAsEntry(all.includes(true))),
       )
-    if (job.by === 'entry') this.#atEntry(job, done, run)
-    else if (layout.partitions === 0) run(0, job)
+    if (job.by === 'entry')
+      this.#atEntry(job, done, (index, own) => this.#changeIn(index, action, own, done))
+    else if (layout.partitions === 0) this.#changeIn(0, action, job, orAsEntry)
     else
       this.#search(
         job,
-        onSuccess(done, found => (found ? run(found.index, job) : everywhere())),
+        onSuccess(done, found =>
+          found ? this.#changeIn(found.index, action, job, done) : everywhere(),
+        ),
       )
   }
 
-  /** @param endsAt monotonic */
-  wait(id: string, endsAt: Ms, done: Done<JobInfo | null>): void {
-    if (this.#layout.partitions === 0) this.#waitIn(0, id, endsAt, done)
+  /** @param name an `id`, or else an entry @param endsAt monotonic */
+  wait(name: string, endsAt: Ms, done: Done<JobInfo | null>): void {
+    const byId: JobName = { by: 'id', name }
+    if (this.#layout.partitions === 0 && !this.#mayBeEntry(byId))
+      this.#waitIn(0, name, endsAt, done)
     else
       this.#search(
-        { by: 'id', name: id },
-        onSuccess(done, found =>
-          found ? this.#waitIn(found.index, id, endsAt, done) : done(null),
-        ),
+        byId,
+        onSuccess(done, found => {
+          if (found !== null) this.#waitIn(found.index, name, endsAt, done)
+          else if (this.#mayBeEntry(byId)) this.#waitAtEntry(name, endsAt, done)
+          else done(null)
+        }),
       )
   }
 
@@ -126,7 +162,85 @@ export class Lookups {
 
   #find(job: JobName, done: Done<Found | null>): void {
     if (job.by === 'entry') this.#atEntry(job, done, (index, own) => this.#ask(index, own, done))
-    else this.#search(job, done)
+    else
+      this.#search(job, found =>
+        found === null && this.#mayBeEntry(job) ? this.#findAsEntry(job.name, done) : done(found),
+      )
+  }
+
+  /** Whether an `id` has the form of an entry of this queue. */
+  #mayBeEntry({ by, name }: JobName): boolean {
+    const { partitions } = this.#layout
+    const { index, entry } = splitEntry(name)
+    const fits = index === null ? partitions === 0 : index < partitions
+    return by === 'id' && fits && ENTRY.test(entry)
+  }
+
+  /** @param text no job has it as its `id` */
+  #findAsEntry(text: string, done: Done<Found | null>): void {
+    const isIssued = isIssuedEntry(text)
+    const follows = this.#commands.ports.directory.map().level >= SHARED_QUEUES_LEVEL
+    this.#atEntry({ by: 'entry', name: text }, done, (index, own) =>
+      this.#ask(index, own, found => {
+        if (isError(found)) done(needsId(found) && !isIssued ? null : found)
+        // A program may use the entries of another stream as ids. An equal entry here is then mere chance.
+        else if (found !== null) done(isIssuedEntry(found.job.id) ? ambiguous : found)
+        else if (follows || !isIssued) done(null)
+        else this.#unlessMoved(index, own.name, done)
+      }),
+    )
+  }
+
+  /** Below SHARED_QUEUES_LEVEL no shard follows a job. It is only known to be gone if no job could be the one. */
+  #unlessMoved(index: number, entry: string, done: Done<null>): void {
+    const states = entry.includes(':') ? ['delayed', 'waiting', 'running', 'dead'] : ['dead']
+    this.#commands.persist(['XJOB', 'DESCRIBE', this.#layout.keys[index] as string], reply => {
+      if (isError(reply)) return done(reasonOf(reply) === 'NOPERM' ? null : reply)
+      const counts = namedIn(reply)
+      done(states.some(state => numberIn(counts.get(state)) > 0) ? lostTrack : null)
+    })
+  }
+
+  #changeIn(index: number, action: Action, { by, name }: JobName, done: Done<boolean>): void {
+    this.#commands.run(
+      ['XJOB', action, this.#layout.keys[index] as string, by, name],
+      onSuccess(done, reply => done(numberIn(reply) === 1)),
+    )
+  }
+
+  /** Follows a change by `id` that had no effect. A job may have that `id` all the same, if it is neither dead nor delayed. */
+  #changeAsEntry(action: Action, job: JobName, done: Done<boolean>): void {
+    this.#find(job, found => {
+      // A user may have the right to change jobs, but not to look them up.
+      if (isError(found) && reasonOf(found) === 'NOPERM')
+        this.change(action, { ...job, by: 'entry' }, done)
+      else if (isError(found)) done(found)
+      else if (found === null || found.job.id === job.name) done(false)
+      else this.change(action, { by: 'entry', name: found.job.entry }, done)
+    })
+  }
+
+  /** Only a record tells an acknowledgement from a trim, so this waits for the `id` of the job, if that names it. */
+  #waitAtEntry(entry: string, endsAt: Ms, done: Done<JobInfo | null>): void {
+    const take = onSuccess<Found | null>(done, found => {
+      if (found === null) return done(isIssuedEntry(entry) ? hasEnded : null)
+      const { index, job } = found
+      if (job.state === 'dead' || job.state === 'done') return done({ ...job, data: undefined })
+      if (job.id === '') return done(cannotAwait)
+      // The time of the add stays with a job wherever it goes, and tells it from a newer one with its `id`.
+      const isSame = (other: JobInfo | undefined): boolean => other?.addedAt === job.addedAt
+      const end = onSuccess<JobInfo | null>(done, last =>
+        done(last === null || isSame(last) ? last : cannotAwait),
+      )
+      this.#ask(
+        index,
+        { by: 'id', name: job.id },
+        onSuccess(done, named =>
+          isSame(named?.job) ? this.#waitIn(index, job.id, endsAt, end) : done(cannotAwait),
+        ),
+      )
+    })
+    this.#findAsEntry(entry, take)
   }
 
   #atEntry(job: JobName, fail: Done<never>, then: (index: number, own: JobName) => void): void {
@@ -140,7 +254,7 @@ export class Lookups {
       ['XJOB', 'GET', this.#layout.keys[index] as string, by, name],
       onSuccess(done, reply => {
         const job = this.#jobIn(index, reply)
-        done(job && { index, job })
+        done(job && { index, job, isIdFree: namedIn(reply).has('id-free') })
       }),
     )
   }
@@ -154,8 +268,26 @@ export class Lookups {
         layout,
         layout.indexOf(job.name),
         (index, end) => this.#ask(index, job, end),
-        done,
+        onSuccess(done, found => (found?.isIdFree ? this.#newest(job, found, done) : done(found))),
       )
+  }
+
+  /** An `id` that is added again with another `order` may be in two partitions. It names the newer job. */
+  #newest(job: JobName, first: Found, done: Done<Found | null>): void {
+    let newest = first
+    const note = (end: Done<null>): Done<Found | null> =>
+      onSuccess(end, found => {
+        if (found !== null && found.job.addedAt > newest.job.addedAt) newest = found
+        end(null)
+      })
+    // No partition reports a find, so the search asks all of them, within its bound on reads.
+    search<never>(
+      this.#commands,
+      this.#layout,
+      first.index,
+      (index, end) => this.#ask(index, job, note(end)),
+      error => done(error ?? newest),
+    )
   }
 
   #waitIn(index: number, id: string, endsAt: Ms, done: Done<JobInfo | null>): void {

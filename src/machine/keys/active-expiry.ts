@@ -2,6 +2,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
+import { DiskCheck } from '../stream/jobs/record-expiry.ts'
 import { activeExpireCommand } from './commands/active-expire.ts'
 import type { Keyspace } from './keyspace.ts'
 
@@ -14,6 +15,7 @@ const FIELD_STEPS_MAX = 64
 export class ActiveExpiry {
   readonly #databases: readonly Keyspace[]
   readonly #command = new Argv()
+  readonly #diskCheck = new DiskCheck()
   /** The databases take turns, so that a backlog in one does not delay the others. */
   #turn = 0
 
@@ -26,8 +28,9 @@ export class ActiveExpiry {
     for (let left = this.#databases.length; left > 0; left -= 1) {
       this.#turn = (this.#turn + 1) % this.#databases.length
       const keyspace = this.#databases[this.#turn] as Keyspace
-      const keys = keyspace
-        .due(now, EXPIRED_KEYS_MAX)
+      const due = keyspace.due(now, EXPIRED_KEYS_MAX)
+      const keys = this.#diskCheck
+        .wordsFor(keyspace, due, due.length === EXPIRED_KEYS_MAX, now)
         .concat(keyspace.dueFields(now, FIELD_STEPS_MAX))
       if (keys.length === 0) continue
       let bytes = 0

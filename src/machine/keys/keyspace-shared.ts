@@ -4,7 +4,7 @@
 
 import type { Database } from '../../base/database.ts'
 import type { Grant } from '../../base/grant.ts'
-import { FIRST_LEVEL, type Level } from '../../base/level.ts'
+import { FIRST_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import type { Index, Ms } from '../../base/types.ts'
 import type { Micros } from '../replies/time-reply.ts'
 import { Growth } from '../stream/delivery/growth.ts'
@@ -45,6 +45,8 @@ export class KeyspaceShared {
   hasRoom = false
   /** Whether a write on imported keys runs. */
   isAsSource = false
+  /** The level that the source of that write had. */
+  #sourceLevel: Level = FIRST_LEVEL
   /** Most entries of a new stream block; 0: only its bytes are limited. */
   blockEntries = BLOCK_ENTRIES
   /** What TIME has answered last in a script; 0: nothing, or below level 6. */
@@ -64,6 +66,8 @@ export class KeyspaceShared {
   savepoint: Savepoint | null = null
   /** Number of keys that this node has removed because they expired. */
   expired = 0
+  /** Number of times that a lookup has put off the expiry of a job's record. */
+  prolonged = 0
   /** The node's counts for INFO. */
   lookups: Lookups = { keyHits: 0, keyMisses: 0 }
   /** False while an entry is applied whose clients are at another node, or gone: its reads are not counted. */
@@ -80,6 +84,11 @@ export class KeyspaceShared {
   /** The time up to which keys and fields have expired. */
   get expiryNow(): Ms {
     return this.stopsTime ? 0 : this.now
+  }
+
+  /** Whether the records of unfinished jobs outlive their expiry (stream/jobs/record-expiry.ts). */
+  get keepsRecords(): boolean {
+    return (this.isAsSource ? this.#sourceLevel : this.level) >= SHARED_QUEUES_LEVEL
   }
 
   /**
@@ -127,12 +136,17 @@ export class KeyspaceShared {
   }
 
   /** Runs a write on imported keys with the time and the setting that their source had, and without events. */
-  asSource(now: Ms, blockEntries: number, write: () => void): void {
+  asSource(
+    { now, level }: { now: Ms; level: Level },
+    blockEntries: number,
+    write: () => void,
+  ): void {
     const own = [this.now, this.blockEntries, this.listener, this.expired] as const
     this.now = now
     this.blockEntries = blockEntries
     this.listener = null
     this.isAsSource = true
+    this.#sourceLevel = level
     write()
     this.isAsSource = false
     ;[this.now, this.blockEntries, this.listener, this.expired] = own

@@ -18,7 +18,8 @@
 // A key whose expiry has come is dead: `shared.begin` sets the time, and no lookup finds the key from then
 // on. While an entry is applied, the first lookup removes it. The leader proposes the removal of the
 // others (`due`, `expireDue`). Queries remove nothing. A hash whose fields have all expired is dead too. Of other
-// hashes `expireDue` removes the expired fields, a few at a time.
+// hashes `expireDue` removes the expired fields, a few at a time. The record of an unfinished job is the exception: only
+// `expireDue` removes it, once the job is gone (stream/jobs/record-expiry.ts).
 //
 // Keys of slots that are imported or swept are hidden from counts and scans. Lookups do not check the slot.
 
@@ -31,6 +32,7 @@ import type { QueueChanges } from '../queue-monitor/queue-changes.ts'
 import { type ErrorReply, wrongType } from '../replies/reply.ts'
 import { SlotStates } from '../slot-states.ts'
 import type { Alarms } from '../stream/delivery/alarms.ts'
+import { isUnfinishedRecord, RENEWAL_MS_MIN } from '../stream/jobs/record.ts'
 import { Stream } from '../stream/stream.ts'
 import { EVENT } from './key-events.ts'
 import type { KeyGuards } from './key-guards.ts'
@@ -169,13 +171,28 @@ export class Keyspace {
 
   #isDead(record: KeyRecord): boolean {
     if (!isDeadAt(record, this.shared.expiryNow)) return false
-    if (this.shared.applies) {
-      this.shared.expired += 1
-      this.history.noteRemoval(record, this.shared)
-      this.#remove(record)
-      this.#notifyDeath(record)
+    const { shared } = this
+    if (!this.#outlivesExpiry(record)) {
+      if (shared.applies) this.#removeDead(record)
+      return true
     }
-    return true
+    // The command may give the key another value, which must not die at its next lookup.
+    if (shared.applies) {
+      shared.prolonged += 1
+      this.#setExpiryOf(record, shared.now + RENEWAL_MS_MIN)
+    }
+    return false
+  }
+
+  #outlivesExpiry(record: KeyRecord): boolean {
+    return this.shared.keepsRecords && isUnfinishedRecord(record)
+  }
+
+  #removeDead(record: KeyRecord): void {
+    this.shared.expired += 1
+    this.history.noteRemoval(record, this.shared)
+    this.#remove(record)
+    this.#notifyDeath(record)
   }
 
   #notifyDeath({ key, expiry }: KeyRecord): void {
@@ -257,7 +274,10 @@ export class Keyspace {
   /** Sets when `key`, which must exist, expires; 0: never. */
   setExpiry(key: string, expiry: Ms): void {
     const record = this.#find(key)
-    if (record === null || record.expiry === expiry) return
+    if (record !== null && record.expiry !== expiry) this.#setExpiryOf(record, expiry)
+  }
+
+  #setExpiryOf(record: KeyRecord, expiry: Ms): void {
     this.#keys.beforeChange(record)
     record.changed = this.shared.index
     this.store.setExpiry(record, expiry)
@@ -287,12 +307,20 @@ export class Keyspace {
   /**
    * In an owned slot, removes `key` if it is dead and ends the waits on it, or else removes some expired fields.
    *
+   * @param renewalOf gives the expired record of an unfinished job its next expiry; null: it is removed
    * @returns whether it has removed fields. The caller sends their event
    */
-  expireDue(key: string): boolean {
-    const slot = this.store.get(key)?.slot ?? NO_SLOT
-    const isOurs = this.shared.isAsSource || this.states.of(slot) === 'owned'
-    const record = isOurs ? this.#find(key) : null
+  expireDue(key: string, renewalOf: (record: KeyRecord) => Ms | null): boolean {
+    const stored = this.store.get(key)
+    if (stored === null) return false
+    if (!this.shared.isAsSource && this.states.of(stored.slot) !== 'owned') return false
+    if (isDeadAt(stored, this.shared.expiryNow) && this.#outlivesExpiry(stored)) {
+      const expiry = renewalOf(stored)
+      if (expiry === null) this.#removeDead(stored)
+      else this.#setExpiryOf(stored, expiry)
+      return false
+    }
+    const record = this.#find(key)
     const { now } = this.shared
     if (!(record?.value instanceof ExpiringHash) || record.value.nextExpiry > now) return false
     this.#keys.beforeChange(record)

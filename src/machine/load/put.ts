@@ -5,7 +5,7 @@
 import { Argv } from '../../base/argv.ts'
 import { Reader } from '../../base/bytes.ts'
 import { type Database, isDatabase, parseMarked } from '../../base/database.ts'
-import { JOIN_LEVEL } from '../../base/level.ts'
+import { JOIN_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { SLOT_COUNT, slotOf, slotOfKey } from '../../base/slot.ts'
 import { type Ranges, readRanges } from '../../base/slot-ownership.ts'
@@ -26,6 +26,7 @@ import type { ScriptTable } from '../scripts/script-table.ts'
 import { parseReplicatedXadd } from '../stream/commands/xadd.ts'
 import { confineDeadLetters, deadLetterKeysOf, noCompanion } from '../stream/delivery/companions.ts'
 import { stepOn } from '../stream/delivery/step.ts'
+import { expiryInLoad } from '../stream/jobs/record-expiry.ts'
 import { groupsFit, Join } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
@@ -143,7 +144,7 @@ export class Put {
 
   #endKey(open: OpenKey, frame: Buffer): string | null {
     const state = this.#state
-    const { database, key, expiry, ifExists } = open.head
+    const { database, key, ifExists } = open.head
     state.open = null
     if (frame.length !== FRAME_HEAD_BYTES + 1) return 'its KEY_END is malformed'
     if (frame[FRAME_HEAD_BYTES] === 0) return null
@@ -155,6 +156,9 @@ export class Put {
     keyspace.pack()
     keyspace.shared.changeNumber += 1
     const exists = keyspace.has(key)
+    const { level, now } = this.#at
+    const given = open.head.expiry
+    const expiry = level < SHARED_QUEUES_LEVEL ? given : expiryInLoad({ key, value }, given, now)
     // While clients cannot read, nobody needs to be woken for each key.
     if (!exists && state.phase === 'copying')
       keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)

@@ -102,7 +102,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   const { growth } = keyspace.shared
   const own = { bytes: growth.bytes, isShort: growth.isShort }
   growth.begin(grant)
-  keyspace.shared.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
+  keyspace.shared.asSource(at, blockEntries, () => spec.apply?.(keyspace, args, at))
   growth.begin(own)
 }
 

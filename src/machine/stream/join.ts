@@ -137,6 +137,7 @@ export class Join {
       joinSettings(live.groups, name, group)
     }
     if (old.queue !== null) this.#joinQueue(old.queue)
+    live.trail ??= old.trail
   }
 
   /** What was configured returns in place of the defaults of the worker that has made the queue again. */

@@ -1,7 +1,13 @@
 // Restores a stream from the parts that stream-cut.ts wrote.
 
 import type { Reader } from '../../base/bytes.ts'
-import { JOBS_LEVEL, JOIN_LEVEL, LEVELS, type Level } from '../../base/level.ts'
+import {
+  JOBS_LEVEL,
+  JOIN_LEVEL,
+  LEVELS,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+} from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
 import { readId } from '../encoding/tagged-parts.ts'
@@ -15,6 +21,7 @@ import { GroupBuilder } from './groups/group-builder.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
 import { QueueState } from './jobs/queue-state.ts'
+import { Trail } from './jobs/trail.ts'
 import { NO_LINEAGE, readLineage } from './lineage.ts'
 import { Runs } from './runs.ts'
 import { Stream, type StreamFacts } from './stream.ts'
@@ -28,6 +35,7 @@ import {
   PART_LINEAGE,
   PART_QUEUE,
   PART_RUNS,
+  PART_TRAIL,
 } from './stream-cut.ts'
 import { compareIds, type StreamId } from './stream-id.ts'
 
@@ -40,6 +48,7 @@ export class StreamBuilder implements Builder<Stream> {
   /** Parts of later levels are flaws, as they are for builds that do not know them. */
   level: Level = LEVELS.max
   #queue: QueueState | null = null
+  #trail: Trail | null = null
   #lineage = NO_LINEAGE
   #facts: StreamFacts | null = null
   #idempotence: Idempotence | null = null
@@ -82,11 +91,19 @@ export class StreamBuilder implements Builder<Stream> {
 
   #readNewer(part: number, reader: Reader): string | null {
     if (part === PART_LINEAGE && this.level >= JOIN_LEVEL) return this.#readLineage(reader)
+    if (part === PART_TRAIL && this.level >= SHARED_QUEUES_LEVEL) return this.#readTrail(reader)
     if (part !== PART_QUEUE || this.level < JOBS_LEVEL)
       return `part ${part} of a stream is unknown here`
     const queue = QueueState.read(reader, this.#queue)
     if (typeof queue === 'string') return queue
     this.#queue = queue
+    return null
+  }
+
+  #readTrail(reader: Reader): string | null {
+    const trail = Trail.read(reader, this.#trail)
+    if (typeof trail === 'string') return trail
+    this.#trail = trail
     return null
   }
 
@@ -177,6 +194,7 @@ export class StreamBuilder implements Builder<Stream> {
       return 'no entry comes after the last ID'
     const stream = Stream.of(facts, this.runs, this.#groups, this.#idempotence)
     stream.queue = this.#queue
+    stream.trail = this.#trail
     stream.lineage = this.#lineage
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)

@@ -10,12 +10,13 @@
 //   more   := 5, a part of stream-delivery.ts                         (omitted in a stream without it)
 //   past   := 7, lineage                                              (lineage.ts; from level 10 on, and not in dumps)
 //   queue  := 8, a part of jobs/queue-state.ts                        (from level 11 on, and not in dumps)
+//   trail  := 9, a part of jobs/trail.ts                              (from level 15 on, and not in dumps)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
 // the same blocks as its leader. Extents are only named, unless the cut is for a reader that has no access to them.
 
 import type { Writer } from '../../base/bytes.ts'
-import { JOBS_LEVEL, JOIN_LEVEL, type Level } from '../../base/level.ts'
+import { JOBS_LEVEL, JOIN_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
 import { writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
@@ -37,6 +38,7 @@ export const PART_DELIVERY = 5
 export const PART_RUNS = 6
 export const PART_LINEAGE = 7
 export const PART_QUEUE = 8
+export const PART_TRAIL = 9
 
 type Head = {
   readonly lastId: StreamId
@@ -48,6 +50,7 @@ type Cuttable = Head & {
   readonly idempotence: { cut(): Cut } | null
   readonly delivery: { cut(): Cut } | null
   readonly queue: { cut(): Cut } | null
+  readonly trail: { cut(): Cut } | null
   readonly lineage: Lineage
   readonly groups: Groups
 }
@@ -184,6 +187,7 @@ export class StreamCut implements Cut, GroupGuard {
   *#write(stream: Cuttable, level: Level): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded, lineage } = stream
     const queue = level >= JOBS_LEVEL ? stream.queue?.cut() : undefined
+    const trail = level >= SHARED_QUEUES_LEVEL ? stream.trail?.cut() : undefined
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)
@@ -198,6 +202,7 @@ export class StreamCut implements Cut, GroupGuard {
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
     if (queue !== undefined) yield* partsOfCut(PART_QUEUE, queue)
+    if (trail !== undefined) yield* partsOfCut(PART_TRAIL, trail)
     yield* this.#inlined === null ? partsOfRuns(this.#runs) : this.#partsOfAll(this.#inlined)
     groups.sort(([a], [b]) => (a < b ? -1 : 1))
     for (const [name, group] of groups) {

@@ -14,6 +14,7 @@ import type { GroupGuard } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
 import { readIdempotence } from './idempotence.ts'
 import { QueueState } from './jobs/queue-state.ts'
+import { Trail } from './jobs/trail.ts'
 import type { Lineage } from './lineage.ts'
 import type { Stream, StreamFacts } from './stream.ts'
 
@@ -25,6 +26,7 @@ export class StreamSavepoint implements GroupGuard {
   readonly #idempotence: Cut | null
   readonly #delivery: Cut | null
   readonly #queue: Cut | null
+  readonly #trail: Cut | null
   readonly #groups: readonly (readonly [string, Group])[]
   readonly #changed = new Map<Referring, Cut>()
 
@@ -37,6 +39,7 @@ export class StreamSavepoint implements GroupGuard {
     this.#idempotence = stream.idempotence?.cut() ?? null
     this.#delivery = stream.delivery?.cut() ?? null
     this.#queue = stream.queue?.cut() ?? null
+    this.#trail = stream.trail?.cut() ?? null
     this.#groups = stream.groups.guard(this)
   }
 
@@ -55,6 +58,7 @@ export class StreamSavepoint implements GroupGuard {
     stream.idempotence = readBack(this.#idempotence, readIdempotence)
     stream.delivery = readBack(this.#delivery, readDelivery)
     stream.queue = readBack(this.#queue, QueueState.read)
+    stream.trail = readBack(this.#trail, Trail.read)
     stream.groups.replace(this.#groups.map(([name, group]) => [name, this.#restored(group)]))
     return stream
   }

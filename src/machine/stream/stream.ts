@@ -38,6 +38,7 @@ import { Groups } from './groups/groups.ts'
 import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
+import type { Trail } from './jobs/trail.ts'
 import { type Lineage, NO_LINEAGE } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
 import { BlocksCut, StreamCut } from './stream-cut.ts'
@@ -103,6 +104,8 @@ export class Stream implements Value {
   delivery: StreamDelivery | null = null
   /** Null: it has not served as a queue of jobs. */
   queue: QueueState | null = null
+  /** Null: no job has arrived in it or died. */
+  trail: Trail | null = null
   /** Both belong to machine/queue-monitor/queue-changes.ts. Not part of the state. */
   writes: RateMeter | null = null
   notedIn = 0
@@ -427,7 +430,8 @@ export class Stream implements Value {
 
   #ownBytes(): number {
     const bytes = (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
-    return STREAM_OVERHEAD_BYTES + bytes + (this.idempotence?.memoryBytes() ?? 0)
+    const more = (this.idempotence?.memoryBytes() ?? 0) + (this.trail?.memoryBytes() ?? 0)
+    return STREAM_OVERHEAD_BYTES + bytes + more
   }
 
   #sampledBytes(samples: number): number {
@@ -452,6 +456,7 @@ export class Stream implements Value {
     const copy = Stream.of(this, Runs.of(runs), groups, this.idempotence?.copy() ?? null)
     copy.delivery = this.delivery?.copy() ?? null
     copy.queue = this.queue?.copy() ?? null
+    copy.trail = this.trail?.copy() ?? null
     copy.lineage = this.lineage
     return copy
   }
@@ -493,7 +498,8 @@ export class Stream implements Value {
   /** The stream as of now, to be written while it changes. @param level of its reader, which gets no newer parts */
   cut(level: Level = LEVELS.max): Cut {
     const hasMore =
-      this.groups.size > 0 || (this.idempotence ?? this.delivery ?? this.queue) !== null
+      this.groups.size > 0 ||
+      (this.idempotence ?? this.delivery ?? this.queue ?? this.trail) !== null
     if (!hasMore && this.runs.size === 1) return new BlocksCut(this, this.runs.tail.blocks(), level)
     return new StreamCut(this, this.runs.frozen(), level)
   }

@@ -21,6 +21,7 @@ export class Savepoint {
   readonly #writes = new RedoLog()
   readonly #blockEntries: number
   readonly #expired: number
+  readonly #prolonged: number
   /** The number of writes before the script that runs; -1: none runs. */
   #before = -1
 
@@ -29,6 +30,13 @@ export class Savepoint {
     this.#databases = keyspace.databases.map(database => new DatabaseSavepoint(database))
     this.#blockEntries = keyspace.shared.blockEntries
     this.#expired = keyspace.shared.expired
+    this.#prolonged = keyspace.shared.prolonged
+  }
+
+  /** Whether a lookup has removed an expired key or prolonged a record. No write would do that again. */
+  get #hasLookupChanged(): boolean {
+    const { expired, prolonged } = this.#keyspace.shared
+    return expired !== this.#expired || prolonged !== this.#prolonged
   }
 
   /** The open savepoint of a shard, or null. */
@@ -44,8 +52,7 @@ export class Savepoint {
   static begin(keyspace: Keyspace, isAlone: boolean): Savepoint {
     const { shared } = keyspace
     const earlier = Savepoint.of(keyspace)
-    // A lookup between two writes may have removed an expired key, and no write would do that again.
-    if (earlier !== null && (isAlone || earlier.#expired !== shared.expired)) earlier.release()
+    if (earlier !== null && (isAlone || earlier.#hasLookupChanged)) earlier.release()
     const savepoint = Savepoint.of(keyspace) ?? new Savepoint(keyspace)
     shared.savepoint = savepoint
     savepoint.#before = savepoint.#writes.length
@@ -55,11 +62,7 @@ export class Savepoint {
   /** Whether the script may have changed anything. */
   get isChanged(): boolean {
     const writes = this.#writes
-    return (
-      writes.isFull ||
-      writes.length > this.#before ||
-      this.#keyspace.shared.expired !== this.#expired
-    )
+    return writes.isFull || writes.length > this.#before || this.#hasLookupChanged
   }
 
   /** A database is used for the first time. */

@@ -1,11 +1,13 @@
 // The command that removes expired keys. Only leaders propose it.
 //
 // It names keys, and removes those that have expired at the time of its entry. So a key whose expiry was
-// extended in the meantime stays. Each time that it names a hash, it removes some of its expired fields.
+// extended in the meantime stays. Each time that it names a hash, it removes some of its expired fields. It renews
+// the record of a job that still exists. Such a key is named twice in a row if the leader has not found the job on disk.
 
 import type { Argv } from '../../../base/argv.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { OK } from '../../replies/reply.ts'
+import { renewalOf } from '../../stream/jobs/record-expiry.ts'
 import { EVENT } from '../key-events.ts'
 
 /** Logs contain this name, so it cannot change. */
@@ -15,9 +17,9 @@ export const expireDueKeys = command(NAME, {
   parse: asIs,
   apply(state, argv) {
     let told: string | null = null
-    for (let i = 1; i < argv.count; i += 1) {
-      if (!state.expireDue(argv.latin1(i))) continue
-      const key = argv.latin1(i)
+    const keys = Array.from({ length: argv.count - 1 }, (_, i) => argv.latin1(i + 1))
+    for (const [i, key] of keys.entries()) {
+      if (!state.expireDue(key, record => renewalOf(state, record, keys[i + 1] === key))) continue
       if (key !== told) state.notify(EVENT.HASH, 'hexpired', key)
       told = key
     }

@@ -311,7 +311,7 @@ function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: Apply
   const id = jobIdOf(fieldsOf(argv, args.firstField))
   const dueAt = delivery.isDelayed ? delivery.dueAt(at.now) : null
   const job = { key: argv.key(1), id, rememberMs, dueAt }
-  return addOnce(state, job, at.now, () => applyWithDelivery(state, args, delivery, at))
+  return addOnce(state, job, at, () => applyWithDelivery(state, args, delivery, at))
 }
 
 function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {

@@ -25,7 +25,7 @@ import {
   ZERO,
 } from '../../replies/reply.ts'
 import { companionOf, laterKeyOf, noCompanion } from '../delivery/companions.ts'
-import { holdsPlace } from '../jobs/actions.ts'
+import { Ownership } from '../jobs/ownership.ts'
 import {
   badPartitionedName,
   beingDeleted,
@@ -37,7 +37,6 @@ import {
   storeSettings,
   writeList,
 } from '../jobs/partition-list.ts'
-import { decodeRecord } from '../jobs/record.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
 import { nameReply } from './group-lookup.ts'
 
@@ -105,14 +104,10 @@ function drop(
   return integer(count)
 }
 
-/** Programs may use names with the same prefix, so the value must fit too. */
-function isCompanion(state: Keyspace, queue: string, key: string, suffix: string): boolean {
-  if (suffix.startsWith('job:')) return decodeRecord(queue, state.inspect(key)) !== null
-  if (suffix.startsWith('id:')) return holdsPlace(state.inspect(key))
-  return /^dead(?::|$)/.test(suffix) && state.inspect(key)?.type === 'stream'
-}
-
-/** The stream comes first, together with the delayed jobs that would make it again. */
+/**
+ * The stream comes first, together with the delayed jobs that would make it again. Streams that the queue shares with
+ * another follow in a list of their own, if there are any.
+ */
 function keysOf(
   state: Keyspace,
   { key, from }: { key: string; from: number },
@@ -121,21 +116,27 @@ function keysOf(
   const [prefix, later] = [companionOf(key, ''), laterKeyOf(key)]
   if (prefix === null || later === null) return noCompanion
   if (isError(state.stream(key)) && partitionOfKey(key) === null) return wrongType
-  const keys = from > 0 ? [] : [key, later].filter(own => state.peek(own)?.type === 'stream')
-  const candidates: string[] = []
+  const keys = from === 0 && state.peek(key)?.type === 'stream' ? [key] : []
+  const shared: string[] = []
+  const candidates = from === 0 && state.has(later) ? [later] : []
   let bytes = 0
   let rest = ''
   const end = state.scan(from, KEYS_SCANNED_MAX, each => {
-    if (rest !== '' || !each.startsWith(prefix)) return
+    if (rest !== '' || each === later || !each.startsWith(prefix)) return
     bytes += each.length
     if (candidates.length < PAGE_KEYS_MAX && bytes < PAGE_BYTES_MAX) candidates.push(each)
     else rest = each
   })
-  for (const each of candidates)
-    if (isCompanion(state, key, each, each.slice(prefix.length))) keys.push(each)
-  for (const each of keys) room.item(each.length)
+  const ownership = new Ownership(state, key)
+  for (const each of candidates) {
+    const owner = ownership.ownerOf(each, each.slice(prefix.length))
+    if (owner === 'queue') keys.push(each)
+    else if (owner === 'shared') shared.push(each)
+  }
+  for (const each of [...keys, ...shared]) room.item(each.length)
   const next = rest === '' ? end : state.recordOf(rest)?.number
-  return array([text(String(next)), array(keys.map(each => nameReply(each)))])
+  const lists = shared.length === 0 ? [keys] : [keys, shared]
+  return array([text(String(next)), ...lists.map(list => array(list.map(each => nameReply(each))))])
 }
 
 const level = (): number => PARTITIONS_LEVEL

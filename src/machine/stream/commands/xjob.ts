@@ -1,7 +1,7 @@
 // XJOB: the jobs of a queue, by their `id` or their entry (docs/jobs.md).
 
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { Wait } from '../../../base/wait.ts'
@@ -17,6 +17,7 @@ import {
   integer,
   mapOf,
   NULL,
+  ONE,
   type Reply,
   text,
 } from '../../replies/reply.ts'
@@ -26,40 +27,41 @@ import { NO_LIMIT } from '../delivery/stream-delivery.ts'
 import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
+import { follow } from '../jobs/following.ts'
 import { GROUPS_MAX, JOB_STATES, WORKERS } from '../jobs/format.ts'
 import {
   endedJobOf,
   type FoundJob,
   JobQueue,
   type JobSelector,
-  keyAt,
-  placeText,
+  locationText,
 } from '../jobs/job-queue.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
-import { decodeRecord, type JobPlace, readRecord, recordKeyOf } from '../jobs/record.ts'
+import { keyAt, readRecord } from '../jobs/queue-keys.ts'
+import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../jobs/record.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
 import { nameReply } from './group-lookup.ts'
 import { queueCommands } from './xjob-queues.ts'
 
 const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
-const PLACE_BYTES_MAX = 64
+const LOCATION_BYTES_MAX = 64
 /** Approximate size of a job in a reply, beside its texts and fields. */
 const JOB_BYTES = 2048
 
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
-const badPlace = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
+const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
 const badCursor = fail('ERR invalid cursor')
 const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
 
 type Named = { readonly key: string; readonly job: JobSelector | { readonly schedule: string } }
 
-function parsePlace(argv: Argv, i: number): JobPlace | null {
-  if (argv.length(i) > PLACE_BYTES_MAX) return null
-  const [, place = 'queue', id = ''] = /^(?:(later|dead):)?(.*)$/.exec(argv.latin1(i)) ?? []
+function parseLocation(argv: Argv, i: number): JobLocation | null {
+  if (argv.length(i) > LOCATION_BYTES_MAX) return null
+  const [, location = 'queue', id = ''] = /^(?:(later|dead):)?(.*)$/.exec(argv.latin1(i)) ?? []
   const entryId = parseId(Argv.of(id), 0)
-  return entryId && { place: place as JobPlace['place'], entryId }
+  return entryId && { location: location as JobLocation['location'], entryId }
 }
 
 function parseName(argv: Argv, i: number): string | ErrorReply {
@@ -69,8 +71,8 @@ function parseName(argv: Argv, i: number): string | ErrorReply {
 function parseNamed(argv: Argv): Named | ErrorReply {
   const key = argv.latin1(2)
   if (argv.is(3, 'ENTRY')) {
-    const job = parsePlace(argv, 4)
-    return job === null ? badPlace : { key, job }
+    const job = parseLocation(argv, 4)
+    return job === null ? badLocation : { key, job }
   }
   const name = parseName(argv, 4)
   if (isError(name)) return name
@@ -80,20 +82,45 @@ function parseNamed(argv: Argv): Named | ErrorReply {
 
 /** A schedule that does not exist becomes an entry that cannot. */
 function selectorOf(state: Keyspace, { key, job }: Named): JobSelector {
-  if (typeof job === 'string' || 'place' in job) return job
+  if (typeof job === 'string' || 'location' in job) return job
   const later = state.inspect(laterKeyOf(key) ?? '')
   const id = later?.type === 'stream' ? scheduleIn(later, key, job.schedule) : null
-  return { place: 'later', entryId: id ?? MIN_ID }
+  return { location: 'later', entryId: id ?? MIN_ID }
 }
 
-function jobReply(job: FoundJob | null, { room }: ApplyContext): Reply {
+/** Like `selectorOf`, but an entry stands for the one that its job has now. */
+function currentOf(state: Keyspace, named: Named, level: Level): JobSelector | ErrorReply {
+  const { key, job } = named
+  const isEntry = typeof job !== 'string' && 'location' in job
+  return isEntry && level >= SHARED_QUEUES_LEVEL
+    ? follow(state, key, job)
+    : selectorOf(state, named)
+}
+
+function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
+  const { state, key } = queue
+  const level = at.clusterLevel ?? at.level
+  const selector = currentOf(state, named, level)
+  if (isError(selector)) return selector
+  const job = queue.find(selector)
+  // Once the `id` is free, a newer job in another partition may have it.
+  const isFree =
+    level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !state.has(idKeyOf(key, job.id) as string)
+  return jobReply(job, at, isFree ? { 'id-free': ONE } : {})
+}
+
+function jobReply(
+  job: FoundJob | null,
+  { room }: ApplyContext,
+  more: Record<string, Reply> = {},
+): Reply {
   if (job === null) return NULL
   const { fields, notes } = job
   room.item(JOB_BYTES + job.id.length + job.result.length + job.error.length)
   if (fields !== null) room.entry(fields.bounds)
   return mapOf({
     id: nameReply(job.id),
-    entry: text(placeText(job)),
+    entry: text(locationText(job)),
     state: text(job.state),
     deliveries: integer(job.deliveries),
     worker: nameReply(job.worker),
@@ -107,6 +134,7 @@ function jobReply(job: FoundJob | null, { room }: ApplyContext): Reply {
     schedule: nameReply(notes?.get('@name') ?? ''),
     rule: nameReply(notes?.get('@rule') ?? ''),
     fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
+    ...more,
   })
 }
 
@@ -155,14 +183,15 @@ function reading<A extends { readonly key: string }>(
 
 function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): void {
   const { key } = named
-  const job = selectorOf(state, named)
+  const job = currentOf(state, named, state.shared.level)
+  if (isError(job)) return
   const found =
     typeof job === 'string' ? decodeRecord(key, state.inspect(recordKeyOf(key, job) ?? '')) : job
   if (found === null) return
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined
-  const own = keyAt(key, group ?? null, found.place) ?? ''
-  if (found.place === 'later') foreseeCancel(state, own, found.entryId, at)
+  const own = keyAt(key, group ?? null, found.location) ?? ''
+  if (found.location === 'later') foreseeCancel(state, own, found.entryId, at)
   else foreseeDeletion(state, own, found.entryId, at.now)
   foreseeDeletion(state, key, null, at.now)
 }
@@ -174,7 +203,9 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
     forecast,
     apply(state, args, at) {
       const queue = at.level < JOBS_LEVEL ? notUpgraded : JobQueue.open(state, args.key, at.now)
-      const isDone = isError(queue) ? queue : act(queue, selectorOf(state, args), at)
+      if (isError(queue)) return queue
+      const selector = currentOf(state, args, at.level)
+      const isDone = isError(selector) ? selector : act(queue, selector, at)
       return isError(isDone) ? isDone : integer(Number(isDone))
     },
   })
@@ -206,9 +237,9 @@ function parseWait(argv: Argv): WaitArgs | ErrorReply {
 
 function parseList(
   argv: Argv,
-): { key: string; listed: Listed; after: JobPlace; count: number } | ErrorReply {
+): { key: string; listed: Listed; after: JobLocation; count: number } | ErrorReply {
   const listed = LISTED.find(state => argv.is(3, state.toUpperCase()))
-  const after = parsePlace(argv, 4)
+  const after = parseLocation(argv, 4)
   const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
   if (listed === undefined) return badState
   if (after === null) return badCursor
@@ -218,9 +249,7 @@ function parseList(
 export const xjob = container(
   'xjob',
   [
-    reading('xjob|get', parseNamed, (queue, args, at) =>
-      jobReply(queue.find(selectorOf(queue.state, args)), at),
-    ),
+    reading('xjob|get', parseNamed, get),
     reading('xjob|wait', parseWait, wait),
     reading('xjob|list', parseList, (queue, { listed, after, count }, at) => {
       const { jobs, next } = new JobPage(queue, listed, after, count)

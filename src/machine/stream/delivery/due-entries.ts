@@ -185,7 +185,7 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false)
     return
   }
   const id = append(target, noted.own)
-  noteArrival(target, noted.own, { place: 'later', entryId: end.id }, id)
+  noteArrival(target, noted.own, { location: 'later', entryId: end.id }, id, recurs)
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
   trimAndReschedule(target)

@@ -106,7 +106,7 @@ export function redrive(
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
     const newId = append(step, own)
-    if (name === WORKERS) noteArrival(step, own, { place: 'dead', entryId: id }, newId)
+    if (name === WORKERS) noteArrival(step, own, { location: 'dead', entryId: id }, newId)
     remove(source, id)
     moved += 1
   }

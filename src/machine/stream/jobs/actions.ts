@@ -1,5 +1,6 @@
 // Adds, retries and removes one job.
 
+import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { EVENT } from '../../keys/key-events.ts'
@@ -24,19 +25,11 @@ import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { remove } from '../delivery/target.ts'
 import type { Stream } from '../stream.ts'
-import { WORKERS } from './format.ts'
-import { type JobQueue, type JobSelector, keyAt, placeText } from './job-queue.ts'
+import { REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS, WORKERS } from './format.ts'
+import { type JobQueue, type JobSelector, locationText } from './job-queue.ts'
+import { keyAt, readRecord, setText, writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import {
-  decodeRecord,
-  idKeyOf,
-  type JobPlace,
-  newRecord,
-  readRecord,
-  recordKeyOf,
-  setText,
-  writeRecord,
-} from './record.ts'
+import { decodeRecord, idKeyOf, type JobLocation, newRecord, recordKeyOf } from './record.ts'
 
 const needsId = fail('ERR JOB needs a field id that is not empty')
 const noRecordKey = fail('ERR the id is too long, or the key has no companions')
@@ -50,49 +43,58 @@ export type NewJob = {
   readonly dueAt: Ms | null
 }
 
-/** XADD JOB. @param append adds the entry @returns the place of the first job with this `id`, and 1 for a duplicate */
-export function addOnce(state: Keyspace, job: NewJob, now: Ms, append: () => Reply): Reply {
-  const { key, id, rememberMs, dueAt } = job
+/** XADD JOB. @param append adds the entry @returns the location of the first job with this `id`, and 1 for a duplicate */
+export function addOnce(
+  state: Keyspace,
+  job: NewJob,
+  at: ApplyContext,
+  append: () => Reply,
+): Reply {
+  const { key, id, dueAt } = job
+  const { now } = at
   if (id === '') return needsId
   const recordKey = recordKeyOf(key, id)
   if (recordKey === null) return noRecordKey
   const idKey = idKeyOf(key, id) as string
   const first = state.text(idKey)
-  if (first !== null) return isError(first) ? first : array([placeIn(first), ONE])
+  if (first !== null) return isError(first) ? first : array([locationIn(first), ONE])
   const added = append()
   if (added.kind !== 'id') return added
-  const place: JobPlace = { place: dueAt === null ? 'queue' : 'later', entryId: added.id }
-  const name = placeText(place)
-  setText(state, idKey, new Text(name), now + rememberMs)
+  const location: JobLocation = { location: dueAt === null ? 'queue' : 'later', entryId: added.id }
+  const name = locationText(location)
+  const isDefault = job.rememberMs === REMEMBER_DEFAULT && at.level >= SHARED_QUEUES_LEVEL
+  const rememberMs = isDefault ? REMEMBER_DEFAULT_MS : job.rememberMs
+  const readyAt = Math.max(now, dueAt ?? now)
+  setText(state, idKey, new Text(name), (isDefault ? readyAt : now) + rememberMs)
   // Programs were free to use this name before there were records. Their key stays, and the job gets none.
   const before = state.peek(recordKey)
   if (before === null || decodeRecord(key, before) !== null) {
-    const record = newRecord(place, rememberMs, now)
-    writeRecord(state, key, recordKey, record, Math.max(now, dueAt ?? now))
+    const record = newRecord(location, rememberMs, now)
+    writeRecord(state, key, recordKey, record, readyAt)
   }
   return array([text(name), ZERO])
 }
 
-const PLACE = /^(?:later:)?\d+-\d+$/
-const PLACE_BYTES_MAX = 64
+const LOCATION = /^(?:later:)?\d+-\d+$/
+const LOCATION_BYTES_MAX = 64
 
-export function holdsPlace(value: Value | null): boolean {
+export function holdsLocation(value: Value | null): boolean {
   if (!(value instanceof Text)) return false
-  return value.length <= PLACE_BYTES_MAX && PLACE.test(value.view().latin1Slice())
+  return value.length <= LOCATION_BYTES_MAX && LOCATION.test(value.view().latin1Slice())
 }
 
-/** The caller may have no right to read this key, so it gets nothing but a place. */
-function placeIn(value: Text): Reply {
-  return holdsPlace(value) ? bulk(value.bytes()) : text('')
+/** The caller may have no right to read this key, so it gets nothing but a location. */
+function locationIn(value: Text): Reply {
+  return holdsLocation(value) ? bulk(value.bytes()) : text('')
 }
 
-/** @param place its stream must exist */
+/** @param location its stream must exist */
 function stepAt(
   { state, key, group }: JobQueue,
-  place: JobPlace['place'],
+  location: JobLocation['location'],
   at: ApplyContext,
 ): DeliveryStep {
-  const own = keyAt(key, group, place) as string
+  const own = keyAt(key, group, location) as string
   return stepOn(state, own, state.stream(own) as Stream, at)
 }
 
@@ -105,17 +107,27 @@ export function retryJob(
   const job = queue.find(selector)
   if (!job?.fields || (job.state !== 'dead' && job.state !== 'delayed')) return false
   const { entryId, fields } = job
-  if (job.place === 'later') return arriveNow(stepAt(queue, 'later', at), entryId)
+  if (job.location === 'later') {
+    if (job.hasRecord && at.level >= SHARED_QUEUES_LEVEL) rememberFromNow(queue, job.id)
+    return arriveNow(stepAt(queue, 'later', at), entryId)
+  }
   const { group } = queue
   if (group === null) return noWorkers
   const step = stepAt(queue, 'queue', at)
-  if (job.place === 'dead') {
+  if (job.location === 'dead') {
     const moved = redrive(step, WORKERS, group, { id: entryId, own: fields })
     return isError(moved) ? moved : moved > 0
   }
   giveBack(step, group, entryId, job.deliveries, at.now, 0)
   trimAndReschedule(step, group)
   return true
+}
+
+/** A job that runs early is due now. Its `id` must not stay taken longer than the record by which a removal frees it. */
+function rememberFromNow({ state, key, now }: JobQueue, id: string): void {
+  const idKey = idKeyOf(key, id) as string
+  const until = now + (readRecord(state, key, id)?.rememberMs ?? 0)
+  if (state.expiry(idKey) > until) state.setExpiry(idKey, until)
 }
 
 /** Deletes a job, and frees its `id`. @returns false: there was neither an entry nor a record */
@@ -131,11 +143,11 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   return true
 }
 
-function removeEntry(queue: JobQueue, { place, entryId }: JobPlace, at: ApplyContext): void {
-  const step = stepAt(queue, place, at)
+function removeEntry(queue: JobQueue, { location, entryId }: JobLocation, at: ApplyContext): void {
+  const step = stepAt(queue, location, at)
   const { group } = queue
   remove(step, entryId)
-  if (place === 'queue' && group?.refersTo(entryId)) {
+  if (location === 'queue' && group?.refersTo(entryId)) {
     // A running job stays pending, so that the next one of its order waits for its handler.
     if (group.pending.seek(entryId) && group.ownerHere() !== null)
       queueStateOf(step.stream).noteRemoval(group, entryId)

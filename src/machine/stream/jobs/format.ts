@@ -20,6 +20,7 @@ export const JOB_FIELDS = {
  * SHARED_QUEUES_LEVEL it is an ordinary time, so a producer need not know the cluster's version.
  */
 export const REMEMBER_DEFAULT = 86_400_001
+export const REMEMBER_DEFAULT_MS = 86_400_000
 
 export const RESULT_BYTES_MAX = 1024 * 1024
 export const PROGRESS_BYTES_MAX = 1024

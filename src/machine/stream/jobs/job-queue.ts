@@ -4,7 +4,7 @@ import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, wrongType } from '../../replies/reply.ts'
-import { companionOf, deadLetterKeyOf, laterKeyOf, noCompanion } from '../delivery/companions.ts'
+import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
 import { type EntryFields, type Notes, numberOf, readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
@@ -14,10 +14,11 @@ import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
 import { type JobState, jobIdOf, WORKERS } from './format.ts'
-import { type JobPlace, type JobRecord, newRecord, readRecord } from './record.ts'
+import { keyAt, readRecord } from './queue-keys.ts'
+import { type JobLocation, type JobRecord, newRecord } from './record.ts'
 
-/** An `id` as latin1 text, or the place of an entry. */
-export type JobSelector = string | JobPlace
+/** An `id` as latin1 text, or the location of an entry. */
+export type JobSelector = string | JobLocation
 
 export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
   readonly id: string
@@ -26,22 +27,22 @@ export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
   /** Null: its entry is gone. */
   readonly fields: EntryFields | null
   readonly dueAt: Ms
-  /** Those of an entry in a companion stream. */
+  /** The notes of an entry in a companion stream. */
   readonly notes?: Notes
 }
 
 type Standing = Partial<FoundJob> & { readonly state: JobState }
 
 /** How callers name an entry. IDs of the three streams may be equal. */
-export function placeText({ place, entryId }: JobPlace): string {
-  return `${place === 'later' || place === 'dead' ? `${place}:` : ''}${formatId(entryId)}`
+export function locationText({ location, entryId }: JobLocation): string {
+  return `${location === 'later' || location === 'dead' ? `${location}:` : ''}${formatId(entryId)}`
 }
 
 /** @returns null: the record has no outcome */
 export function endedJobOf(id: string, record: JobRecord): FoundJob | null {
-  const { place } = record
-  if (place !== 'done' && place !== 'dead') return null
-  return { ...record, id, state: place, hasRecord: true, fields: null, dueAt: 0 }
+  const { location } = record
+  if (location !== 'done' && location !== 'dead') return null
+  return { ...record, id, state: location, hasRecord: true, fields: null, dueAt: 0 }
 }
 
 export class JobQueue {
@@ -62,8 +63,8 @@ export class JobQueue {
     this.group = this.streamAt('queue')?.groups.get(WORKERS) ?? null
   }
 
-  streamAt(place: JobPlace['place']): Stream | null {
-    const key = keyAt(this.key, this.group, place)
+  streamAt(location: JobLocation['location']): Stream | null {
+    const key = keyAt(this.key, this.group, location)
     const value = key === null ? null : this.state.peek(key)
     return value?.type === 'stream' ? value : null
   }
@@ -73,26 +74,26 @@ export class JobQueue {
     if (typeof selector !== 'string') return this.#at(selector)
     const record = readRecord(this.state, this.key, selector)
     if (record === null) return null
-    const found = record.place === 'done' ? null : this.#at(record)
+    const found = record.location === 'done' ? null : this.#at(record)
     return found?.id === selector ? found : endedJobOf(selector, record)
   }
 
-  #at({ place, entryId }: JobPlace): FoundJob | null {
-    const stream = this.streamAt(place)
+  #at({ location, entryId }: JobLocation): FoundJob | null {
+    const stream = this.streamAt(location)
     const entry = stream?.get(entryId) ?? null
     if (stream === null || entry === null) return null
     const standing =
-      place === 'queue'
+      location === 'queue'
         ? this.#inQueue(stream, entryId)
-        : this.#inCompanion(stream, entry, place === 'dead')
+        : this.#inCompanion(stream, entry, location === 'dead')
     const fields = standing?.fields ?? entry
     const id = jobIdOf(fields)
     const named = readRecord(this.state, this.key, id)
-    const wanted = standing === null && place === 'queue' ? 'done' : place
-    const record = named?.place === wanted && equalIds(named.entryId, entryId) ? named : null
-    if (standing === null && record?.place !== 'done') return null
-    const addedAt = place === 'dead' || entryId.ms > TIME_MAX ? 0 : Number(entryId.ms)
-    const known = record ?? newRecord({ place, entryId }, 0, addedAt)
+    const wanted = standing === null && location === 'queue' ? 'done' : location
+    const record = named?.location === wanted && equalIds(named.entryId, entryId) ? named : null
+    if (standing === null && record?.location !== 'done') return null
+    const addedAt = location === 'dead' || entryId.ms > TIME_MAX ? 0 : Number(entryId.ms)
+    const known = record ?? newRecord({ location, entryId }, 0, addedAt)
     return {
       ...known,
       id,
@@ -152,11 +153,4 @@ export class JobQueue {
       error: notes.get('@reason') ?? '',
     }
   }
-}
-
-/** The key of the stream that has the queue's entries of `place`. */
-export function keyAt(key: string, group: Group | null, place: JobPlace['place']): string | null {
-  if (place === 'later') return laterKeyOf(key)
-  if (place !== 'dead') return key
-  return group === null ? companionOf(key, `dead:${WORKERS}`) : deadLetterKeyOf(key, WORKERS, group)
 }

@@ -5,8 +5,8 @@ import { bytesOfWords } from '../delivery/notes.ts'
 import { finishedTo } from '../join-plan.ts'
 import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { type JobState, WORKERS } from './format.ts'
-import { type FoundJob, type JobQueue, placeText } from './job-queue.ts'
-import { type JobPlace, recordKeyOf } from './record.ts'
+import { type FoundJob, type JobQueue, locationText } from './job-queue.ts'
+import { type JobLocation, recordKeyOf } from './record.ts'
 
 export const PAGE_JOBS_MAX = 1_000
 /** Entries or records that one page looks at. */
@@ -28,16 +28,16 @@ export class JobPage {
   #bytes = 0
 
   /** @param after the last entry that was looked at. For finished jobs, its time is a cursor of SCAN */
-  constructor(queue: JobQueue, listed: Listed, after: JobPlace, count: number) {
+  constructor(queue: JobQueue, listed: Listed, after: JobLocation, count: number) {
     this.#queue = queue
     this.#listed = listed
     this.#count = count
     if (listed === 'done') this.#scanRecords(Number(after.entryId.ms))
     else
-      for (const place of candidatesOf(queue, listed, after)) {
-        this.#visit(queue.find(place))
+      for (const location of candidatesOf(queue, listed, after)) {
+        this.#visit(queue.find(location))
         if (!this.#isFull) continue
-        this.next = placeText(place)
+        this.next = locationText(location)
         break
       }
   }
@@ -53,7 +53,7 @@ export class JobPage {
     if (job === null) return
     this.#bytes += job.id.length + job.result.length + job.error.length + job.worker.length
     this.#bytes += job.progress.length + (job.fields === null ? 0 : bytesOfWords(job.fields))
-    const recurs = job.place === 'later' && job.notes?.has('@name') === true
+    const recurs = job.location === 'later' && job.notes?.has('@name') === true
     if ((recurs ? 'recurring' : job.state) === this.#listed) this.jobs.push(job)
   }
 
@@ -76,41 +76,45 @@ export class JobPage {
   }
 }
 
-function* candidatesOf(queue: JobQueue, listed: Listed, after: JobPlace): Generator<JobPlace> {
+function* candidatesOf(
+  queue: JobQueue,
+  listed: Listed,
+  after: JobLocation,
+): Generator<JobLocation> {
   const { group } = queue
-  const from = (place: JobPlace['place']): StreamId =>
-    after.place === place ? after.entryId : MIN_ID
+  const from = (location: JobLocation['location']): StreamId =>
+    after.location === location ? after.entryId : MIN_ID
   if (listed === 'waiting')
     yield* entriesOf(queue, 'queue', laterId(from('queue'), group ? finishedTo(group) : MIN_ID))
   else if (listed === 'dead') yield* entriesOf(queue, 'dead', from('dead'))
   else if (listed === 'recurring') {
     for (const entryId of queue.streamAt('later')?.delivery?.ends.recurringIds() ?? [])
-      if (compareIds(entryId, from('later')) > 0) yield { place: 'later', entryId }
-  } else if (after.place === 'queue') yield* pendingOf(queue, after.entryId)
+      if (compareIds(entryId, from('later')) > 0) yield { location: 'later', entryId }
+  } else if (after.location === 'queue') yield* pendingOf(queue, after.entryId)
   if (listed === 'delayed') yield* entriesOf(queue, 'later', from('later'))
 }
 
 function* entriesOf(
   queue: JobQueue,
-  place: JobPlace['place'],
+  location: JobLocation['location'],
   after: StreamId,
-): Generator<JobPlace> {
-  const stream = queue.streamAt(place)
+): Generator<JobLocation> {
+  const stream = queue.streamAt(location)
   if (stream === null) return
   stream.foresee({ from: after, count: VISITS_MAX + 1, bytesMax: PAGE_BYTES_MAX })
   for (let entryId = stream.idAfter(after); entryId !== null; entryId = stream.idAfter(entryId))
-    yield { place, entryId }
+    yield { location, entryId }
 }
 
 /** Seeks for each entry, because the caller moves the cursor. */
-function* pendingOf({ group }: JobQueue, after: StreamId): Generator<JobPlace> {
+function* pendingOf({ group }: JobQueue, after: StreamId): Generator<JobLocation> {
   if (group === null) return
   const { pending } = group
   for (let entryId = after; ; ) {
     if (pending.seek(entryId)) pending.next()
     if (!pending.valid) return
     entryId = pending.id()
-    yield { place: 'queue', entryId }
+    yield { location: 'queue', entryId }
   }
 }
 

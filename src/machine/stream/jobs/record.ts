@@ -1,6 +1,6 @@
-// The record of a job with an `id`: its place, its progress and its outcome. It is the string `{queue}:job:ID`.
+// The record of a job with an `id`: its location, its progress and its outcome. It is the string `{queue}:job:ID`.
 //
-//   record := u8 'J', length of the queue's key, u8 place, ID, varint x 2, time x 3, text x 4    (as in `JobRecord`)
+//   record := u8 'J', length of the queue's key, u8 location, ID, varint x 2, time x 3, text x 4    (as in `JobRecord`)
 //   time   := signed ms since the ID's time, plus 1 unless negative; 0: unknown
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
@@ -9,9 +9,7 @@ import { Reader, Writer } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
-import { EVENT } from '../../keys/key-events.ts'
-import type { Keyspace } from '../../keys/keyspace.ts'
-import type { AnyValue } from '../../keys/value-types.ts'
+import type { Value } from '../../keys/value.ts'
 import { contentFrom, Text } from '../../string/text.ts'
 import { companionOf } from '../delivery/companions.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
@@ -20,14 +18,19 @@ import { RESULT_BYTES_MAX } from './format.ts'
 
 const MARK = 0x4a
 /** By their numbers in records. The first three are streams. */
-const PLACES = ['queue', 'later', 'dead', 'done'] as const
+const LOCATIONS = ['queue', 'later', 'dead', 'done'] as const
+/** The shortest time by which the expiry of an unfinished record is put off (record-expiry.ts). */
+export const RENEWAL_MS_MIN: Ms = 1_000
 const RECORD_BYTES_MAX = RESULT_BYTES_MAX + 4096
 
-export type JobPlace = { readonly place: (typeof PLACES)[number]; readonly entryId: StreamId }
+export type JobLocation = {
+  readonly location: (typeof LOCATIONS)[number]
+  readonly entryId: StreamId
+}
 
 /** Texts are latin1. What is not known is 0 or empty. The `error` of a finished job says why it has no result. */
 export type JobRecord = {
-  place: JobPlace['place']
+  location: JobLocation['location']
   entryId: StreamId
   readonly rememberMs: Ms
   deliveries: number
@@ -40,10 +43,21 @@ export type JobRecord = {
   error: string
 }
 
-/** That of a job which has not started. */
-export function newRecord({ place, entryId }: JobPlace, rememberMs: Ms, addedAt: Ms): JobRecord {
+/** A record with the queue and the `id` that its key names. */
+export type OwnedRecord = {
+  readonly queue: string
+  readonly id: string
+  readonly record: JobRecord
+}
+
+/** Makes the record of a job that has not started. */
+export function newRecord(
+  { location, entryId }: JobLocation,
+  rememberMs: Ms,
+  addedAt: Ms,
+): JobRecord {
   return {
-    place,
+    location,
     entryId,
     rememberMs,
     deliveries: 0,
@@ -67,16 +81,16 @@ export function idKeyOf(queue: string, id: string): string | null {
 }
 
 /** @returns null: `value` is no record of `queue` */
-export function decodeRecord(queue: string, value: AnyValue | null): JobRecord | null {
+export function decodeRecord(queue: string, value: Value | null): JobRecord | null {
   if (!(value instanceof Text) || value.length > RECORD_BYTES_MAX) return null
   const bytes = value.view()
   const reader = new Reader(bytes, 0, bytes.length, true)
   if (reader.u8() !== MARK || reader.count() !== queue.length) return null
-  const place = PLACES[reader.u8()]
-  if (place === undefined) return null
+  const location = LOCATIONS[reader.u8()]
+  if (location === undefined) return null
   const entryId = readId(reader)
   const record: JobRecord = {
-    place,
+    location,
     entryId,
     rememberMs: reader.count(),
     deliveries: reader.count(),
@@ -92,6 +106,30 @@ export function decodeRecord(queue: string, value: AnyValue | null): JobRecord |
   return reader.flaw === null && fits ? record : null
 }
 
+/** @returns null: `value` is not the record that belongs under `key` */
+export function ownedRecordOf(key: string, value: Value | null): OwnedRecord | null {
+  if (!(value instanceof Text) || value.length > RECORD_BYTES_MAX || !key.includes(':job:'))
+    return null
+  const bytes = value.view()
+  const reader = new Reader(bytes, 0, bytes.length, true)
+  if (reader.u8() !== MARK) return null
+  const length = reader.count()
+  // The key begins with the queue's, which is in braces unless it has a hash tag.
+  for (const queue of [key.slice(0, length), key.slice(1, length + 1)]) {
+    const prefix = recordKeyOf(queue, '')
+    if (prefix === null || !key.startsWith(prefix)) continue
+    const record = decodeRecord(queue, value)
+    return record && { queue, id: key.slice(prefix.length), record }
+  }
+  return null
+}
+
+/** Whether the key is the record of a job that was delayed, waiting, running or dead at its last change. */
+export function isUnfinishedRecord({ key, value }: { key: string; value: Value }): boolean {
+  const owned = ownedRecordOf(key, value)
+  return owned !== null && owned.record.location !== 'done'
+}
+
 function readTime(reader: Reader, { ms }: StreamId): Ms {
   const since = Number(reader.signed())
   return since === 0 ? 0 : clamped(clamped(ms) + since - Number(since > 0))
@@ -101,26 +139,14 @@ function clamped(time: number | bigint): Ms {
   return Math.max(0, Math.min(Number(time), TIME_MAX))
 }
 
-export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
-  const key = id === '' ? null : recordKeyOf(queue, id)
-  return key === null ? null : decodeRecord(queue, state.peek(key))
-}
-
 const writer = new Writer()
 
-/** @param key its own @param from when its time to live begins */
-export function writeRecord(
-  state: Keyspace,
-  queue: string,
-  key: string,
-  record: JobRecord,
-  from: Ms,
-): void {
-  const { entryId, place } = record
+export function encodeRecord(queue: string, record: JobRecord): Text {
+  const { entryId, location } = record
   writer.clear()
   writer.u8(MARK)
   writer.varint(queue.length)
-  writer.u8(PLACES.indexOf(place))
+  writer.u8(LOCATIONS.indexOf(location))
   writeId(writer, entryId)
   writer.varint(record.rememberMs)
   writer.varint(record.deliveries)
@@ -131,18 +157,10 @@ export function writeRecord(
   writer.latin1(record.progress)
   writer.latin1(record.result)
   writer.latin1(record.error)
-  const content = contentFrom(writer.view(0, writer.length), 0, writer.length)
-  setText(state, key, new Text(content), from + record.rememberMs)
-  if (place === 'done' || place === 'dead') state.wake(key)
+  return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
 }
 
 function writeTime(time: Ms, { ms }: StreamId): void {
   const since = clamped(time) - clamped(ms)
   writer.signed(time === 0 ? 0 : since + Number(since >= 0))
-}
-
-export function setText(state: Keyspace, key: string, value: Text, expiry: Ms): void {
-  state.replace(key, value)
-  state.setExpiry(key, expiry)
-  state.notify(EVENT.STRING, 'set', key)
 }

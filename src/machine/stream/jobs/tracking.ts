@@ -1,7 +1,7 @@
 // Keeps a job's record up to date in the log entry that moves or ends the job. A record changes only if it names that
 // very entry, since a later job may have its `id`.
 
-import { JOBS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
@@ -10,15 +10,10 @@ import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
+import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import {
-  decodeRecord,
-  type JobPlace,
-  type JobRecord,
-  newRecord,
-  recordKeyOf,
-  writeRecord,
-} from './record.ts'
+import { decodeRecord, type JobLocation, type JobRecord, newRecord, recordKeyOf } from './record.ts'
+import { Trail } from './trail.ts'
 
 /** Latin1 text. `error` says why there is no result. */
 export type JobResult = Pick<JobRecord, 'result' | 'error'>
@@ -38,7 +33,7 @@ export function hasJobs({ stream, at }: Scope, group: Group): boolean {
 function update(
   { state, key, at }: DeliveryStep,
   entry: EntryFields,
-  { place, entryId }: JobPlace,
+  { location, entryId }: JobLocation,
   change: (record: JobRecord) => void,
   from: Ms = at.now,
 ): void {
@@ -46,23 +41,34 @@ function update(
   const recordKey = id === '' ? null : recordKeyOf(key, id)
   if (recordKey === null) return
   const record = decodeRecord(key, state.peek(recordKey))
-  if (record?.place !== place || !equalIds(record.entryId, entryId)) return
+  if (record?.location !== location || !equalIds(record.entryId, entryId)) return
   change(record)
   writeRecord(state, key, recordKey, record, Math.max(from, at.now))
+}
+
+/** @returns null: the queue keeps no step of this entry, which is no job */
+function trailFor({ stream, at }: Scope, entry: EntryFields): Trail | null {
+  if (at.level < SHARED_QUEUES_LEVEL || findValue(entry, JOB_FIELDS.data) < 0) return null
+  stream.trail ??= new Trail()
+  return stream.trail
 }
 
 /** A delayed job or a dead letter has become the entry `entryId` of the queue. */
 export function noteArrival(
   step: DeliveryStep,
   entry: EntryFields,
-  from: JobPlace,
+  from: JobLocation & { readonly location: 'later' | 'dead' },
   entryId: StreamId,
+  recurs = false,
 ): void {
+  // A schedule keeps its entry, and what arrives is a copy.
+  if (!recurs)
+    trailFor(step, entry)?.noteArrival(from.location, from.entryId, entryId, step.stream.firstId())
   if (step.at.level >= JOBS_LEVEL)
     update(step, entry, from, record =>
       Object.assign(
         record,
-        newRecord({ place: 'queue', entryId }, record.rememberMs, record.addedAt),
+        newRecord({ location: 'queue', entryId }, record.rememberMs, record.addedAt),
       ),
     )
 }
@@ -84,7 +90,7 @@ export function noteProgress(
   const change = (record: JobRecord): void => {
     if (spares(step, progress.length - record.progress.length)) record.progress = progress
   }
-  if (entry !== null) update(step, entry, { place: 'queue', entryId }, change, from)
+  if (entry !== null) update(step, entry, { location: 'queue', entryId }, change, from)
 }
 
 /** The pending job `entryId` has become the dead letter `letterId`. */
@@ -96,9 +102,10 @@ export function noteDeath(
   attempt: DeliveryAttempt,
 ): void {
   if (!hasJobs(step, group) || !group.pending.seek(entry.id)) return
-  update(step, entry, { place: 'queue', entryId: entry.id }, record => {
+  trailFor(step, entry)?.noteDeath(entry.id, letterId)
+  update(step, entry, { location: 'queue', entryId: entry.id }, record => {
     noteEnd(step, group, record, attempt)
-    record.place = 'dead'
+    record.location = 'dead'
     record.entryId = letterId
   })
 }
@@ -112,12 +119,12 @@ export function noteDone(
 ): void {
   const entry = step.stream.get(entryId)
   if (entry !== null)
-    update(step, entry, { place: 'queue', entryId }, record => {
+    update(step, entry, { location: 'queue', entryId }, record => {
       const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
       const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
       const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, error)
       noteEnd(step, group, record, attempt)
-      record.place = 'done'
+      record.location = 'done'
       record.result = result
     })
   queueStateOf(step.stream).noteDone(entryId)
@@ -137,7 +144,7 @@ function noteEnd(
   record.error = hasRoom || reason === '' ? reason : NO_MEMORY.error
 }
 
-/** Takes memory for what a queue can drain without. */
+/** Reserves memory for optional data, such as a result. Returns false if there is none. */
 function spares({ state }: DeliveryStep, bytes: number): boolean {
   const { growth } = state.shared
   if (bytes > 0 && !growth.spares(bytes)) return false

@@ -1,0 +1,64 @@
+// Reaches the keys of a queue in a keyspace: its three streams, and the records of its jobs.
+
+import type { Ms } from '../../../base/types.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { Text } from '../../string/text.ts'
+import { companionOf, deadLetterKeyOf, laterKeyOf } from '../delivery/companions.ts'
+import type { Group } from '../groups/group.ts'
+import type { Stream } from '../stream.ts'
+import { WORKERS } from './format.ts'
+import {
+  decodeRecord,
+  encodeRecord,
+  type JobLocation,
+  type JobRecord,
+  recordKeyOf,
+} from './record.ts'
+
+/** The key of the stream that has the queue's entries of `location`. */
+export function keyAt(
+  key: string,
+  group: Group | null,
+  location: JobLocation['location'],
+): string | null {
+  if (location === 'later') return laterKeyOf(key)
+  if (location !== 'dead') return key
+  return group === null ? companionOf(key, `dead:${WORKERS}`) : deadLetterKeyOf(key, WORKERS, group)
+}
+
+/** The stream of `location`, also if its key has expired. Unlike a lookup, this never changes the state. */
+export function inspectStreamAt(
+  state: Keyspace,
+  key: string,
+  location: JobLocation['location'],
+): Stream | null {
+  const queue = state.inspect(key)
+  const group = queue?.type === 'stream' ? queue.groups.get(WORKERS) : undefined
+  const own = keyAt(key, group ?? null, location)
+  const value = own === null ? null : state.inspect(own)
+  return value?.type === 'stream' ? value : null
+}
+
+export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
+  const key = id === '' ? null : recordKeyOf(queue, id)
+  return key === null ? null : decodeRecord(queue, state.peek(key))
+}
+
+/** @param key the record's own key @param from when its time to live begins. See also record-expiry.ts */
+export function writeRecord(
+  state: Keyspace,
+  queue: string,
+  key: string,
+  record: JobRecord,
+  from: Ms,
+): void {
+  setText(state, key, encodeRecord(queue, record), from + record.rememberMs)
+  if (record.location === 'done' || record.location === 'dead') state.wake(key)
+}
+
+export function setText(state: Keyspace, key: string, value: Text, expiry: Ms): void {
+  state.replace(key, value)
+  state.setExpiry(key, expiry)
+  state.notify(EVENT.STRING, 'set', key)
+}
