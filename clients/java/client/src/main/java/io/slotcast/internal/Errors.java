@@ -2,6 +2,9 @@
 
 package io.slotcast.internal;
 
+import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.rpc.ErrorInfo;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.slotcast.ReplyException;
@@ -21,6 +24,8 @@ import slotcast.v1.TopologyOuterClass.SlotMoved;
 /** The kinds of failure. */
 public final class Errors {
   private static final Metadata.Key<String> CODE = Metadata.Key.of("slotcast-code", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<byte[]> DETAILS =
+      Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
   private Errors() {}
 
@@ -63,7 +68,7 @@ public final class Errors {
 
   public static ReplyException of(ReplyOuterClass.Error error) {
     long delay = error.hasRetryDelay() ? Math.max(1, millis(error.getRetryDelay())) : 0;
-    return new ReplyException(error.getText(), Duration.ofMillis(delay));
+    return new ReplyException(error.getText(), Duration.ofMillis(delay), error.getReason());
   }
 
   public static SlotcastException of(Redirect redirect) {
@@ -77,11 +82,26 @@ public final class Errors {
   /** The node's own error in a status, or null if it is one of gRPC. */
   static @Nullable ReplyException reply(Status status, Metadata trailers, boolean unary) {
     boolean passes = status.getCode() == Status.Code.UNAVAILABLE || status.getCode() == Status.Code.RESOURCE_EXHAUSTED;
-    var reply = new ReplyException(String.valueOf(status.getDescription()), Duration.ofMillis(passes ? 100 : 0));
+    Duration delay = Duration.ofMillis(passes ? 100 : 0);
+    var reply = new ReplyException(String.valueOf(status.getDescription()), delay, reasonIn(trailers));
     if (refusesLogin(reply) || hasCode(reply, "NOPERM", "LOADING")) return reply;
     // A stream that ends in this way may have done some of its requests.
     if (passes && !unary) return null;
     return trailers.containsKey(CODE) || status.getCode() == Status.Code.INVALID_ARGUMENT ? reply : null;
+  }
+
+  /** Returns the reason of a status's ErrorInfo, or an empty text. */
+  private static String reasonIn(Metadata trailers) {
+    byte[] details = trailers.get(DETAILS);
+    if (details == null) return "";
+    try {
+      for (Any detail : com.google.rpc.Status.parseFrom(details).getDetailsList()) {
+        if (detail.is(ErrorInfo.class)) return detail.unpack(ErrorInfo.class).getReason();
+      }
+      return "";
+    } catch (InvalidProtocolBufferException malformed) {
+      return "";
+    }
   }
 
   static String reason(Status status) {
@@ -97,6 +117,10 @@ public final class Errors {
     return error instanceof ReplyException reply && List.of(codes).contains(reply.code());
   }
 
+  public static boolean hasReason(Throwable error, String reason) {
+    return error instanceof ReplyException reply && reply.reason().equals(reason);
+  }
+
   static boolean refusesLogin(Throwable error) {
     return hasCode(error, "NOAUTH", "WRONGPASS", "DENIED");
   }
@@ -105,14 +129,12 @@ public final class Errors {
   public static boolean passes(Throwable error) {
     return error instanceof UnavailableException || error instanceof Moved
         || error instanceof ReplyException reply && !reply.retryDelay().isZero()
-        || hasCode(error, "INDOUBT", "LOADING", "READONLY", "MASTERDOWN")
-            && !error.getMessage().contains("no longer remembered");
+        || hasCode(error, "INDOUBT", "LOADING", "READONLY", "MASTERDOWN") && !hasReason(error, "REPLY_FORGOTTEN");
   }
 
   /** Whether the attempt may have written. */
   public static boolean leavesDoubt(Throwable error) {
-    return error instanceof Link link && link.sent || hasCode(error, "INDOUBT")
-        || error instanceof ReplyException && error.getMessage().startsWith("ERR internal error");
+    return error instanceof Link link && link.sent || hasCode(error, "INDOUBT") || hasReason(error, "INTERNAL");
   }
 
   /** Whether it is the result of the earlier attempts too. A user is refused before the shard looks for those. */

@@ -92,7 +92,8 @@ final class Batch {
     for (int i = 0; i < open.size(); i++) {
       var outcome = response.getJobs(i);
       if (!outcome.hasError()) {
-        open.get(i).added = new AddedJob(outcome.getEntry(), outcome.getDuplicate());
+        String id = Values.text(open.get(i).job.getId()).orElse(null);
+        open.get(i).added = new AddedJob(outcome.getEntry(), outcome.getDuplicate(), id);
         router.learn(queue.getQueue(), outcome.getEntry().contains("@"));
       } else if (open.get(i).added == null) {
         refused.put(open.get(i), Errors.of(outcome.getError()));
@@ -108,7 +109,7 @@ final class Batch {
       throw passing.get();
     }
     refused.forEach((job, error) -> {
-      boolean renews = error.getMessage().contains("with a new sequence") && renewals < RENEWALS_MAX;
+      boolean renews = Errors.hasReason(error, "PARTITION_MISSING") && renewals < RENEWALS_MAX;
       if (!renews && !Errors.passes(error)) job.error = doubted(error);
     });
     open = refused.keySet().stream().filter(job -> job.error == null).toList();
@@ -116,7 +117,8 @@ final class Batch {
     if (passing.isPresent()) throw passing.get();
     if (open.isEmpty()) return;
     renewals++;
-    throw new ReplyException(refused.get(open.get(0)).getMessage(), Duration.ofMillis(1));
+    ReplyException missing = refused.get(open.get(0));
+    throw new ReplyException(missing.getMessage(), Duration.ofMillis(1), missing.reason());
   }
 
   /** The refusal of a repetition does not tell what became of the first attempt. */

@@ -26,6 +26,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceConfigureRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDeleteRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceGetRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceLocateRequest;
@@ -78,7 +79,7 @@ public final class JobQueue<T> {
 
   /**
    * Stores a job exactly once, and returns the ID of its entry. That of a delayed or recurring job begins with
-   * {@code later:}, and changes when it arrives.
+   * {@code later:}, and changes when it arrives. The calls that take an id also take this text.
    *
    * @throws IllegalArgumentException if JSON cannot hold the data, as with NaN
    */
@@ -132,8 +133,8 @@ public final class JobQueue<T> {
       // Nobody else knows this id, so its record is of no use after the wait.
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
-    var wait = new Wait<R>(job.getId(), resultType, nanos);
-    return wait.after(jobs.adder.add(request.build(), job.build()));
+    var wait = new Wait<R>(resultType, nanos);
+    return wait.after(jobs.adder.add(request.build(), job.build()).thenApply(AddedJob::id));
   }
 
   /**
@@ -145,8 +146,19 @@ public final class JobQueue<T> {
     return Cluster.await(awaitAsync(id, resultType, timeout));
   }
 
+  /** Awaits a job that {@link #addMany} has returned. */
+  public <R> @Nullable R await(AddedJob job, Class<R> resultType, Duration timeout) {
+    return Cluster.await(awaitAsync(job, resultType, timeout));
+  }
+
   public <R> CompletableFuture<@Nullable R> awaitAsync(String id, Class<R> resultType, Duration timeout) {
-    return new Wait<R>(Values.name("the id", id), resultType, Values.nanos("the timeout", timeout)).after(declare());
+    Values.name("the id", id);
+    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(none -> id));
+  }
+
+  public <R> CompletableFuture<@Nullable R> awaitAsync(AddedJob job, Class<R> resultType, Duration timeout) {
+    return new Wait<R>(resultType, Values.nanos("the timeout", timeout))
+        .after(select(KnownJob.of(job)).thenApply(by -> by.hasId() ? by.getId() : by.getEntry()));
   }
 
   public Worker work(JobHandler<T> handler) {
@@ -167,10 +179,18 @@ public final class JobQueue<T> {
     return jobs.serve(List.of(this), handler, options);
   }
 
-  /** The job that was added with this id, unless its state is unknown. */
+  /** The job with this id, or else with this entry, unless its state is unknown. */
   public Optional<JobStatus<T>> get(String id) {
-    var request = JobServiceGetRequest.newBuilder().setQueue(name()).setJob(byId(id)).build();
-    var response = call(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE);
+    return get(byId(id));
+  }
+
+  /** Looks up a job that {@link #addMany} has returned. */
+  public Optional<JobStatus<T>> get(AddedJob job) {
+    return get(Cluster.await(select(KnownJob.of(job))));
+  }
+
+  private Optional<JobStatus<T>> get(JobSelector job) {
+    var response = Cluster.await(lookUp(job));
     return response.hasJob() ? Optional.of(statusOf(response.getJob())) : Optional.empty();
   }
 
@@ -224,12 +244,17 @@ public final class JobQueue<T> {
     return retry(byId(id));
   }
 
-  /** The same for a listed job, which needs no id. */
+  /** Retries a listed job, which needs no id. */
   public boolean retry(JobStatus<?> job) {
-    return retry(byEntry(job.entryId()));
+    return retry(Cluster.await(select(KnownJob.of(job))));
   }
 
-  private boolean retry(JobSelector.Builder job) {
+  /** Retries a job that {@link #addMany} has returned. */
+  public boolean retry(AddedJob job) {
+    return retry(Cluster.await(select(KnownJob.of(job))));
+  }
+
+  private boolean retry(JobSelector job) {
     var request = JobServiceRetryRequest.newBuilder().setQueue(name()).setJob(job).build();
     return call(JobServiceGrpc.getRetryMethod(), request, Safety.ONCE).getRetried();
   }
@@ -239,26 +264,29 @@ public final class JobQueue<T> {
     return remove(byId(id), false);
   }
 
-  /** The same for a listed job, which needs no id. */
+  /** Removes a listed job, which needs no id. */
   public boolean remove(JobStatus<?> job) {
-    // A finished job may have lost its entry.
-    boolean isDone = job.state() == JobState.DONE;
-    return remove(job.id().filter(id -> isDone).map(JobQueue::byId).orElseGet(() -> byEntry(job.entryId())), false);
+    return remove(Cluster.await(select(KnownJob.of(job))), false);
   }
 
-  private boolean remove(JobSelector.Builder job, boolean beforeArrival) {
+  /** Removes a job that {@link #addMany} has returned. */
+  public boolean remove(AddedJob job) {
+    return remove(Cluster.await(select(KnownJob.of(job))), false);
+  }
+
+  private boolean remove(JobSelector job, boolean beforeArrival) {
     var request = JobServiceRemoveRequest.newBuilder().setQueue(name()).setJob(job).setBeforeArrival(beforeArrival);
     return call(JobServiceGrpc.getRemoveMethod(), request.build(), Safety.ONCE).getRemoved();
   }
 
   /** Ends a recurring job. False: none has this name. */
   public boolean removeSchedule(String name) {
-    return remove(JobSelector.newBuilder().setSchedule(Values.name("the name of the schedule", name)), false);
+    return remove(JobSelector.newBuilder().setSchedule(Values.name("the name of the schedule", name)).build(), false);
   }
 
   /** Takes what {@code add} has returned, and deletes that job unless it has arrived. Its id stays taken. */
   public boolean cancel(String entryId) {
-    return remove(byEntry(entryId), true);
+    return remove(JobSelector.newBuilder().setEntry(entryId).build(), true);
   }
 
   /** Stores settings, which workers change only by explicit options. It creates the queue. */
@@ -307,12 +335,17 @@ public final class JobQueue<T> {
     return job;
   }
 
-  private static JobSelector.Builder byId(String id) {
-    return JobSelector.newBuilder().setId(Values.name("the id", id));
+  private static JobSelector byId(String id) {
+    return JobSelector.newBuilder().setId(Values.name("the id", id)).build();
   }
 
-  private static JobSelector.Builder byEntry(String entryId) {
-    return JobSelector.newBuilder().setEntry(entryId);
+  private CompletableFuture<JobSelector> select(KnownJob job) {
+    return declare().thenCompose(none -> job.selector(this::lookUp));
+  }
+
+  private CompletableFuture<JobServiceGetResponse> lookUp(JobSelector job) {
+    var request = JobServiceGetRequest.newBuilder().setQueue(name()).setJob(job).build();
+    return declare().thenCompose(none -> ask(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE, 0));
   }
 
   private JobStatus<T> statusOf(JobOuterClass.Job job) {
@@ -352,30 +385,29 @@ public final class JobQueue<T> {
   /** Asks for a job until it has ended, the time is over, or the caller cancels. */
   private final class Wait<R> {
     private final CompletableFuture<@Nullable R> result = new CompletableFuture<>();
-    private final String id;
     private final JavaType type;
     private final long endsAt;
 
-    Wait(String id, Class<R> type, long nanos) {
-      this.id = id;
+    Wait(Class<R> type, long nanos) {
       this.type = jobs.json.typeOf(type);
       endsAt = System.nanoTime() + nanos;
     }
 
-    CompletableFuture<@Nullable R> after(CompletableFuture<?> first) {
-      passError(first.thenRun(this::next));
+    CompletableFuture<@Nullable R> after(CompletableFuture<String> id) {
+      passError(id.thenAccept(this::next));
       return cluster.handOver(result);
     }
 
-    private void next() {
+    private void next(String id) {
       if (result.isDone()) return;
       long nanos = Math.max(0, Math.min(endsAt - System.nanoTime(), WAIT_SLICE_NANOS));
       var request = JobServiceWaitRequest.newBuilder().setQueue(name()).setId(id);
       request.setTimeout(Values.wire(Duration.ofNanos(nanos)));
-      passError(ask(JobServiceGrpc.getWaitMethod(), request.build(), Safety.REPEATABLE, nanos).thenAccept(this::take));
+      passError(ask(JobServiceGrpc.getWaitMethod(), request.build(), Safety.REPEATABLE, nanos)
+          .thenAccept(response -> take(id, response)));
     }
 
-    private void take(JobServiceWaitResponse response) {
+    private void take(String id, JobServiceWaitResponse response) {
       if (!response.hasJob()) {
         throw new JobException(JobException.Why.UNKNOWN, id, "is unknown: it was removed, forgotten or never added");
       }
@@ -383,7 +415,7 @@ public final class JobQueue<T> {
       ByteString json = response.getJob().getResult();
       if (job.state() == JobState.DEAD) throw new JobException(JobException.Why.DEAD, id, "is dead: " + job.error());
       if (job.state() != JobState.DONE) {
-        if (endsAt - System.nanoTime() > 0) next();
+        if (endsAt - System.nanoTime() > 0) next(id);
         else throw new JobException(JobException.Why.TIMEOUT, id, "is not done in time, but " + job.state());
       } else if (job.error().isEmpty()) {
         result.complete(json.isEmpty() ? null : jobs.json.<R>read("the result", json, type));

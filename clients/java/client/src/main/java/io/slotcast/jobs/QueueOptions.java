@@ -7,6 +7,8 @@ import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 
 /** The options of a {@link JobQueue}. */
 public final class QueueOptions {
+  private static final Duration DAY = Duration.ofDays(1);
+
   private final JobServiceAddRequest wire;
 
   private QueueOptions(JobServiceAddRequest wire) {
@@ -34,9 +36,14 @@ public final class QueueOptions {
       return this;
     }
 
-    /** How long an id is remembered after its first add, and a state after its last change. Default: one day. */
+    /**
+     * How long after its add an id makes other adds duplicates, and how long a finished job's state is kept. The
+     * default is one day, counted from when the job is due.
+     */
     public Builder rememberIds(Duration time) {
-      request.setRemember(Values.wire(time));
+      // A node takes one day and a millisecond for the default.
+      boolean meansDefault = time.compareTo(DAY) > 0 && time.compareTo(DAY.plusMillis(2)) < 0;
+      request.setRemember(Values.wire(meansDefault ? DAY : time));
       return this;
     }
 

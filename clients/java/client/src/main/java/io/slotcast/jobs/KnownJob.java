@@ -1,0 +1,62 @@
+// Names a job that an earlier call has returned.
+
+package io.slotcast.jobs;
+
+import io.slotcast.internal.Errors;
+import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass;
+import slotcast.v1.JobOuterClass.JobSelector;
+import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
+
+/**
+ * A job's entry changes when it moves, and its id may since have been given to another job. So the id is used only if
+ * the job that has it now can be this one.
+ *
+ * @param addedBy the job was added at this time or before
+ */
+record KnownJob(String entry, @Nullable String id, Instant addedBy) {
+  private static final Pattern TIME = Pattern.compile("\\d{1,18}");
+
+  static KnownJob of(AddedJob job) {
+    return new KnownJob(job.entryId(), job.id(), timeOf(job.entryId()));
+  }
+
+  static KnownJob of(JobStatus<?> job) {
+    return new KnownJob(job.entryId(), job.id().orElse(null), job.addedAt().orElseGet(() -> timeOf(job.entryId())));
+  }
+
+  /** @param get asks for a job */
+  CompletableFuture<JobSelector> selector(Function<JobSelector, CompletableFuture<JobServiceGetResponse>> get) {
+    JobSelector byEntry = JobSelector.newBuilder().setEntry(entry).build();
+    if (id == null) return CompletableFuture.completedFuture(byEntry);
+    JobSelector byId = JobSelector.newBuilder().setId(id).build();
+    return get.apply(byId).handle((holder, error) -> {
+      if (error == null) return holder.hasJob() && canBe(holder.getJob()) ? byId : byEntry;
+      // A user may have the right to change jobs, and none to read them.
+      if (Errors.hasCode(Errors.of(error), "NOPERM")) return byEntry;
+      throw Errors.of(error);
+    });
+  }
+
+  /** A job never changes its partition or the time of its add. */
+  private boolean canBe(JobOuterClass.Job holder) {
+    return partitionOf(entry).equals(partitionOf(holder.getEntry()))
+        && !Values.instant(holder.getAddTime()).orElse(Instant.EPOCH).isAfter(addedBy);
+  }
+
+  private static String partitionOf(String entry) {
+    int at = entry.indexOf('@');
+    return at < 0 ? "" : entry.substring(at);
+  }
+
+  /** No entry of a job is older than its add. */
+  private static Instant timeOf(String entry) {
+    Matcher time = TIME.matcher(entry);
+    return time.find() ? Instant.ofEpochMilli(Long.parseLong(time.group())) : Instant.MAX;
+  }
+}
