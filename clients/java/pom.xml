@@ -16,6 +16,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <jackson3.version>3.1.8</jackson3.version>
   </properties>
 
   <build>

@@ -2,12 +2,11 @@
 
 package io.slotcast;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Command;
 import io.slotcast.internal.Commands;
+import io.slotcast.internal.Mappers;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.jobs.Jobs;
 import io.slotcast.jobs.QueueOptions;
@@ -22,8 +21,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.ReplyOuterClass.Reply;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The connection to a cluster. It follows leaders and slots, and any number of threads may share it.
@@ -38,10 +39,10 @@ public final class Slotcast implements AutoCloseable {
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private boolean closing;
 
-  private Slotcast(Cluster cluster, ObjectMapper mapper) {
+  private Slotcast(Cluster cluster, Mappers mappers) {
     this.cluster = cluster;
     commands = new Commands(cluster);
-    jobs = new Jobs(cluster, mapper);
+    jobs = new Jobs(cluster, mappers);
   }
 
   /** Connects with the defaults of {@link #builder}. */
@@ -212,7 +213,7 @@ public final class Slotcast implements AutoCloseable {
   public static final class Builder {
     private final Target target;
     private @Nullable Executor executor;
-    private @Nullable ObjectMapper mapper;
+    private Mappers mappers = new Mappers(null, null, false);
     private Duration deadline = Duration.ofSeconds(10);
 
     private Builder(Target target) {
@@ -244,11 +245,20 @@ public final class Slotcast implements AutoCloseable {
     }
 
     /**
-     * Converts the data and results of jobs. The default has the modules on the class path, ignores unknown
-     * properties, does not cut fractions off, and writes times as ISO 8601.
+     * Converts the data, progress and results of jobs with Jackson 2. The default has the modules on the class path,
+     * ignores unknown properties, does not cut fractions off, and writes times as ISO 8601.
      */
     public Builder objectMapper(ObjectMapper mapper) {
-      this.mapper = mapper;
+      mappers = new Mappers(mapper, mappers.jackson3(), mapper == null && mappers.prefersJackson3());
+      return this;
+    }
+
+    /**
+     * Converts them with Jackson 3, whose mapper is fetched at its first use. A type with classes or annotations of
+     * only one version gets that version's mapper. Other types get the mapper that was set last.
+     */
+    public Builder jsonMapper(Supplier<? extends JsonMapper> mapper) {
+      mappers = new Mappers(mappers.jackson2(), Objects.requireNonNull(mapper, "mapper"), true);
       return this;
     }
 
@@ -268,18 +278,11 @@ public final class Slotcast implements AutoCloseable {
       var cluster = new Cluster(target.seeds, target.credentials(), target.headers(), executor, deadline);
       try {
         cluster.discover();
-        return new Slotcast(cluster, mapper == null ? defaultMapper() : mapper);
+        return new Slotcast(cluster, mappers);
       } catch (RuntimeException error) {
         cluster.close();
         throw error;
       }
-    }
-
-    private static ObjectMapper defaultMapper() {
-      return new ObjectMapper()
-          .findAndRegisterModules()
-          .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, DeserializationFeature.ACCEPT_FLOAT_AS_INT)
-          .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS, SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS);
     }
   }
 }

@@ -4,13 +4,18 @@ package io.slotcast.jobs;
 
 import com.fasterxml.jackson.databind.JavaType;
 import com.google.protobuf.ByteString;
+import io.slotcast.internal.Handover;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
@@ -18,10 +23,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import slotcast.v1.Work.JobOutcome;
+import slotcast.v1.Work.JobStart;
 import slotcast.v1.Work.LeasedJob;
 
 /** One delivery of a job to a worker: runs the handler, and turns its end into an outcome. */
-final class Attempt<T> implements Job<T> {
+final class Attempt<T> implements Job<T>, Handover.Attempt {
   private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
   private static final int RESULT_BYTES_MAX = 1 << 20;
   private static final int PROGRESS_BYTES_MAX = 1 << 10;
@@ -31,18 +37,36 @@ final class Attempt<T> implements Job<T> {
   /** What a worker does with the jobs of one queue. */
   record Task<T>(Json json, JavaType type, JobFunction<T> handler, @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
 
+  /** What an attempt needs from its worker. Any thread may call it. */
+  interface Host {
+    void started(String token);
+
+    void progressed(String token, ByteString value);
+
+    /** Runs the user's code, which must not hold up the worker's thread. */
+    void spawn(Runnable task);
+  }
+
   private final LeasedJob job;
   private final Task<T> task;
-  private final BiConsumer<String, ByteString> onProgress;
+  private final Host host;
   private @Nullable T data;
   private volatile @Nullable String cancellation;
-  /** Set while the handler runs, and guarded by {@code job}, which no user can lock. */
-  private @Nullable Thread thread;
+  /** The {@link System#nanoTime} at which the handler began. Only jobs with a time limit have it. */
+  private volatile @Nullable Long startedAt;
 
-  Attempt(LeasedJob job, Task<T> task, BiConsumer<String, ByteString> onProgress) {
+  // These fields are guarded by `job`, which no user can lock.
+  /** The threads that run the handler now. A cancellation interrupts them. */
+  private final List<Thread> threads = new ArrayList<>();
+  private final List<Runnable> cancelActions = new ArrayList<>();
+  /** The future that the handler has returned. */
+  private @Nullable Future<?> awaited;
+  private boolean isAbandoned;
+
+  Attempt(LeasedJob job, Task<T> task, Host host) {
     this.job = job;
     this.task = task;
-    this.onProgress = onProgress;
+    this.host = host;
   }
 
   @Override
@@ -79,9 +103,9 @@ final class Attempt<T> implements Job<T> {
 
   @Override
   public void progress(@Nullable Object value) {
-    ByteString text = task.json().write("the progress", value, null, PROGRESS_BYTES_MAX);
+    ByteString text = task.json().write("the progress", value, PROGRESS_BYTES_MAX);
     if (!job.getId().isEmpty()) {
-      onProgress.accept(job.getToken(), text);
+      host.progressed(job.getToken(), text);
     }
   }
 
@@ -96,20 +120,54 @@ final class Attempt<T> implements Job<T> {
   }
 
   @Override
+  public void onCancel(Runnable action) {
+    Objects.requireNonNull(action, "action");
+    synchronized (job) {
+      if (!isCancelled()) {
+        cancelActions.add(action);
+        return;
+      }
+    }
+    action.run();
+  }
+
+  @Override
   public String toString() {
     return "job " + id() + " of " + queue() + " (delivery " + delivery() + ")";
   }
 
   void cancel(String reason) {
     synchronized (job) {
-      if (cancellation == null) {
-        cancellation = reason;
-        if (thread != null) {
-          LOG.warn("The {} is cancelled: {}", this, reason);
-          thread.interrupt();
-        }
+      if (isCancelled()) return;
+      cancellation = reason;
+      if (!threads.isEmpty()) {
+        LOG.warn("The {} is cancelled: {}", this, reason);
+      } else if (awaited != null && !isAbandoned) {
+        LOG.warn("The {} is cancelled: {}. It counts as running until its future ends: see Job.onCancel", this, reason);
       }
+      threads.forEach(Thread::interrupt);
     }
+    cancelActions.forEach(host::spawn);
+  }
+
+  /**
+   * Cancels the attempt for a worker that will not wait for it, and so cancels its future too. A mere cancellation must
+   * not do that: a cancelled future ends at once while its work goes on, and the next job would run beside it.
+   */
+  void abandon(String reason) {
+    Future<?> future;
+    synchronized (job) {
+      isAbandoned = true;
+      future = awaited;
+    }
+    cancel(reason);
+    if (future != null) host.spawn(() -> future.cancel(true));
+  }
+
+  /** Tells how long ago the handler began. Empty if it has not, or if the job has no time limit. */
+  Optional<JobStart> start() {
+    return Optional.ofNullable(startedAt).map(at -> JobStart.newBuilder()
+        .setToken(job.getToken()).setElapsed(Values.wire(Duration.ofNanos(System.nanoTime() - at))).build());
   }
 
   JobOutcome released(Duration delay) {
@@ -138,20 +196,55 @@ final class Attempt<T> implements Job<T> {
   }
 
   private @Nullable Object handle() throws Exception {
+    JobFunction<T> handler = task.handler();
+    Object result = handler instanceof Handover ? handler.apply(this) : runHere(() -> handler.apply(this));
+    while (result instanceof CompletionStage || result instanceof Future) {
+      result = await(result instanceof CompletionStage<?> stage ? stage.toCompletableFuture() : (Future<?>) result);
+    }
+    return result;
+  }
+
+  @Override
+  public <E extends Throwable> @Nullable Object runHere(Handover.Work<E> work) throws E {
+    Thread thread = Thread.currentThread();
     synchronized (job) {
-      thread = Thread.currentThread();
+      if (isCancelled()) throw new CancellationException(cancellation);
+      threads.add(thread);
     }
     try {
-      Object result = isCancelled() ? null : task.handler().apply(this);
-      return result instanceof Future<?> later ? later.get() : result;
+      if (job.hasTimeout() && startedAt == null) {
+        startedAt = System.nanoTime();
+        host.started(job.getToken());
+      }
+      return work.run();
     } finally {
       synchronized (job) {
-        thread = null;
-        if (isCancelled()) {
-          // The thread's next task must not be interrupted.
-          Thread.interrupted();
+        threads.remove(thread);
+        // The thread's next task must not be interrupted.
+        if (isCancelled()) Thread.interrupted();
+      }
+    }
+  }
+
+  /** Outlasts interrupts, because the job runs for as long as its future does. */
+  private @Nullable Object await(Future<?> future) throws ExecutionException {
+    boolean isTooLate;
+    synchronized (job) {
+      awaited = future;
+      isTooLate = isAbandoned;
+    }
+    if (isTooLate) future.cancel(true);
+    boolean wasInterrupted = false;
+    try {
+      while (true) {
+        try {
+          return future.get();
+        } catch (InterruptedException interrupt) {
+          wasInterrupted = true;
         }
       }
+    } finally {
+      if (wasInterrupted) Thread.currentThread().interrupt();
     }
   }
 
@@ -160,7 +253,7 @@ final class Attempt<T> implements Job<T> {
       return outcome().setDone(ByteString.EMPTY).build();
     }
     try {
-      return outcome().setDone(task.json().write("the result", result, null, RESULT_BYTES_MAX)).build();
+      return outcome().setDone(task.json().write("the result", result, RESULT_BYTES_MAX)).build();
     } catch (RuntimeException | StackOverflowError e) {
       LOG.error("The result of the {} is dropped: {}", this, reasonOf(e));
       return outcome().setDoneWithoutResult(reasonOf(e)).build();

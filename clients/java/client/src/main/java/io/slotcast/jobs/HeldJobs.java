@@ -22,6 +22,7 @@ final class HeldJobs {
   private final Map<String, Attempt<?>> running = new HashMap<>();
   private final Map<String, JobOutcome> unconfirmed = new LinkedHashMap<>();
   private final Deque<JobOutcome> unsent = new ArrayDeque<>();
+  private final Deque<Attempt<?>> unsentStarts = new ArrayDeque<>();
   private final Map<String, ByteString> progress = new HashMap<>();
   private final Map<String, ByteString> unsentProgress = new LinkedHashMap<>();
 
@@ -35,6 +36,10 @@ final class HeldJobs {
 
   void begin(String token, Attempt<?> attempt) {
     running.put(token, attempt);
+  }
+
+  void started(String token) {
+    if (running.containsKey(token)) unsentStarts.add(running.get(token));
   }
 
   void report(String token, ByteString value) {
@@ -62,7 +67,7 @@ final class HeldJobs {
   /** Gives up the running jobs, without waiting for their handlers. */
   void abandon(String reason) {
     for (Attempt<?> attempt : List.copyOf(running.values())) {
-      attempt.cancel(reason);
+      attempt.abandon(reason);
       finish(attempt, attempt.released(Duration.ZERO));
     }
   }
@@ -72,14 +77,18 @@ final class HeldJobs {
     open.addAllHeld(running.keySet()).addAllHeld(unconfirmed.keySet());
     unsent.clear();
     unsent.addAll(unconfirmed.values());
+    unsentStarts.clear();
+    running.values().stream().filter(attempt -> attempt.start().isPresent()).forEach(unsentStarts::add);
     unsentProgress.putAll(progress);
   }
 
   boolean hasNews() {
-    return !unsent.isEmpty() || !unsentProgress.isEmpty();
+    return !unsent.isEmpty() || !unsentStarts.isEmpty() || !unsentProgress.isEmpty();
   }
 
   void fill(JobServiceWorkRequest.Builder frame, boolean withHeartbeat) {
+    // The concurrency bounds the starts.
+    while (!unsentStarts.isEmpty()) unsentStarts.remove().start().ifPresent(frame::addStarted);
     int bytes = 0;
     for (var all = unsentProgress.entrySet().iterator(); all.hasNext() && bytes < FRAME_BYTES; all.remove()) {
       var each = all.next();
@@ -88,7 +97,11 @@ final class HeldJobs {
     }
     // Outcomes have room of their own, or constant progress could hold them back.
     for (bytes = 0; !unsent.isEmpty() && bytes < FRAME_BYTES; frame.addOutcomes(unsent.remove())) {
+      String token = unsent.peek().getToken();
       bytes += unsent.peek().getSerializedSize();
+      // A node ignores progress that comes after the outcome.
+      ByteString last = unsentProgress.remove(token);
+      if (last != null) bytes += frame.addProgressBuilder().setToken(token).setValue(last).getValue().size();
     }
     if (!withHeartbeat) return;
     frame.addAllRunning(running.keySet());

@@ -34,4 +34,12 @@ public interface Job<T> {
 
   /** Why it is cancelled: {@code timeout}, {@code removed}, {@code lost} (its lease) or {@code shutdown}. */
   Optional<String> cancellation();
+
+  /**
+   * Runs an action on another thread when the job is cancelled, or now if it is already. A handler that returns a
+   * future can stop its work in this way. The job counts as running until that future ends.
+   */
+  default void onCancel(Runnable action) {
+    if (isCancelled()) action.run();
+  }
 }

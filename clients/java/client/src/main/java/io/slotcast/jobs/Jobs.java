@@ -2,9 +2,9 @@
 
 package io.slotcast.jobs;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.slotcast.ClosedException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Mappers;
 import java.lang.reflect.Type;
 import java.util.HashMap;
 import java.util.List;
@@ -23,9 +23,9 @@ public final class Jobs {
   private boolean closed;
 
   /** For the client. Applications call {@link io.slotcast.Slotcast#jobs}. */
-  public Jobs(Cluster cluster, ObjectMapper mapper) {
+  public Jobs(Cluster cluster, Mappers mappers) {
     this.cluster = cluster;
-    json = new Json(mapper);
+    json = new Json(mappers);
     adder = new Adder(cluster, router);
   }
 

@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
 import slotcast.v1.Work.WorkOpen;
 
 /**
- * The options of a worker. As it starts, it gives its queues the settings that it has. The others, except the time
- * limit, get their defaults unless {@link JobQueue#configure} has set them.
+ * The options of a worker. As it starts, it gives its queues the settings that it has. A setting that it omits stays
+ * while a worker that gave it runs, or if {@link JobQueue#configure} has set it, and otherwise gets its default. The
+ * time limit applies to the worker's group. Omitting it, or {@code keepFinished}, changes nothing.
  */
 public final class WorkOptions {
   private final WorkOpen wire;

@@ -54,6 +54,7 @@ public final class Worker implements AutoCloseable {
   /** Tasks for the worker's thread. The concurrency bounds them, and those that meet here share a frame. */
   private final BlockingQueue<Runnable> inbox = new LinkedBlockingQueue<>();
   private final Map<String, ByteString> progress = new ConcurrentHashMap<>();
+  private final Attempt.Host host = new AttemptHost();
   private volatile boolean isClosing;
   private volatile boolean hasStopped;
 
@@ -68,7 +69,7 @@ public final class Worker implements AutoCloseable {
   Worker(Cluster cluster, WorkOpen.Builder open, Map<String, Attempt.Task<?>> tasks) {
     this.cluster = cluster;
     this.tasks = tasks;
-    open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8));
+    open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8)).setReportsStarts(true);
     call = new WorkCall(cluster, open, held, this::post, this::take);
   }
 
@@ -183,7 +184,7 @@ public final class Worker implements AutoCloseable {
     frame.getCancelledList().forEach(each -> held.cancel(each.getToken(), each.getReason()));
     if (frame.getReady()) ready.complete(null);
     for (LeasedJob job : frame.getJobsList()) {
-      var attempt = new Attempt<>(job, tasks.get(job.getQueue()), this::report);
+      var attempt = new Attempt<>(job, tasks.get(job.getQueue()), host);
       held.begin(job.getToken(), attempt);
       if (isClosing) held.finish(attempt, attempt.released(Duration.ZERO));
       else arrived.add(attempt);
@@ -252,10 +253,6 @@ public final class Worker implements AutoCloseable {
     });
   }
 
-  private void report(String token, ByteString value) {
-    if (progress.put(token, value) == null) cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(token)));
-  }
-
   private void takeProgress(String token) {
     ByteString value = progress.remove(token);
     if (value != null) held.report(token, value);
@@ -266,6 +263,29 @@ public final class Worker implements AutoCloseable {
       return String.format("%.200s", InetAddress.getLocalHost().getHostName());
     } catch (UnknownHostException unresolved) {
       return "java";
+    }
+  }
+
+  private final class AttemptHost implements Attempt.Host {
+    @Override
+    public void started(String token) {
+      post(() -> held.started(token));
+    }
+
+    @Override
+    public void progressed(String token, ByteString value) {
+      if (progress.put(token, value) == null) cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(token)));
+    }
+
+    @Override
+    public void spawn(Runnable task) {
+      cluster.spawn(() -> {
+        try {
+          task.run();
+        } catch (RuntimeException error) {
+          LOG.error("Cancelling a job of {} has failed", tasks.keySet(), error);
+        }
+      });
     }
   }
 }
