@@ -42,6 +42,18 @@
         </exclusion>
       </exclusions>
     </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>${jackson3.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-tx</artifactId>
+      <version>6.2.19</version>
+      <optional>true</optional>
+    </dependency>
     <!-- Lets editors complete the properties. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>

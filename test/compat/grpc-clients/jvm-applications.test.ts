@@ -120,7 +120,30 @@ async function namesCauses(launch: Launch, client, address: string, dead: string
   await client.command('ACL', 'SETUSER', 'bob', 'on', '>secret', '~*', '+@all')
   const bob = ['slotcast.user=bob', 'slotcast.password=secret']
   const bundle = `spring.ssl.bundle.pem.own.truststore.certificate=file:${tls.ca}`
+  const file = join(tls.ca, '../password')
+  writeFileSync(file, 'secret\n')
+  const kubernetes = [
+    'PORT=tcp://10.0.0.1:7101',
+    'TLS_PORT=tcp://10.0.0.2:7101',
+    'TLS_PORT_7101_TCP_ADDR=10.0.0.2',
+    'TLS_SERVICE_HOST=10.0.0.2',
+    'TLS_PROXY_SERVICE_PORT_GRPC=7101',
+    'NODE_TLS_CA=ca.pem',
+  ].map(variable => `env SLOTCAST_${variable}`)
   const cases = [
+    [
+      /^failed.*SLOTCAST_TLS_CA_FILE, SLOTCAST_TLS_ENABLE\b/,
+      'Good',
+      'env SLOTCAST_TLS_ENABLE=true',
+      `env SLOTCAST_TLS_CA_FILE=${tls.ca}`,
+    ],
+    [/^failed.*slotcast\.tls\.enable\b/, 'Good', '-Dslotcast.tls.enable=true'],
+    [/^failed.*SLOTCAST_TLS_ENABLED/, 'Good', '-DSLOTCAST_TLS_ENABLED=true'],
+    [/^failed.*certif/, 'Good', 'env SLOTCAST_TLS_ENABLED=true'],
+    [/^UP/, 'Unproxied', ...kubernetes, `env SLOTCAST_PASSWORD_FILE=${file}`, 'slotcast.user=bob'],
+    [/^failed.*WRONGPASS/, 'Good', 'slotcast.user=bob', `env SLOTCAST_PASSWORD_FILE=${tls.ca}`],
+    [/^failed.*password-file absent/, 'Good', 'slotcast.password-file=absent'],
+    [/^UP/, 'Good', ...bob, 'slotcast.password-file=absent'],
     [/^UP/, 'Good', `slotcast.tls.ca=${tls.ca}`],
     [/^UP/, 'Good', 'slotcast.tls.bundle=own', bundle],
     [/^failed.*certif/, 'Good', 'slotcast.tls.enabled=true'],
@@ -145,18 +168,29 @@ async function namesCauses(launch: Launch, client, address: string, dead: string
   assert.equal(await starts.ended, 0, starts.output)
   const outcomes = starts.output.match(/(?<=^start \d+: ).*/gm)
   for (const [i, [wanted]] of cases.entries()) assert.match(outcomes[i], wanted)
+  assert.match(starts.output, /WARN.*Unproxied\.handle is @Transactional.*COMMIT HALF/)
+}
+
+async function passes(launch: Launch, main: string, address: string): Promise<void> {
+  using program = launch([main, address])
+  assert.equal(await program.ended, 0, program.output)
+  assert.doesNotMatch(program.output, /COMMIT HALF/)
 }
 
 for (const version of variants(['4.2.0', '3.5.16']))
   test(`an application of Spring Boot ${version}`, { skip, timeout, concurrency: 3 }, async t => {
+    const hasJackson3 = !version.startsWith('3.')
     const launch = build('spring', {
       'pom.xml': read('spring/pom.xml').replace(/(?<=<version>)[^<]+/, version),
       'src/main/java/shop/Manual.java': MANUAL,
+      'src/main/java/Expect.java': read('java/src/main/java/checks/Expect.java'),
+      'src/main/java/JsonChecks.java': read('java/src/main/java/checks/JsonChecks.java'),
+      ...(!hasJackson3 && { 'src/main/java/mapping/Mapping.java': '' }),
     })
     await withCluster(async (cluster: LocalCluster, client, address: string) => {
       using shop = launch(
         ['shop.Shop', `--slotcast.address=${address}`],
-        /actuator|health|micrometer-metrics/,
+        /actuator|health|micrometer-metrics|spring-(tx|jdbc|boot-jackson)|jackson-\w+-3/,
       )
       await shop.prints(['sent ann.'])
       await t.test('calls generic, inherited and proxied methods', () => callsEachKind(client))
@@ -173,6 +207,13 @@ for (const version of variants(['4.2.0', '3.5.16']))
         t.test('names why it cannot start, or is unhealthy', () =>
           namesCauses(launch, client, alive, dead),
         ),
+        t.test('rolls back, interrupts and limits the jobs of advised methods', () =>
+          passes(launch, 'bank.Bank', alive),
+        ),
+        hasJackson3 &&
+          t.test('gives each type to its version of Jackson', () =>
+            passes(launch, 'mapping.Mapping', alive),
+          ),
         t.test('runs the plain Java of the page', async () => {
           using manual = launch(['shop.Manual', alive])
           assert.equal(await manual.ended, 0, manual.output)

@@ -2,9 +2,11 @@
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import io.slotcast.Tls;
 import io.slotcast.jobs.AddOptions;
+import io.slotcast.jobs.AddedJob;
 import io.slotcast.jobs.DataException;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobException;
@@ -52,6 +54,7 @@ public final class Jobs {
 
   private final Slotcast client;
   private final Map<String, Worker> lastWorkers = new ConcurrentHashMap<>();
+  private final Map<String, List<AddedJob>> lastAdded = new ConcurrentHashMap<>();
   private final Set<String> postponed = ConcurrentHashMap.newKeySet();
 
   private Jobs(String addresses) {
@@ -112,6 +115,7 @@ public final class Jobs {
   private JobQueue<JsonNode> open(String name, JsonNode order) {
     var options = QueueOptions.builder();
     with(order, "partitions", v -> options.partitions(v.asInt()));
+    with(order, "rememberIdsMs", v -> options.rememberIds(ms(v)));
     return client.queue(name, JsonNode.class, options.build());
   }
 
@@ -136,6 +140,7 @@ public final class Jobs {
     with(order, "maxDeliveries", v -> settings.maxDeliveries(v.asInt()));
     with(order, "backoffMs", v -> settings.backoff(ms(v.get(0)), ms(v.get(1))));
     with(order, "rate", v -> settings.rate(v.get("count").asInt(), ms(v.get("perMs"))));
+    if (order.path("rate").isNull()) settings.rate(0, Duration.ZERO);
     with(order, "keepFinished", v -> settings.keepFinished(v.asLong()));
     with(order, "timeoutMs", v -> settings.timeout(ms(v)));
     return settings;
@@ -148,7 +153,9 @@ public final class Jobs {
       tell("event", adds ? "added" : "answered", "tag", order.get("tag"), adds ? "entryId" : "value", value);
     } catch (RuntimeException error) {
       String why = error instanceof JobException job ? job.why().name().toLowerCase(Locale.ROOT) : null;
-      tell("event", adds ? "failed" : "refused", "tag", order.get("tag"), "text", error.getMessage(), "why", why);
+      String reason = error instanceof ReplyException reply ? reply.reason() : null;
+      tell("event", adds ? "failed" : "refused", "tag", order.get("tag"), "text", error.getMessage(), "why", why,
+          "reason", reason);
     }
   }
 
@@ -156,10 +163,15 @@ public final class Jobs {
     String id = text(order, "id");
     Supplier<Stream<JobStatus<JsonNode>>> listed =
         () -> queue.list(JobState.valueOf(text(order, "state").toUpperCase(Locale.ROOT)));
+    if (order.has("added")) return callOn(lastAdded.get(queue.name()).get(order.get("added").asInt()), queue, order);
     return switch (text(order, "do")) {
       case "add" -> queue.add(order.get("data"), addOptions(order));
-      case "addMany" -> queue.addMany(
-          order.get("jobs").valueStream().map(job -> new NewJob<>(job.get("data"), addOptions(job))).toList());
+      case "addMany" -> {
+        var added = queue.addMany(
+            order.get("jobs").valueStream().map(job -> new NewJob<>(job.get("data"), addOptions(job))).toList());
+        lastAdded.put(queue.name(), added);
+        yield added;
+      }
       case "run" -> queue.run(order.get("data"), JsonNode.class, ms(order.get("waitMs")));
       case "wait" -> queue.await(id, JsonNode.class, ms(order.get("waitMs")));
       case "get" -> queue.get(id).map(Jobs::status);
@@ -183,6 +195,16 @@ public final class Jobs {
         perform(queue, order);
         yield null;
       }
+    };
+  }
+
+  private static Object callOn(AddedJob job, JobQueue<JsonNode> queue, JsonNode order) {
+    return switch (text(order, "do")) {
+      case "wait" -> queue.await(job, JsonNode.class, ms(order.get("waitMs")));
+      case "get" -> queue.get(job).map(Jobs::status);
+      case "retry" -> queue.retry(job);
+      case "remove" -> queue.remove(job);
+      default -> throw new IllegalArgumentException("cannot do " + order);
     };
   }
 
@@ -251,7 +273,9 @@ public final class Jobs {
     tell("event", "started", "queue", job.queue(), "id", job.id(), "entryId", job.entryId(),
         "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"));
     with(wish, "progress", job::progress);
-    with(wish, "hangMs", v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join());
+    for (String name : List.of("blockMs", "hangMs")) {
+      with(wish, name, v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join());
+    }
     try {
       Thread.sleep(wish.path("sleepMs").asLong());
     } catch (InterruptedException interrupt) {

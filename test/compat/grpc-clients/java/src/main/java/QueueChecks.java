@@ -1,11 +1,17 @@
 // The program of java-queues.test.ts.
 
+import static checks.Expect.WAIT;
+import static checks.Expect.fails;
+import static checks.Expect.same;
+import static checks.Expect.until;
+
+import checks.JsonChecks;
+import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import io.slotcast.jobs.AddManyException;
 import io.slotcast.jobs.AddOptions;
-import io.slotcast.jobs.DataException;
 import io.slotcast.jobs.JobException;
-import io.slotcast.jobs.JobQueue;
+import io.slotcast.jobs.JobFunction;
 import io.slotcast.jobs.JobState;
 import io.slotcast.jobs.JobStatus;
 import io.slotcast.jobs.NewJob;
@@ -13,43 +19,37 @@ import io.slotcast.jobs.QueueDescription;
 import io.slotcast.jobs.QueueOptions;
 import io.slotcast.jobs.WorkOptions;
 import io.slotcast.jobs.Worker;
-import java.math.BigDecimal;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 /** What the contract cannot ask of queues in Java: types, futures and executors. {@code QueueChecks ADDRESSES}. */
 public final class QueueChecks {
-  private static final Duration WAIT = Duration.ofSeconds(30);
-
-  enum Size { SMALL, LARGE }
-
-  record Mail(String to, int copies, Size size, Double weight, Byte flags, Long big, Boolean urgent, Character mark) {}
-
-  record Mails(List<Mail> all) {}
-
   private QueueChecks() {}
 
   public static void main(String[] args) {
     try (var client = Slotcast.builder(args[0]).deadline(WAIT).connect()) {
-      unfitData(client);
-      exactData(client);
+      JsonChecks.run(client);
       orderOfFutures(client);
       failedBatch(client);
       underQuota(client, args[0]);
       cancelling(client);
       endsOfWorkers(client);
+      reasons(client);
+      removedFutures(client);
+      hangingFutures(client);
+      lastProgress(client);
     }
+    fewThreads(args[0]);
     var refusals = new AtomicInteger(2);
     Executor awkward = task -> {
       if (refusals.getAndDecrement() > 0) throw new RejectedExecutionException("full");
@@ -61,56 +61,6 @@ public final class QueueChecks {
       same("1 false", queue.run(1, String.class, WAIT));
       same(-1, refusals.get());
     }
-  }
-
-  private static void same(Object expected, Object actual) {
-    if (!Objects.equals(expected, actual)) throw new AssertionError("expected " + expected + ", and got " + actual);
-  }
-
-  private static <E> E fails(Class<E> kind, String text, Runnable action) {
-    try {
-      action.run();
-    } catch (RuntimeException error) {
-      if (kind.isInstance(error) && error.getMessage().contains(text)) return kind.cast(error);
-      throw new AssertionError("expected " + text, error);
-    }
-    throw new AssertionError("expected an error with " + text);
-  }
-
-  private static void unfitData(Slotcast client) {
-    var loose = client.queue("java-unfit", Object.class);
-    client.queue(loose.name(), Mail.class).serve(job -> job.data().big());
-    Object[][] misfits = {
-      {"to", 5}, {"to", true}, {"to", List.of("ann")}, {"copies", 1.5}, {"copies", "2"}, {"copies", null},
-      {"copies", 1L << 40}, {"size", 1}, {"size", "HUGE"}, {"weight", new BigDecimal("1e999")}, {"weight", "NaN"},
-      {"weight", new BigDecimal("1e-999")}, {"weight", (1L << 53) + 1}, {"flags", 200}, {"big", ""}, {"big", "1.5"},
-      {"urgent", 2},
-    };
-    for (Object[] misfit : misfits) {
-      var data = new HashMap<Object, Object>(Map.of("copies", 1));
-      data.put(misfit[0], misfit[1]);
-      fails(JobException.class, "does not fit Mail: at ." + misfit[0], () -> loose.run(data, Long.class, WAIT));
-    }
-    for (Object data : Arrays.asList(null, "", "ann", 7, List.of(), Map.of("to", "ann"))) {
-      fails(JobException.class, "is dead: the data does not fit Mail", () -> loose.run(data, Long.class, WAIT));
-    }
-    same(List.of(1), loose.deadLetters().stream().map(JobStatus::deliveries).distinct().toList());
-    var large = Map.of("copies", 1, "big", "9007199254740993");
-    same(9007199254740993L, loose.run(large, Long.class, WAIT));
-    fails(DataException.class, "the result does not fit", () -> loose.run(large, Double.class, WAIT));
-  }
-
-  private static void exactData(Slotcast client) {
-    var mails = List.of(new Mail("Zo\u00eb \ud83c", -1, Size.LARGE, 0.1, (byte) -128, Long.MAX_VALUE, true, 'x'));
-    JobQueue<List<Mail>> queue = client.queue("java-exact", Mails.class.getRecordComponents()[0].getGenericType());
-    queue.serve(job -> CompletableFuture.supplyAsync(() -> new Mails(job.data())));
-    same(mails, queue.run(mails, Mails.class, WAIT).all());
-    var loose = client.queue("java-refused", Object.class);
-    for (Object data : List.of(Map.of("a", Float.NaN), new double[] {1 / 0.0}, new CompletableFuture<>())) {
-      fails(IllegalArgumentException.class, "JSON cannot hold", () -> loose.add(data));
-    }
-    fails(IllegalArgumentException.class, "Unicode", () -> AddOptions.builder().id("\ud83c"));
-    same(0L, loose.describe().counts().waiting());
   }
 
   private static void orderOfFutures(Slotcast client) {
@@ -174,5 +124,111 @@ public final class QueueChecks {
     fails(JobException.class, "StackOverflowError", () -> queue.run(1, Void.class, WAIT));
     same(null, queue.run(2, Void.class, WAIT));
     self.join().closed().join();
+  }
+
+  private static void reasons(Slotcast client) {
+    var inReply = fails(ReplyException.class, "ERR", () -> client.call("XGROUP", "CREATE", "java-none", "g", "0"));
+    same("NO_SUCH_STREAM", inReply.reason());
+    client.call("SET", "java-text", "1");
+    var inStatus = fails(ReplyException.class, "WRONGTYPE", client.queue("java-text", Integer.class)::describe);
+    same("WRONGTYPE", inStatus.reason());
+  }
+
+  /** Ignores interrupts. */
+  private static void hang(long ms) {
+    new CompletableFuture<>().completeOnTimeout(0, ms, TimeUnit.MILLISECONDS).join();
+  }
+
+  /** Each kind of future would end at once if it were cancelled, while its work goes on. */
+  private static void removedFutures(Slotcast client) {
+    var pool = Executors.newCachedThreadPool();
+    for (String kind : List.of("completable", "stage", "task")) {
+      var queue = client.queue("java-removed-" + kind, String.class);
+      var events = new CopyOnWriteArrayList<String>();
+      var cancelled = new CompletableFuture<>();
+      JobFunction<String> handler = job -> {
+        job.onCancel(() -> cancelled.complete(job.cancellation().orElseThrow()));
+        Runnable work = () -> {
+          events.add(job.data() + " begins");
+          if (job.data().equals("a")) {
+            cancelled.join();
+            hang(300);
+          }
+          events.add(job.data() + " ends");
+        };
+        if (kind.equals("task")) return pool.submit(work);
+        var future = CompletableFuture.runAsync(work, pool);
+        return kind.equals("stage") ? future.minimalCompletionStage() : future;
+      };
+      var options = WorkOptions.builder().concurrency(kind.equals("completable") ? 1 : 2).lease(Duration.ofSeconds(5));
+      queue.serve(handler, options.build());
+      queue.add("a", AddOptions.builder().id("a").order("k").build());
+      queue.add("b", AddOptions.builder().id("b").order("k").build());
+      until("a begins", () -> !events.isEmpty());
+      same(true, queue.remove("a"));
+      queue.await("b", Void.class, WAIT);
+      same(List.of("a begins", "a ends", "b begins", "b ends"), events);
+      same("removed", cancelled.join());
+    }
+    pool.shutdown();
+  }
+
+  private static void hangingFutures(Slotcast client) {
+    var queue = client.queue("java-hanging", Integer.class);
+    var running = new AtomicInteger();
+    var most = new AtomicInteger();
+    var options = WorkOptions.builder().timeout(Duration.ofMillis(100)).maxDeliveries(1).build();
+    var never = new CompletableFuture<>();
+    var hasLast = new CompletableFuture<>();
+    queue.addMany(IntStream.range(0, 7).mapToObj(NewJob::new).toList());
+    Worker worker = queue.serve(job -> {
+      most.accumulateAndGet(running.incrementAndGet(), Math::max);
+      if (job.data() == 6 && hasLast.complete(null)) return never;
+      var future = new CompletableFuture<>();
+      job.onCancel(() -> {
+        hang(100);
+        running.decrementAndGet();
+        future.cancel(true);
+      });
+      return future;
+    }, options);
+    until("the last job begins", hasLast::isDone);
+    same(1, most.get());
+    worker.close(Duration.ZERO);
+    until("a shutdown cancels the future", never::isCancelled);
+  }
+
+  private static void lastProgress(Slotcast client) {
+    var queue = client.queue("java-progress", Integer.class);
+    var added = queue.addMany(
+        IntStream.range(0, 60).mapToObj(n -> new NewJob<>(n, AddOptions.builder().id("j" + n).build())).toList());
+    queue.work(job -> {
+      for (int percent = 10; percent <= 100; percent += 10) {
+        Thread.sleep(10 + job.data() % 7);
+        job.progress(percent);
+      }
+    }, WorkOptions.builder().concurrency(20).build());
+    for (var job : added) {
+      queue.await(job, Void.class, WAIT);
+      same(100, queue.get(job).orElseThrow().progress(Integer.class).orElseThrow());
+    }
+  }
+
+  /** The last jobs wait for a thread for longer than their time limit. */
+  private static void fewThreads(String address) {
+    var pool = Executors.newFixedThreadPool(2);
+    try (var client = Slotcast.builder(address).deadline(WAIT).executor(pool).connect()) {
+      var queue = client.queue("java-threads", Integer.class);
+      var added = queue.addMany(
+          IntStream.range(0, 40).mapToObj(n -> new NewJob<>(n, AddOptions.builder().id("j" + n).build())).toList());
+      queue.work(job -> Thread.sleep(200),
+          WorkOptions.builder().concurrency(40).timeout(Duration.ofMillis(2500)).build());
+      for (var job : added) {
+        queue.await(job, Void.class, WAIT);
+        same(1, queue.get(job).orElseThrow().deliveries());
+      }
+    } finally {
+      pool.shutdown();
+    }
   }
 }

@@ -5,7 +5,10 @@ package io.slotcast.spring;
 import io.slotcast.Slotcast;
 import io.slotcast.Tls;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -15,24 +18,31 @@ import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.util.Assert;
+import org.springframework.util.StringUtils;
 
 /** Connects a client, unless the application has its own bean, and runs the {@link SlotcastWorker} methods with it. */
-@AutoConfiguration
+@AutoConfiguration(afterName = "org.springframework.boot.jackson.autoconfigure.JacksonAutoConfiguration")
 @EnableConfigurationProperties(SlotcastProperties.class)
-@Import({Boot3Health.class, Boot4Health.class})
+@Import({Boot3Health.class, Boot4Health.class, Boot4Json.class})
 public class SlotcastAutoConfiguration {
   /** What ConditionalOnEnabledHealthIndicator tests, which is in another package in each version. */
   static final String HEALTH_ENABLED =
       "${management.health.slotcast.enabled:${management.health.defaults.enabled:true}}";
+  private static final Pattern URL_WITH_PASSWORD = Pattern.compile("://.*:.*@");
 
   @Bean
   @ConditionalOnMissingBean
   Slotcast slotcast(
       SlotcastProperties properties,
+      ConfigurableEnvironment environment,
       ObjectProvider<SslBundles> bundles,
       ObjectProvider<SlotcastCustomizer> customizers) {
+    TlsVariables.check(environment);
     var builder = Slotcast.builder(String.join(",", properties.address())).deadline(properties.deadline());
-    if (properties.password() != null) builder.login(properties.user(), properties.password());
+    String password = passwordOf(properties);
+    if (password != null) builder.login(properties.user(), password);
     if (properties.tls() != null && properties.tls().enabled()) builder.tls(tlsOf(properties.tls(), bundles));
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     return builder.connect();
@@ -42,6 +52,20 @@ public class SlotcastAutoConfiguration {
   Workers slotcastWorkerLifecycle(
       ConfigurableApplicationContext context, Slotcast client, SlotcastProperties properties) {
     return new Workers(context, client, properties);
+  }
+
+  /** A container may have the file although its application is given another password, so the file comes last. */
+  private static @Nullable String passwordOf(SlotcastProperties properties) {
+    String file = properties.passwordFile();
+    if (StringUtils.hasLength(properties.password()) || !StringUtils.hasText(file)) return properties.password();
+    if (URL_WITH_PASSWORD.matcher(String.join(",", properties.address())).find()) return null;
+    try {
+      String password = Files.readString(Path.of(file)).replace("\ufeff", "").strip();
+      Assert.state(!password.isEmpty() || properties.user() == null, () -> "slotcast.password-file is empty: " + file);
+      return password.isEmpty() ? null : password;
+    } catch (IOException error) {
+      throw new IllegalStateException("slotcast.password-file " + file + " cannot be read: " + error, error);
+    }
   }
 
   private static Tls tlsOf(SlotcastProperties.TlsProperties tls, ObjectProvider<SslBundles> bundles) {

@@ -7,8 +7,10 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.util.Assert;
+import org.springframework.util.StringUtils;
 
 /**
  * An unknown property fails the start, so that a typo cannot turn TLS off.
@@ -19,6 +21,7 @@ import org.springframework.util.Assert;
  * @param deadline How long an operation keeps trying.
  * @param shutdownTimeout How long a shutdown waits for running jobs, before it hands them to other workers.
  * @param autoStartup Whether the workers start with the application.
+ * @param passwordFile A file with the password. It is read unless the password or the address gives one.
  */
 @ConfigurationProperties(prefix = "slotcast", ignoreUnknownFields = false)
 public record SlotcastProperties(
@@ -28,11 +31,19 @@ public record SlotcastProperties(
     @Nullable TlsProperties tls,
     @DefaultValue("10s") Duration deadline,
     @DefaultValue("25s") Duration shutdownTimeout,
-    @DefaultValue("true") boolean autoStartup) {
+    @DefaultValue("true") boolean autoStartup,
+    @Nullable String passwordFile) {
 
+  @ConstructorBinding
   public SlotcastProperties {
-    Assert.isTrue(user == null || password != null, "slotcast.user needs slotcast.password");
+    boolean hasPassword = password != null || StringUtils.hasText(passwordFile);
+    Assert.isTrue(user == null || hasPassword, "slotcast.user needs slotcast.password or slotcast.password-file");
     Assert.isTrue(!shutdownTimeout.isNegative(), "slotcast.shutdown-timeout must not be negative");
+  }
+
+  public SlotcastProperties(List<String> address, @Nullable String user, @Nullable String password,
+      @Nullable TlsProperties tls, Duration deadline, Duration shutdownTimeout, boolean autoStartup) {
+    this(address, user, password, tls, deadline, shutdownTimeout, autoStartup, null);
   }
 
   /** Without the password, which the address may hold too. */

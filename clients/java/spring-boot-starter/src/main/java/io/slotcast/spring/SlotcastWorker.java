@@ -12,7 +12,10 @@ import java.lang.annotation.Target;
  * Runs a bean's method for each job of a queue. The method takes the job's data, or a {@code Job<T>}. What it returns
  * is the job's result, and a future is awaited.
  *
- * <p>Attributes may hold {@code ${placeholders}}. An empty one has the default of {@link io.slotcast.jobs.WorkOptions}.
+ * <p>Attributes may hold {@code ${placeholders}}. An empty one is omitted: see {@link io.slotcast.jobs.WorkOptions}.
+ *
+ * <p>If the method is {@code @Transactional}, a job that fails or is cancelled rolls back, also after a checked
+ * exception.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -33,7 +36,7 @@ public @interface SlotcastWorker {
   /** After so many attempts a job becomes a dead letter. */
   String maxDeliveries() default "";
 
-  /** The time limit of each attempt, such as {@code 5m}. */
+  /** The time limit of each attempt in this group, such as {@code 5m}; {@code 0} means none. */
   String timeout() default "";
 
   /** Creates the queue with so many partitions. */

@@ -5,7 +5,9 @@ package io.slotcast.spring;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.type.TypeFactory;
 import io.slotcast.Slotcast;
+import io.slotcast.internal.Handover;
 import io.slotcast.jobs.Job;
+import io.slotcast.jobs.JobFunction;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.jobs.QueueOptions;
 import io.slotcast.jobs.WorkOptions;
@@ -14,9 +16,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Flow;
-import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
@@ -39,6 +39,7 @@ final class WorkerMethod {
   private final String queue;
   private final QueueOptions queueOptions;
   private final WorkOptions workOptions;
+  private final JobAdvice advice;
 
   WorkerMethod(Object bean, Method declared, SlotcastWorker annotation, Environment environment) {
     this.bean = bean;
@@ -58,6 +59,7 @@ final class WorkerMethod {
       read("partitions", annotation.partitions(), text -> options.partitions(Integer.parseInt(text)));
       queueOptions = options.build();
       workOptions = workOptionsOf(annotation);
+      advice = new JobAdvice(bean, declared, target);
     } catch (RuntimeException error) {
       throw cannotStart(error);
     }
@@ -67,6 +69,7 @@ final class WorkerMethod {
     JavaType data = takesJob() ? parameter.containedTypeOrUnknown(0) : parameter;
     try {
       JobQueue<Object> jobs = client.queue(queue, data, queueOptions);
+      if (advice.isAsync()) return jobs.serve(new AsyncCall(), workOptions);
       return isVoid() ? jobs.work(this::call, workOptions) : jobs.serve(this::call, workOptions);
     } catch (RuntimeException error) {
       throw cannotStart(error);
@@ -147,15 +150,19 @@ final class WorkerMethod {
 
   private @Nullable Object call(Job<Object> job) throws Exception {
     try {
-      Object result = invocable.invoke(bean, takesJob() ? job : job.data());
-      if (result instanceof CompletionStage<?> stage) {
-        result = stage.toCompletableFuture();
-      }
-      return result instanceof Future<?> future ? future.get() : result;
-    } catch (InvocationTargetException | ExecutionException wrapper) {
+      return advice.during(job, () -> invocable.invoke(bean, takesJob() ? job : job.data()));
+    } catch (InvocationTargetException wrapper) {
       // The type of the method's own exception decides what becomes of the job.
       ReflectionUtils.rethrowException(wrapper.getCause());
       throw wrapper;
+    }
+  }
+
+  /** The time that a job waits for the executor of {@code @Async} does not count against its limit. */
+  private final class AsyncCall implements JobFunction<Object>, Handover {
+    @Override
+    public @Nullable Object apply(Job<Object> job) throws Exception {
+      return call(job);
     }
   }
 }
