@@ -55,6 +55,7 @@ const ECHO: ServiceDefinition = {
 
 /** Answers whatever it is asked with an ID, all of a turn at its end. */
 class InstantBroker implements BrokerPort<BrokerClient> {
+  readonly runningWorkers = { consuming: new Set<never>() }
   readonly #listeners: (() => void)[] = []
   #clients: BrokerClient[] = []
   #tags: number[] = []

@@ -284,6 +284,13 @@ export const ERROR_TABLE = {
     advice:
       'The partition has been made again, unless the message says otherwise. Add the job again, with a new sequence if it has one.',
   },
+  QUEUE_IS_PLAIN: {
+    word: 'ERR',
+    text: 'ERR the name is taken by a queue or stream without partitions',
+    grpc: 'INVALID_ARGUMENT',
+    retry: 'useless',
+    advice: 'Only an empty queue can get partitions. The message says what it still has.',
+  },
   QUEUE_DELETED: {
     word: 'ERR',
     text: 'ERR the partitioned queue was deleted',

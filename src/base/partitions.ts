@@ -17,8 +17,8 @@ const KEY = /^([^{}]+):(\d\d?)\{of(\d\d?)\.[a-z]{4}\}/
 
 export type Partition = { readonly queue: string; readonly index: number; readonly count: number }
 
-/** For each slot, the number of the first suffix that is in it. */
-let suffixes: Int32Array | null = null
+/** For each slot, the first suffix that is in it. */
+let suffixes: string[] | null = null
 
 function spell(number: number, letters: Buffer): Buffer {
   for (let i = 0, rest = number; i < SUFFIX_BYTES; i += 1, rest = Math.floor(rest / LETTERS))
@@ -27,17 +27,26 @@ function spell(number: number, letters: Buffer): Buffer {
 }
 
 function suffixIn(slot: number): string {
-  const letters = Buffer.alloc(SUFFIX_BYTES)
   if (suffixes === null) {
-    suffixes = new Int32Array(SLOT_COUNT).fill(-1)
+    const letters = Buffer.alloc(SUFFIX_BYTES)
+    suffixes = new Array<string>(SLOT_COUNT).fill('')
     for (let number = 0, left = SLOT_COUNT; left > 0; number += 1) {
       const found = slotOf(spell(number, letters))
-      if (suffixes[found] !== -1) continue
-      suffixes[found] = number
+      if (suffixes[found] !== '') continue
+      suffixes[found] = letters.latin1Slice()
       left -= 1
     }
   }
-  return spell(suffixes[slot] as number, letters).latin1Slice()
+  return suffixes[slot] as string
+}
+
+/** A CRC is linear, so the prefix `of<count>.` shifts the slots of all suffixes alike. */
+const SHIFTS = Array.from({ length: PARTITIONS_MAX + 1 }, (_, count) =>
+  slotOfKey(`of${count}.${'\0'.repeat(SUFFIX_BYTES)}`),
+)
+
+function keyIn(slot: number, { queue, index, count }: Partition): string {
+  return `${queue}:${index}{of${count}.${suffixIn(slot ^ (SHIFTS[count] as number))}}`
 }
 
 export function canHavePartitions(queue: string): boolean {
@@ -45,12 +54,18 @@ export function canHavePartitions(queue: string): boolean {
 }
 
 /** The slots of a queue's partitions are evenly spaced, from that of its name on. */
-export function partitionKeyOf({ queue, index, count }: Partition): string {
-  const slot = (slotOfKey(queue) + Math.floor((index * SLOT_COUNT) / count)) % SLOT_COUNT
-  const prefix = `of${count}.`
-  // A CRC is linear, so the prefix shifts the slots of all suffixes alike.
-  const shift = slotOfKey(prefix + '\0'.repeat(SUFFIX_BYTES))
-  return `${queue}:${index}{${prefix}${suffixIn(slot ^ shift)}}`
+export function partitionKeyOf(partition: Partition): string {
+  const { queue, index, count } = partition
+  const offset = Math.floor((index * SLOT_COUNT) / count)
+  return keyIn((slotOfKey(queue) + offset) % SLOT_COUNT, partition)
+}
+
+/** The key that partition 0 would have, for each count from 1 on. All are in the slot of the name. */
+export function firstPartitionKeysOf(queue: string): string[] {
+  const slot = slotOfKey(queue)
+  return Array.from({ length: PARTITIONS_MAX }, (_, i) =>
+    keyIn(slot, { queue, index: 0, count: i + 1 }),
+  )
 }
 
 export function partitionKeysOf(queue: string, count: number): string[] {

@@ -18,6 +18,7 @@ import type { Audit } from './audit.ts'
 import type { Pause } from './dispatch/pause.ts'
 import type { NodeExport } from './export/node-export.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
+import type { RunningWorkers } from './jobs/running-workers.ts'
 import type { MemoryParts } from './memory/memory-parts.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
@@ -94,6 +95,7 @@ export interface BrokerContext extends ShardsContext {
   readonly keyspaceEvents: KeyspaceEvents
   readonly tracking: Tracking
   readonly queues: Queues
+  readonly runningWorkers: RunningWorkers
   readonly scripts: Scripts
   /** Runs commands on other nodes. */
   readonly forwarder: ForwarderPort

@@ -45,6 +45,7 @@ import { Request } from './dispatch/request.ts'
 import { Router } from './dispatch/router.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
 import { JobService } from './jobs/job-service.ts'
+import { RunningWorkers } from './jobs/running-workers.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
 import type { Census } from './memory/data-census.ts'
 import { memoryParts, nodeCensus } from './memory/memory-parts.ts'
@@ -202,7 +203,7 @@ export class Broker {
       shards: () => this.#shards(),
       ledShards: this.#ledShards,
       memoryParts: memoryParts(ports, this.census),
-      queues: this.queues,
+      ...{ queues: this.queues, runningWorkers: new RunningWorkers(ports) },
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
       wake: this.#wake,
       intake: this.intake,
@@ -263,6 +264,11 @@ export class Broker {
   /** Null: there are slots, or the node is standalone. */
   get noSlots(): NoSlots | null {
     return this.#context.noSlots
+  }
+
+  /** The workers of the streams that this node leads. Servers add their calls of Consume. */
+  get runningWorkers(): RunningWorkers {
+    return this.#context.runningWorkers
   }
 
   #makeMonitors({ clock }: BrokerPorts): Monitors {
@@ -495,6 +501,10 @@ export class Broker {
   topologyChanged(): void {
     this.#parking.changed()
     this.#guard(() => this.queues.trackers(), 'queues')
+    this.#guard(() => {
+      this.runningWorkers.follow(this.#ledShards().map(({ replica }) => replica))
+      this.jobs.followTopology()
+    }, 'workers')
     this.#guard(() => this.#channels.changed(), 'sharded channels')
     for (const listener of this.#topologyListeners) this.#guard(listener, 'topology')
   }

@@ -288,6 +288,8 @@ export interface CommandFunctions<A> {
    * without a log entry.
    */
   waits?(state: Keyspace, args: A, now: Ms): Wait | null
+  /** The commands whose rights a user needs for this one, in place of a right of its own. */
+  standsFor?(argv: Argv): readonly Argv[]
   /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
   keyPatterns?(argv: Argv): readonly number[]
   /**

@@ -13,6 +13,7 @@ import type { Account } from '../broker/acl/account.ts'
 import type { RequestAuth } from '../broker/acl/request-auth.ts'
 import type { ForwarderPort } from '../broker/forwarding/port.ts'
 import type { JobService } from '../broker/jobs/job-service.ts'
+import type { RunningWorkers } from '../broker/jobs/running-workers.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { ProducerMark } from '../broker/ports.ts'
 import type { ByteBudget } from '../broker/sessions/byte-budget.ts'
@@ -70,6 +71,7 @@ export interface BrokerPort<S = unknown> {
   /** Runs commands on any node. */
   readonly forwarder: ForwarderPort
   readonly jobs: JobService
+  readonly runningWorkers: Pick<RunningWorkers, 'consuming'>
   connect(client: SessionClient, options: SessionOptions): S
   /** `session` acts for `account` from now on, whose client is at `address`. */
   assume(

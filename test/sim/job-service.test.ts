@@ -146,7 +146,10 @@ test('stored settings outlast the defaults of a worker, and deleting kept jobs i
   first.finish(site.nth(first, 1), done())
   site.call('configure', { settings: { maxDeliveries: 20 } })
   assert.partialDeepStrictEqual(site.call('describe').settings, { leaseMs: 500, keepFinished: -1 })
-  assert.match(site.worker().warnings[0], /finished jobs are being deleted/)
+  first.send({ drain: true })
+  site.until('it has ended', () => first.endings.length > 0)
+  const { warnings } = site.worker({ settings: { keepFinished: 0 } })
+  assert.match(warnings[0], /finished jobs are being deleted/)
   site.call('configure', { settings: { keepFinished: 7 } })
   assert.match(
     site.call('configure', { settings: { maxDeliveries: 1, keepFinished: -2 } }).text,

@@ -1,5 +1,6 @@
 // What users' rights need to know of commands: a number for bitsets, categories, keys and channels.
 
+import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import {
   CATEGORIES,
@@ -52,6 +53,8 @@ export type AclCommand = {
   readonly keyPatterns: CommandSpec['keyPatterns']
   /** Null: it names none. Leaving a channel needs no right. */
   readonly channels: AclChannels | null
+  /** The commands whose rights it needs instead of its own. */
+  readonly standsFor: ((argv: Argv) => readonly (readonly [AclCommand, Argv])[]) | undefined
 }
 
 function keysOf({ keys, revealsData }: CommandSpec): readonly AclKeys[] {
@@ -83,6 +86,7 @@ export class AclCommands {
   }
 
   #add(spec: AnySpec, isSubcommand: boolean): void {
+    const { standsFor } = spec
     const command = {
       name: spec.name,
       id: this.#byName.size,
@@ -93,9 +97,18 @@ export class AclCommands {
       moreKeys: spec.moreKeys,
       keyPatterns: spec.keyPatterns,
       channels: spec.channels ?? null,
+      standsFor:
+        standsFor &&
+        ((argv: Argv) => standsFor(argv).map(each => [this.#calledBy(each), each] as const)),
     }
     this.#bySpec.set(spec, command)
     this.#byName.set(spec.name, command)
+  }
+
+  #calledBy(argv: Argv): AclCommand {
+    const command = this.called(argv.latin1(0).toLowerCase())
+    if (!command.hasSubcommands) return command
+    return this.called(`${command.name}|${argv.latin1(1).toLowerCase()}`)
   }
 
   #categorize(spec: CommandSpec): void {

@@ -9,7 +9,7 @@ import type { AclCommand } from './acl-commands.ts'
 import { COMMAND, NOTHING } from './selector.ts'
 import type { User } from './user.ts'
 
-const noKey = fail('NOPERM No permissions to access a key')
+export const noKey = fail('NOPERM No permissions to access a key')
 const noChannel = fail('NOPERM No permissions to access a channel')
 const tooMuch = fail('ERR too many keys for a user with so many patterns')
 
@@ -37,6 +37,12 @@ export function aclDenial(
 ): AclDenial | null {
   if (user.isUnrestricted) return null
   if (!isPart) aclBudget.begin()
+  if (command.standsFor !== undefined) {
+    const denials = command
+      .standsFor(argv)
+      .map(([other, words]) => aclDenial(user, other, words, true))
+    return denials.find(denial => denial !== null) ?? null
+  }
   let word = user.root.refusedWord(command, argv)
   if (word === NOTHING) return null
   // As in Redis, the answer is about the selector that allows most.

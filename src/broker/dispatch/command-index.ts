@@ -26,6 +26,7 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
 const WITHOUT_PRIORITY: ReadonlySet<string> = new Set([
   ...['xack', 'xackdel', 'xnack', 'xclaim', 'xautoclaim', 'xdel', 'xdelex', 'xtrim', 'xgroup'],
   ...['xinfo', 'xlen', 'xpending', 'xjob|describe', 'xjob|list', 'xjob|partitions'],
+  ...['xjob|join', 'xjob|running'],
   ...['llen', 'hlen', 'scard', 'zcard', 'type', 'ttl', 'pttl', 'memory', 'object'],
 ])
 
@@ -53,6 +54,8 @@ export type Command = {
   readonly needsNoLogin: boolean
   /** Quotas never refuse it. */
   readonly givesUp: boolean
+  /** It tells the leader of running workers. */
+  readonly announces: boolean
   /** Replays give way to clients that send it. */
   readonly hasPriority: boolean
   /** Refused between MULTI and EXEC. */
@@ -88,6 +91,7 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
+    announces: spec.announcesWorkers === true,
     givesUp: spec.givesUp === true,
     hasPriority:
       (nodeCommand === null || spec.publishes === true) &&

@@ -22,6 +22,7 @@ import {
   syntaxError,
 } from '../../machine/replies/reply.ts'
 import { isFcall } from '../../machine/scripts/commands/scripts.ts'
+import type { Announcement } from '../../machine/stream/commands/xjob-definition.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
 import type { BrokerContext } from '../broker-context.ts'
@@ -394,7 +395,18 @@ export class Dispatcher {
       if (refusal !== null) return refusal
     }
     this.#show(request)
-    return command.writes ? this.#propose(request, shard, grows) : this.#read(request, shard, false)
+    if (command.writes) return this.#propose(request, shard, grows)
+    return command.announces ? this.#announce(request) : this.#read(request, shard, false)
+  }
+
+  /** XJOB RUNNING needs no majority, so it lets an idle shard sleep. */
+  #announce({ command, argv }: Request): Reply {
+    const parsed = command.spec.parse?.(argv)
+    if (isError(parsed)) return this.#badArguments(command, parsed)
+    const reply = this.#context.runningWorkers.announce(argv.database, parsed as Announcement)
+    this.#found = null
+    this.#context.meter.stop(command.spec, -1, reply)
+    return reply
   }
 
   /** Whether it is a script that a follower's copy may run. */
@@ -452,6 +464,8 @@ export class Dispatcher {
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)
     if (isError(bounded)) return this.#badArguments(command, bounded)
+    if (command.announces)
+      bounded = this.#context.runningWorkers.join(argv, parsed as Announcement, shard.replica)
     if (command.spec.bounded !== undefined) {
       const share = Math.ceil(this.#context.settings.unreadMax / REPLY_SHARE)
       const bytes = Math.min(share, session.pacedReads?.get(position)?.bytesMax ?? share)

@@ -8,6 +8,7 @@ import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { JOB_FIELDS, REMEMBER_DEFAULT } from '../../machine/stream/jobs/format.ts'
+import { rangeFault } from '../../machine/stream/jobs/queue-settings.ts'
 import { Batch } from './batch.ts'
 import { type Done, isWrongType, type JobCommands, onSuccess, type Word } from './commands.ts'
 import { declare, queueDeleted, recreatePartition } from './configuring.ts'
@@ -15,7 +16,6 @@ import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
 import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
-import { rangeFault } from './settings.ts'
 
 /** A shard remembers twice as many replies of a producer. */
 export const BATCH_JOBS_MAX = 512

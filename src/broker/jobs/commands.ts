@@ -5,11 +5,12 @@ import type { Clock } from '../../base/clock.ts'
 import type { Database } from '../../base/database.ts'
 import { clientErrorOf, type ErrorCode } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
-import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { META_SHARD, type Ms, NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { type ErrorReply, internalError, type Reply } from '../../machine/replies/reply.ts'
+import { noKey } from '../acl/denial.ts'
 import { COMMANDS_MAX } from '../forwarding/bounds.ts'
 import type { Forwarder } from '../forwarding/forwarder.ts'
 import { LEADER_TIMEOUT_MS } from '../forwarding/leader-retry.ts'
@@ -79,6 +80,11 @@ export function isQueueMissing(error: ErrorReply): boolean {
   return MISSING_REASONS.includes(reasonOf(error))
 }
 
+/** Whether the user may run the command, but not on this key. A leader's denial arrives as text. */
+export function isKeyDenial({ text }: ErrorReply): boolean {
+  return text === noKey.text
+}
+
 export function isWrongType(
   outcome: unknown,
 ): outcome is ErrorReply & { text: `WRONGTYPE${string}` } {
@@ -111,6 +117,10 @@ export class JobCommands {
 
   get knowsPartitions(): boolean {
     return this.ports.directory.map().level >= PARTITIONS_LEVEL
+  }
+
+  get sharesQueues(): boolean {
+    return this.ports.directory.map().level >= SHARED_QUEUES_LEVEL
   }
 
   argvOf(words: readonly Word[]): Argv {

@@ -1,22 +1,29 @@
 // Creates and configures whole queues. The list of partitions is written first, and whoever misses one makes it.
 
 import { isError } from '../../machine/command.ts'
-import { fail } from '../../machine/replies/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import { beingDeleted } from '../../machine/stream/jobs/partition-list.ts'
-import { type Done, isWrongType, type JobCommands, onSuccess } from './commands.ts'
-import { inAll } from './fan-out.ts'
-import { Layout } from './layout.ts'
-import { isDeleting, Locator } from './locator.ts'
-import { namedIn, numberIn } from './replies.ts'
-import { partitionSetUp, pinningSetUp, setUp } from './set-up.ts'
 import {
   latin1Of,
   merged,
   partitionedFault,
   type QueueSettings,
   settingsFault,
-} from './settings.ts'
+} from '../../machine/stream/jobs/queue-settings.ts'
+import {
+  type Done,
+  isKeyDenial,
+  isWrongType,
+  type JobCommands,
+  onSuccess,
+  type Word,
+} from './commands.ts'
+import { inAll, inEach } from './fan-out.ts'
+import { Layout } from './layout.ts'
+import { isDeleting, Locator } from './locator.ts'
+import { numberIn } from './replies.ts'
+import { configureStream, makePartition, stepsToMake } from './set-up.ts'
 
 export const queueDeleted = fail('ERR the partitioned queue was deleted')
 
@@ -29,36 +36,51 @@ export type LocateRequest = Omit<ConfigureRequest, 'settings'> & {
   readonly missing?: string | undefined
 }
 
-function apply(
+/** Makes the partitions with these keys unless they are complete, and stores `given` in each. */
+function makePartitions(
   commands: JobCommands,
   layout: Layout,
-  given: QueueSettings,
+  keys: readonly string[],
+  given: QueueSettings | null,
   done: Done<null>,
 ): void {
-  const pin = (key: string, isNew: boolean, end: Done<string>): void =>
-    setUp(commands, pinningSetUp(key, given, isNew), end)
-  const each = (key: string, end: Done<string>): void => {
-    if (layout.partitions > 0)
-      make(
-        commands,
-        layout,
-        key,
-        onSuccess(end, () => pin(key, false, end)),
-      )
-    else
-      commands.persist(
-        ['XJOB', 'DESCRIBE', key],
-        onSuccess(end, reply => pin(key, numberIn(namedIn(reply).get('managed')) === 0, end)),
-      )
+  const each = (key: string, end: Done<null>): void => {
+    const configure = (): void => (given ? configureStream(commands, key, given, end) : end(null))
+    if (keys.includes(key)) makePartition(commands, key, layout.settings, onSuccess(end, configure))
+    else commands.soon(() => end(null))
   }
-  inAll(
-    layout,
-    each,
-    onSuccess(done, () => done(null)),
+  inAll(layout, each, made =>
+    discardIfDeleted(commands, layout, () => done(isError(made) ? made : null)),
   )
 }
 
-/** Writes the list, unless it exists. @param settings null: the stored ones stay */
+/**
+ * A deletion that overlaps the making of partitions misses the late ones, so their maker takes them back. Partition 0
+ * goes last, and stays if another has had a job: by it workers find them.
+ */
+function discardIfDeleted(commands: JobCommands, layout: Layout, done: () => void): void {
+  const discard = (key: string, end: Done<boolean>): void =>
+    commands.persist(['XJOB', 'DISCARD', key], reply => end(numberIn(reply) === 1))
+  const discardAll = (): void =>
+    inEach<boolean>(
+      layout,
+      (key, end, index) => (index === 0 ? commands.soon(() => end(true)) : discard(key, end)),
+      all => (all.includes(false) ? done() : discard(layout.keys[0] as string, done)),
+    )
+  if (!commands.sharesQueues || !layout.isListed) done()
+  else
+    new Locator(commands, layout.name).lookUp(now => {
+      const isSame =
+        now instanceof Layout &&
+        now.isListed &&
+        now.partitions === layout.partitions &&
+        !isDeleting(now)
+      if (isSame || isError(now)) done()
+      else discardAll()
+    })
+}
+
+/** Writes the list unless it exists, and replaces the stored settings. @param settings null: they stay */
 export function store(
   commands: JobCommands,
   { name, partitions }: Layout,
@@ -66,27 +88,22 @@ export function store(
   done: Done<Layout>,
 ): void {
   const text = settings === null ? '' : JSON.stringify(settings)
-  commands.persist(['XJOB', 'CREATE', name, String(partitions), text], reply =>
-    done(new Locator(commands, name).take(reply) ?? queueDeleted),
-  )
+  writeList(commands, name, ['XJOB', 'CREATE', name, String(partitions), text], done)
 }
 
-/** Like `store`, but writes nothing for a user who could not make the partitions. */
-function storeIfAllowed(
-  commands: JobCommands,
-  wanted: Layout,
-  settings: QueueSettings | null,
-  done: Done<Layout>,
-): void {
-  const { name, keys } = wanted
-  for (const words of keys.flatMap(key => partitionSetUp(key, {}).steps)) {
+function writeList(commands: JobCommands, name: string, words: Word[], done: Done<Layout>): void {
+  commands.persist(words, reply => done(new Locator(commands, name).take(reply) ?? queueDeleted))
+}
+
+/** Why the caller could not make the partitions, or null. Such a user must not write their list either. */
+function denialOf(commands: JobCommands, { name, keys }: Layout): ErrorReply | null {
+  for (const words of keys.flatMap(key => stepsToMake(commands, key, {}))) {
     const denial = commands.ports.denial(commands.caller, words)
     if (denial === null) continue
     const hint = `: a partitioned queue needs ${shown(latin1Of(`~${name} ~${name}:*`))}`
-    done(denial.text.endsWith(' key') ? fail(denial.text + hint) : denial)
-    return
+    return isKeyDenial(denial) ? fail(denial.text + hint) : denial
   }
-  store(commands, wanted, settings, done)
+  return null
 }
 
 export function configure(
@@ -95,31 +112,31 @@ export function configure(
   done: Done<null>,
 ): void {
   const { queue: name, settings, partitions } = request
+  const apply = onSuccess<Layout>(done, layout =>
+    makePartitions(commands, layout, layout.keys, settings, done),
+  )
   const ofPartitions = (): void =>
     new Locator(commands, name).read(found => {
+      // The command that writes the list tells better what has taken the name.
+      if (isError(found) && !isWrongType(found)) return done(found)
       const before = found instanceof Layout ? found : new Layout(name)
       const all = merged(before.settings, settings)
       const wanted = new Layout(name, partitions ?? before.partitions)
-      const fault = partitionedFault(settings) ?? settingsFault(all)
-      // XJOB CREATE tells better what has taken the name.
-      if (isError(found) && !isWrongType(found)) done(found)
-      else if (fault !== null || wanted.partitions === 0) done(fault ?? queueDeleted)
-      else
-        storeIfAllowed(
-          commands,
-          wanted,
-          all,
-          onSuccess(done, layout => apply(commands, layout, settings, done)),
-        )
+      const fault =
+        partitionedFault(settings) ??
+        settingsFault(all) ??
+        (wanted.partitions === 0 ? queueDeleted : denialOf(commands, wanted))
+      const define = ['XJOB', 'DEFINE', name, JSON.stringify(settings), 'PARTITIONS']
+      if (fault !== null) done(fault)
+      // The shard merges the settings, so two services that configure at once lose none.
+      else if (commands.sharesQueues)
+        writeList(commands, name, [...define, String(wanted.partitions)], apply)
+      else store(commands, wanted, all, apply)
     })
   const attempt = (layout: Layout, end: Done<null>): void =>
-    layout.partitions > 0 ? ofPartitions() : apply(commands, layout, settings, end)
+    layout.partitions > 0 ? ofPartitions() : configureStream(commands, name, settings, end)
   if (partitions === undefined) new Locator(commands, name).using(attempt, done)
   else ofPartitions()
-}
-
-function make(commands: JobCommands, { settings }: Layout, key: string, done: Done<string>): void {
-  setUp(commands, partitionSetUp(key, settings), done)
 }
 
 /**
@@ -139,10 +156,11 @@ export function recreatePartition(
       if (layout === null || isDeleting(layout)) done(null)
       else if (layout.partitions === 0 || !layout.keys.includes(key)) done(layout)
       else
-        make(
+        makePartitions(
           commands,
           layout,
-          key,
+          [key],
+          null,
           onSuccess(done, () => done(layout)),
         )
     }),
@@ -156,17 +174,24 @@ export function declare(
   partitions: number,
   done: Done<Layout>,
 ): void {
-  const create = (layout: Layout): void =>
-    inAll<string>(
-      layout,
-      (key, end) => make(commands, layout, key, end),
-      onSuccess(done, () => done(layout)),
-    )
+  const wanted = new Layout(name, partitions)
   const take: Done<Layout | null> = found => {
-    if (isError(found) && !isWrongType(found)) done(found)
-    else if (found instanceof Layout && found.partitions === partitions)
-      done(isDeleting(found) ? beingDeleted : found)
-    else storeIfAllowed(commands, new Layout(name, partitions), null, onSuccess(done, create))
+    const existing = found instanceof Layout && found.partitions === partitions ? found : null
+    // The partitions work without their list, so a caller who cannot write it again goes on.
+    const giveUp: Done<never> = error => done(existing ?? error)
+    if (isError(found) && !isWrongType(found)) return done(found)
+    if (existing?.isListed) return done(isDeleting(existing) ? beingDeleted : existing)
+    const denial = denialOf(commands, wanted)
+    if (denial !== null) return giveUp(denial)
+    const create = (layout: Layout): void =>
+      makePartitions(
+        commands,
+        layout,
+        layout.keys,
+        null,
+        onSuccess(giveUp, () => done(layout)),
+      )
+    store(commands, wanted, null, onSuccess(giveUp, create))
   }
   new Locator(commands, name).lookUp(take)
 }

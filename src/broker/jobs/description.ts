@@ -3,11 +3,11 @@
 import { isError } from '../../machine/command.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { JOB_STATES, type JobState } from '../../machine/stream/jobs/format.ts'
+import type { QueueSettings } from '../../machine/stream/jobs/queue-settings.ts'
 import type { Done, JobCommands } from './commands.ts'
 import { failureAmong, inEach } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
-import type { QueueSettings } from './settings.ts'
 
 type Figures = ReadonlyMap<string, Reply>
 export type JobCounts = Readonly<Record<JobState | 'schedules', number>>

@@ -4,12 +4,12 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { MAX_ID } from '../../machine/stream/stream-id.ts'
-import { type Done, isQueueMissing, type JobCommands, onSuccess } from './commands.ts'
+import { type Done, isQueueMissing, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { store } from './configuring.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { numberIn } from './replies.ts'
-import { isBusyGroup, manageStep } from './set-up.ts'
+import { manageStep } from './stepwise-set-up.ts'
 
 const noQueue = fail('ERR no such key: the queue or one of its partitions does not exist')
 const stillStored = fail(
@@ -57,7 +57,8 @@ export function seek(
   const after = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
   const each = (key: string, end: Done<unknown>): void =>
     commands.persist(['XGROUP', 'CREATE', key, group, after], reply => {
-      if (isBusyGroup(reply)) commands.persist(['XGROUP', 'SETID', key, group, after], end)
+      if (isError(reply) && reasonOf(reply) === 'BUSYGROUP')
+        commands.persist(['XGROUP', 'SETID', key, group, after], end)
       else if (isError(reply)) end(isQueueMissing(reply) ? noQueue : reply)
       else commands.persist(manageStep(key, group), end)
     })
@@ -89,7 +90,7 @@ export function deleteGroup(
     store(commands, layout, { ...settings, groups }, stored => {
       if (!isError(stored)) destroy()
       // The jobs that the group keeps may be what has filled the node.
-      else if (stored.text.startsWith('OOM')) destroy(stillStored)
+      else if (reasonOf(stored) === 'OOM') destroy(stillStored)
       else done(stored)
     })
 }

@@ -9,6 +9,7 @@ import { type ErrorReply, fail, wrongType } from '../../machine/replies/reply.ts
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { otherCount } from '../../machine/stream/jobs/partition-list.ts'
+import { groupFault, rangeFault, settingsFault } from '../../machine/stream/jobs/queue-settings.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type AddedJob, type AddRequest, addJobs } from './adding.ts'
 import { type Done, type JobCaller, JobCommands, type JobPorts } from './commands.ts'
@@ -20,14 +21,8 @@ import type { Layout } from './layout.ts'
 import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
 import type { JobInfo } from './replies.ts'
-import {
-  countFault,
-  groupFault,
-  levelFault,
-  nameFault,
-  rangeFault,
-  settingsFault,
-} from './settings.ts'
+import { countFault, levelFault, nameFault } from './settings.ts'
+import { Announcers } from './work/announcer.ts'
 import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
 import { type LastAttemptWait, type Overrun, WorkSession } from './work/work-session.ts'
@@ -50,6 +45,7 @@ export class JobService {
   readonly #ports: JobPorts
   readonly #workers = new Set<WorkSession>()
   readonly #backlogs = new Backlogs()
+  readonly #announcers = new Announcers()
 
   constructor(ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching'>) {
     this.#ports = {
@@ -65,10 +61,20 @@ export class JobService {
   }
 
   work(caller: JobCaller, open: WorkOpen, client: WorkClient): WorkSession | ErrorReply {
-    const shared = { sessions: this.#workers, backlogs: this.#backlogs }
+    const shared = {
+      sessions: this.#workers,
+      backlogs: this.#backlogs,
+      announcers: this.#announcers,
+    }
     const fault = openFault(open, this.#level)
     if (fault !== null) return this.#unlessStarting(fault)
     return new WorkSession(this.#ports, caller, open, client, shared)
+  }
+
+  /** To be called when the map or a leader has changed. */
+  followTopology(): void {
+    this.#announcers.followLeaders()
+    for (const worker of this.#workers) worker.followLevel()
   }
 
   /** A node that is starting may not know the cluster's version yet. */

@@ -4,7 +4,11 @@ import { crc32 } from '@node-rs/crc32'
 import { entryIn, partitionKeysOf, splitEntry } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
-import { latin1Of, type QueueSettings, storedSettingsIn } from './settings.ts'
+import {
+  latin1Of,
+  type QueueSettings,
+  storedSettingsIn,
+} from '../../machine/stream/jobs/queue-settings.ts'
 
 /** `trustedUntil` is monotonic. */
 export type KnownLayout = { readonly layout: Layout; trustedUntil: Ms }
@@ -16,8 +20,11 @@ export class Layout {
   readonly keys: readonly string[]
   /** As XJOB PARTITIONS returns them. */
   readonly settingsText: string
+  /** False: the partitions exist, but their list was deleted. */
+  readonly isListed: boolean
 
-  constructor(name: string, partitions = 0, settingsText = '') {
+  constructor(name: string, partitions = 0, settingsText = '', isListed = true) {
+    this.isListed = isListed
     this.name = name
     this.partitions = partitions
     this.settingsText = settingsText

@@ -5,10 +5,17 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
-import { type Done, isFailover, isWrongType, type JobCommands } from './commands.ts'
+import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
+import {
+  type Done,
+  isFailover,
+  isKeyDenial,
+  isWrongType,
+  type JobCommands,
+  reasonOf,
+} from './commands.ts'
 import { type KnownLayout, Layout } from './layout.ts'
 import { itemsOf, numberIn, textIn } from './replies.ts'
-import { latin1Of } from './settings.ts'
 
 const LAYOUTS_MAX = 256
 /** How long a known layout waits to be confirmed. */
@@ -53,8 +60,13 @@ export class Locator {
 
   /** @param reply of XJOB PARTITIONS or CREATE */
   take(reply: Reply): Layout | null | ErrorReply {
-    const [count, settings] = itemsOf(reply)
-    if (numberIn(count) > 0) return this.#keep(numberIn(count), textIn(settings))
+    const [count, settings, listed] = itemsOf(reply)
+    if (numberIn(count) > 0)
+      return this.#keep(
+        numberIn(count),
+        textIn(settings),
+        listed === undefined || numberIn(listed) === 1,
+      )
     // A user without the right to ask must still reach a plain queue that has taken the name.
     if (!isError(reply) || !isFailover(reply)) this.#known.delete(this.#id)
     if (isError(reply)) return reply
@@ -112,11 +124,14 @@ export class Locator {
     else tryPlain()
   }
 
-  #keep(count: number, settings: string): Layout {
+  #keep(count: number, settings: string, isListed = true): Layout {
     const id = this.#id
     const before = this.#known.get(id)?.layout
-    const isSame = before?.partitions === count && before.settingsText === settings
-    const layout = isSame ? before : new Layout(this.#name, count, settings)
+    const isSame =
+      before?.partitions === count &&
+      before.settingsText === settings &&
+      before.isListed === isListed
+    const layout = isSame ? before : new Layout(this.#name, count, settings, isListed)
     this.#known.delete(id)
     this.#known.set(id, { layout, trustedUntil: 0 })
     if (this.#known.size > LAYOUTS_MAX) this.#known.delete(this.#known.keys().next().value ?? '')
@@ -126,7 +141,7 @@ export class Locator {
 
 /** What to report if the lookup after WRONGTYPE has failed. */
 export function explained(wrongType: ErrorReply, error: ErrorReply): ErrorReply {
-  return /^NOPERM .*xjob/.test(error.text)
+  return reasonOf(error) === 'NOPERM' && !isKeyDenial(error)
     ? fail(`${wrongType.text}. If it is a partitioned queue: ${error.text}`)
     : error
 }

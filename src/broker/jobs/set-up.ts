@@ -1,146 +1,127 @@
-// The commands that give one stream the groups and settings of a queue.
+// Gives one stream the groups and settings of a queue: by one command, or below SHARED_QUEUES_LEVEL by several.
 
 import type { Reply } from '../../machine/replies/reply.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
-import { JOB_FIELDS, WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { Done, JobCommands, Word } from './commands.ts'
-import { numberIn } from './replies.ts'
-import { LEASE_MS_DEFAULT, type QueueSettings } from './settings.ts'
+import { OPTION_BITS, type WorkerOption } from '../../machine/stream/jobs/format.ts'
+import { GROUP_OPTIONS, type QueueSettings } from '../../machine/stream/jobs/queue-settings.ts'
+import { type Done, type JobCommands, onSuccess, reasonOf, type Word } from './commands.ts'
+import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
+import { configureSteps, partitionSteps, workerSteps } from './stepwise-set-up.ts'
 
-/** With their options of XGROUP CFGSET, and their defaults. */
-const GROUP_SETTINGS = [
-  ['leaseMs', 'LEASE', LEASE_MS_DEFAULT],
-  ['maxDeliveries', 'MAXDELIVERIES', 5],
-  ['backoffMs', 'BACKOFF', [1_000, 60_000]],
-  ['rate', 'RATE', [0, 0]],
-] as const
-/** Each run of a worker is a new consumer, so the group must forget old ones. Only workers set it (work/job-reader.ts). */
-const CONSUMER_TTL = ['CONSUMERTTL', '3600000']
-
-type Key = string | Buffer
-
-/** Commands that are safe to repeat. */
-export type SetUp = {
-  readonly key: Key
+export type Joiner = {
+  readonly key: Buffer
+  readonly group: string
   readonly settings: QueueSettings
-  readonly steps: readonly Word[][]
+  /** Empty: it has none. */
+  readonly announcer: string
+  /** A partition must be complete, since only the stored settings can make it. */
+  readonly isPartition: boolean
 }
 
-/** Options of XGROUP CFGSET: for the given settings, and the defaults of the others. */
-function groupWords(settings: QueueSettings): { given: string[]; defaults: string[] } {
-  const given = settings.paused === undefined ? [] : ['PAUSE', settings.paused ? '-1' : '0']
-  const defaults: string[] = ['ORDERBY', JOB_FIELDS.order]
-  for (const [name, option, usual] of GROUP_SETTINGS) {
-    const words = settings[name] === undefined ? defaults : given
-    for (const word of [option, settings[name] ?? usual].flat()) words.push(String(word))
-  }
-  return { given, defaults }
+/** Runs commands that are safe to repeat, one after the other. @param done gets the last reply */
+function runSteps(commands: JobCommands, steps: readonly Word[][], done: Done<Reply>): void {
+  const [words = [], ...rest] = steps
+  commands.persist(words, reply => {
+    const hasFailed = reply.kind === 'error' && reasonOf(reply) !== 'BUSYGROUP'
+    if (hasFailed || rest.length === 0) done(reply)
+    else runSteps(commands, rest, done)
+  })
 }
 
-/** Options of XCFGSET. @param hasDefault without a given limit, finished entries are deleted */
-function streamWords(settings: QueueSettings, pins: boolean, hasDefault: boolean): string[] {
-  const { keepFinished, timeoutMs, retentionMs } = settings
-  const isGiven = (keepFinished ?? retentionMs) !== undefined
-  const kept = keepFinished ?? (retentionMs ? NO_LIMIT : 0)
-  const words = isGiven || hasDefault ? ['MAXLEN', String(kept), 'ACKED'] : []
-  if (retentionMs !== undefined) words.push('MAXAGE', String(retentionMs || NO_LIMIT))
-  if (timeoutMs !== undefined) words.push('JOBTIMEOUT', String(timeoutMs))
-  if (pins || !isGiven) words.push(isGiven ? 'PIN' : 'DEFAULTS')
-  return [...words, 'WITHDELETED']
+/** The commands that make a partition. They leave one that is complete as it is. */
+export function stepsToMake(commands: JobCommands, key: string, settings: QueueSettings): Word[][] {
+  if (!commands.sharesQueues) return partitionSteps(key, settings)
+  return [['XJOB', 'DEFINE', key, JSON.stringify(settings), 'NX']]
 }
 
-/** Gives a further group the defaults of workers, unless it has settings. */
-export function manageStep(key: Key, group: string): Word[] {
-  return ['XGROUP', 'CFGSET', key, group, 'NX', ...groupWords({}).defaults]
-}
-
-/** Further groups come first, or the acks of `workers` would delete their jobs. */
-function groupSteps(key: Key, { groups = [] }: QueueSettings): Word[][] {
-  const create = (group: string): Word[] => ['XGROUP', 'CREATE', key, group, '0', 'MKSTREAM']
-  const further = groups.filter(group => group !== WORKERS)
-  return [...further.flatMap(group => [create(group), manageStep(key, group)]), create(WORKERS)]
-}
-
-/** A partition is complete once `workers` has settings. Whoever makes it after that changes nothing. */
-export function partitionSetUp(key: Key, settings: QueueSettings): SetUp {
-  const { given, defaults } = groupWords(settings)
-  const steps = [
-    ...groupSteps(key, settings),
-    ['XCFGSET', key, 'NX', ...streamWords(settings, true, true)],
-    ['XGROUP', 'CFGSET', key, WORKERS, 'NX', 'PIN', ...given, 'DEFAULTS', ...defaults],
-  ]
-  return { key, settings, steps }
-}
-
-/** Deleting finished entries is left to workers, since a stream may have had another use. */
-export function pinningSetUp(key: Key, settings: QueueSettings, isNew: boolean): SetUp {
-  const { given, defaults } = groupWords(settings)
-  const steps = [
-    ...groupSteps(key, settings),
-    [
-      'XGROUP',
-      'CFGSET',
-      key,
-      WORKERS,
-      'PIN',
-      ...given,
-      ...(isNew ? ['DEFAULTS', ...defaults] : []),
-    ],
-    ['XCFGSET', key, ...streamWords(settings, true, false)],
-  ]
-  return { key, settings, steps }
-}
-
-/** It fails in a partition that is not complete. `old` is a plain queue below JOBS_LEVEL. */
-export function workerSetUp(
-  key: Key,
-  group: string,
+export function makePartition(
+  commands: JobCommands,
+  key: string,
   settings: QueueSettings,
-  kind: 'old' | 'plain' | 'partition',
-): SetUp {
-  const { given, defaults } = groupWords(settings)
-  const create = ['XGROUP', 'CREATE', key, group, '0']
-  const set = [
-    'XGROUP',
-    'CFGSET',
-    key,
-    group,
-    ...given,
-    ...(kind === 'old' ? [] : ['DEFAULTS']),
-    ...defaults,
-    ...CONSUMER_TTL,
-  ]
-  const retention =
-    kind === 'old'
-      ? ['MAXLEN', String(settings.keepFinished ?? 0), 'ACKED']
-      : streamWords(settings, false, true)
-  const steps: Word[][] = []
-  if (kind !== 'partition') steps.push([...create, 'MKSTREAM'], set)
-  else if (group === WORKERS) steps.push([...set, 'XX'])
-  else steps.push(['XGROUP', 'CFGSET', key, WORKERS, 'XX'], create, set)
-  return { key, settings, steps: [...steps, ['XCFGSET', key, ...retention]] }
+  done: Done<null>,
+): void {
+  runSteps(
+    commands,
+    stepsToMake(commands, key, settings),
+    onSuccess(done, () => done(null)),
+  )
 }
 
-export function isBusyGroup(reply: Reply): boolean {
-  return reply.kind === 'error' && reply.text.startsWith('BUSYGROUP')
+/** Stores settings in a plain queue, which it creates, or in a partition that is complete. */
+export function configureStream(
+  commands: JobCommands,
+  key: string,
+  settings: QueueSettings,
+  done: Done<null>,
+): void {
+  const finish = onSuccess<Reply>(done, reply => {
+    if (numberIn(reply) > 0) logDeletion(commands, key, settings)
+    done(null)
+  })
+  if (commands.sharesQueues)
+    commands.persist(['XJOB', 'DEFINE', key, JSON.stringify(settings)], finish)
+  else
+    commands.persist(
+      ['XJOB', 'DESCRIBE', key],
+      onSuccess(done, reply => {
+        const isNew = numberIn(namedIn(reply).get('managed')) === 0
+        runSteps(commands, configureSteps(key, settings, isNew), finish)
+      }),
+    )
 }
 
-/** @param done gets a warning, which may be empty */
-export function setUp(commands: JobCommands, plan: SetUp, done: Done<string>): void {
-  const step = ([words = [], ...rest]: readonly Word[][]): void =>
-    commands.persist(words, reply => {
-      if (reply.kind === 'error' && !isBusyGroup(reply)) done(reply)
-      else if (rest.length > 0) step(rest)
-      else done(numberIn(reply) > 0 ? noteDeletion(commands, plan) : '')
-    })
-  step(plan.steps)
+export function joinWords(joiner: Joiner, resumes: boolean): Word[] {
+  const { key, group, announcer, settings, isPartition } = joiner
+  const flags = [...(resumes ? ['RESUME'] : []), ...(isPartition ? ['XX'] : [])]
+  return ['XJOB', 'JOIN', key, group, announcer, JSON.stringify(settings), ...flags]
 }
 
-function noteDeletion({ ports, caller }: JobCommands, { key, settings }: SetUp): string {
-  const kept = settings.keepFinished ?? 0
+/** Sets a stream up for a worker that starts. @param done gets lines for the worker's log */
+export function joinStream(commands: JobCommands, joiner: Joiner, done: Done<string[]>): void {
+  const { key, group, settings, isPartition } = joiner
+  const kind = isPartition ? 'partition' : commands.isUpgraded ? 'plain' : 'old'
+  const finish = onSuccess<Reply>(done, reply => {
+    const [deleted = reply, inherited] = itemsOf(reply)
+    const warnings = inheritanceWarnings(inheritedIn(inherited))
+    if (numberIn(deleted) > 0) {
+      logDeletion(commands, key, settings)
+      warnings.push(
+        `finished jobs are being deleted, because this worker keeps ${settings.keepFinished ?? 0}. Configure the queue to keep more`,
+      )
+    }
+    done(warnings)
+  })
+  const steps = commands.sharesQueues
+    ? [joinWords(joiner, false)]
+    : workerSteps(key, group, settings, kind)
+  runSteps(commands, steps, finish)
+}
+
+function inheritedIn(reply: Reply | undefined): QueueSettings {
+  return JSON.parse(textIn(reply) || '{}')
+}
+
+function shown(option: WorkerOption, { rate, backoffMs, ...numbers }: QueueSettings): string {
+  if (option === 'rate') return `${rate?.[0]} in ${rate?.[1]} ms`
+  if (option === 'backoffMs') return `${backoffMs?.[0]} to ${backoffMs?.[1]}`
+  return numbers[option] === NO_LIMIT ? 'all' : String(numbers[option])
+}
+
+function inheritanceWarnings(inherited: QueueSettings): string[] {
+  return (Object.keys(OPTION_BITS) as WorkerOption[]).flatMap(option => {
+    if (inherited[option] === undefined) return []
+    const isReset = (GROUP_OPTIONS as readonly string[]).includes(option)
+    const giver = isReset ? 'a running worker' : 'an earlier worker'
+    const other = { rate: 'no rate', keepFinished: '0', timeoutMs: '0' }[option as string]
+    const cure = `give this worker ${other === undefined ? 'a value of its own' : other}`
+    const alone = isReset ? ', or start it when no worker that gives one is running' : ''
+    return `this worker inherits ${option} ${shown(option, inherited)} from ${giver}. To clear that, ${cure}${alone}`
+  })
+}
+
+function logDeletion({ ports, caller }: JobCommands, key: Word, settings: QueueSettings): void {
   ports.logger.warn(
-    { queue: String(key), kept, client: caller.address },
+    { queue: String(key), kept: settings.keepFinished ?? 0, client: caller.address },
     'new settings delete finished jobs',
   )
-  return `finished jobs are being deleted, because this worker keeps ${kept}. Configure the queue to keep more`
 }

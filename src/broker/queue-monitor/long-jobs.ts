@@ -3,7 +3,7 @@
 import type { Ms } from '../../base/types.ts'
 import { findValue, wordAt } from '../../machine/stream/delivery/notes.ts'
 import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
-import { JOB_FIELDS } from '../../machine/stream/jobs/format.ts'
+import { JOB_FIELDS, WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
 
@@ -62,7 +62,7 @@ export class LongJobs {
     const entry = stream.orElse(() => stream.get(id), null)
     const at = entry === null ? -1 : findValue(entry, JOB_FIELDS.timeout)
     const own = entry === null || at < 0 ? 0 : Number(wordAt(entry, at))
-    this.#limit = own > 0 ? own : (stream.queue?.timeout ?? 0)
+    this.#limit = own > 0 ? own : (stream.queue?.timeoutOf(WORKERS) ?? 0)
     return this.#limit
   }
 }

@@ -37,6 +37,8 @@ export const TRAITS = [
   'publishes',
   /** Only gives up what the client has. Quotas never refuse it, or a pool would hand on a connection within MULTI. */
   'givesUp',
+  /** Tells the leader of running workers, which it notes outside the log (broker/jobs/running-workers.ts). */
+  'announcesWorkers',
   /** Is forwarded only within a pipeline, which has a session on the leader for as long as it runs. */
   'needsSession',
   /** Is never forwarded: it concerns the client's connection, or only the node that the client has connected to. */

@@ -4,7 +4,7 @@
 //   string := its bytes
 //   list   := varint count, word x count
 //   set    := varint count, word x count             (in any order)
-//   stream := ( u32 length, part ) x n               (stream-cut.ts)
+//   stream := ( u32 length, part ) x n               (stream-cut.ts; from SHARED_QUEUES_LEVEL on, a queue's settings follow)
 //   word   := varint length, bytes
 //
 // Hashes and sorted sets have Redis' format instead (rdb/). From REDIS_8_LEVEL on so have all values, but for streams
@@ -16,7 +16,13 @@
 import { unreachable } from '../../base/assert.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { EXTENTS_LEVEL, FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
+import {
+  EXTENTS_LEVEL,
+  FIRST_LEVEL,
+  type Level,
+  REDIS_8_LEVEL,
+  SHARED_QUEUES_LEVEL,
+} from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { VALUE_TYPES, type Value, type ValueType } from '../keys/value.ts'
 import type { AnyValue } from '../keys/value-types.ts'
@@ -26,8 +32,10 @@ import type { Prng } from '../prng.ts'
 import { MemberSet } from '../set/member-set.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
+import { PART_QUEUE, partsOfCut } from '../stream/stream-cut.ts'
 import { MIN_ID } from '../stream/stream-id.ts'
 import { contentFrom, Text } from '../string/text.ts'
+import { type Cut, cutOf } from './part.ts'
 import { payloadOf } from './rdb/values.ts'
 
 const MAGIC = Buffer.from('SLD')
@@ -54,25 +62,25 @@ export function dump(
     any.foresee({ from: MIN_ID, count: any.length, bytesMax: any.bytes })
   }
   const isForRedis = level >= REDIS_8_LEVEL && (any.type !== 'stream' || any.isPlain)
-  return (isForRedis ? payloadOf(any, bytesMax, now) : null) ?? ownDump(any, bytesMax)
+  return (isForRedis ? payloadOf(any, bytesMax, now) : null) ?? ownDump(any, bytesMax, level)
 }
 
-function ownDump(value: AnyValue, bytesMax: number): Buffer | null {
+function ownDump(value: AnyValue, bytesMax: number, level: Level): Buffer | null {
   const writer = new Writer()
   writer.raw(MAGIC)
   writer.u8(VERSION)
   writer.u8(VALUE_TYPES.indexOf(value.type))
-  if (!writeValue(writer, value, bytesMax - CHECKSUM_BYTES)) return null
+  if (!writeValue(writer, value, bytesMax - CHECKSUM_BYTES, level)) return null
   writer.u32(crc32c(writer.view(0, writer.length)))
   return writer.take()
 }
 
 /** @returns false: the value does not fit before `end` */
-function writeValue(writer: Writer, value: AnyValue, end: number): boolean {
+function writeValue(writer: Writer, value: AnyValue, end: number, level: Level): boolean {
   if (value.type === 'string') writer.raw(value.bytes())
   else if (value.type === 'list') writeList(writer, value, end)
   else if (value.type === 'set') writeSet(writer, value)
-  else if (value.type === 'stream') writeStream(writer, value, end)
+  else if (value.type === 'stream') writeStream(writer, value, end, level)
   return writer.length <= end
 }
 
@@ -97,9 +105,15 @@ function writeSet(writer: Writer, set: MemberSet): void {
   })
 }
 
-function writeStream(writer: Writer, stream: Stream, end: number): void {
+function writeStream(writer: Writer, stream: Stream, end: number, level: Level): void {
   const cut = stream.cut(EXTENTS_LEVEL)
+  const queue = level >= SHARED_QUEUES_LEVEL ? stream.queue?.definition(stream.groups) : null
   cut.inline?.()
+  writeParts(writer, cut, end)
+  if (queue) writeParts(writer, cutOf(partsOfCut(PART_QUEUE, queue.cut())), end)
+}
+
+function writeParts(writer: Writer, cut: Cut, end: number): void {
   try {
     for (let last = false; !last && writer.length <= end; ) {
       const at = writer.length
@@ -125,15 +139,21 @@ export function isDump(bytes: Buffer): boolean {
  *
  * @param prng source of the hash key of a set
  */
-export function undump(bytes: Buffer, prng: Prng): Value | null {
+export function undump(bytes: Buffer, prng: Prng, level: Level = FIRST_LEVEL): Value | null {
   const reader = new Reader(bytes, MAGIC.length + 1, bytes.length - CHECKSUM_BYTES, true)
   const type = VALUE_TYPES[reader.u8()]
   if (type === undefined) return null
-  const value = readValue(reader, type, bytes, prng)
+  const value = readValue(reader, type, bytes, prng, level)
   return reader.flaw === null && reader.left === 0 ? value : null
 }
 
-function readValue(reader: Reader, type: ValueType, bytes: Buffer, prng: Prng): AnyValue | null {
+function readValue(
+  reader: Reader,
+  type: ValueType,
+  bytes: Buffer,
+  prng: Prng,
+  level: Level,
+): AnyValue | null {
   switch (type) {
     case 'string':
       return readText(reader, bytes)
@@ -142,7 +162,7 @@ function readValue(reader: Reader, type: ValueType, bytes: Buffer, prng: Prng): 
     case 'set':
       return readSet(reader, bytes, new MemberSet(prng.next(), prng.next()))
     case 'stream':
-      return readStream(reader)
+      return readStream(reader, level)
     case 'hash':
     case 'zset':
       return null
@@ -182,13 +202,17 @@ function readSet(reader: Reader, bytes: Buffer, set: MemberSet): MemberSet | nul
   return readWords(reader, (from, to) => set.add(bytes, from, to)) ? set : null
 }
 
-function readStream(reader: Reader): Stream | null {
+function readStream(reader: Reader, level: Level): Stream | null {
   const builder = new StreamBuilder()
   builder.level = EXTENTS_LEVEL
+  builder.takesQueue = level >= SHARED_QUEUES_LEVEL
   while (reader.left > 0) {
     const part = reader.inner(reader.u32())
     if (reader.flaw !== null || builder.read(part) !== null) return null
   }
   const stream = builder.finish()
-  return typeof stream === 'string' ? null : stream
+  if (typeof stream === 'string') return null
+  // A forged dump may have counts, or the options of groups that it lacks.
+  stream.queue = stream.queue?.definition(stream.groups) ?? null
+  return stream
 }

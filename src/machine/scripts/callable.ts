@@ -9,6 +9,7 @@ import {
   type Level,
   PARTITIONS_LEVEL,
   REDIS_8_LEVEL,
+  SHARED_QUEUES_LEVEL,
 } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
@@ -87,6 +88,7 @@ const table = new CommandTable([
 ])
 
 const OF_PARTITIONS = ['CREATE', 'DROP', 'KEYS', 'PARTITIONS']
+const OF_DEFINITIONS = ['DEFINE', 'DISCARD', 'JOIN', 'RUNNING']
 
 /** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()
@@ -94,8 +96,10 @@ const bySpec = new Map<CommandSpec, ResolvedCommand>()
 
 /** Whether `argv` names a command that came after `level`. To a script of that level it must stay unknown. */
 export function isLater(argv: Argv, level: Level): boolean {
-  if (level < PARTITIONS_LEVEL && argv.is(0, 'XJOB'))
-    return level < JOBS_LEVEL || (argv.count > 1 && OF_PARTITIONS.some(name => argv.is(1, name)))
+  if (level < SHARED_QUEUES_LEVEL && argv.is(0, 'XJOB')) {
+    const later = level < PARTITIONS_LEVEL ? [...OF_PARTITIONS, ...OF_DEFINITIONS] : OF_DEFINITIONS
+    return level < JOBS_LEVEL || (argv.count > 1 && later.some(name => argv.is(1, name)))
+  }
   if (level < EXTENTS_LEVEL && argv.is(0, 'XINFO')) return argv.count > 1 && argv.is(1, 'STORAGE')
   if (level >= REDIS_8_LEVEL || argv.length(0) > NAME_BYTES_MAX) return false
   return isOfFunctions(argv) || isRedis8Name(argv.latin1(0).toLowerCase())

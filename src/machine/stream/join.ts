@@ -147,6 +147,11 @@ export class Join {
     const isLost = (setting: string): boolean =>
       former.isPinned(setting) && !queue.isPinned(setting)
     queue.timeout ||= former.timeout
+    for (const [name] of live.groups.managed) {
+      const [own, lost] = [queue.optionsOf(name), former.optionsOf(name)]
+      if (lost !== undefined)
+        queue.setOptions(name, { ...(own ?? lost), timeout: own?.timeout ?? lost.timeout })
+    }
     const { retention } = deliveryOf(live)
     if (isLost('maxLength') && retention.policy === 'acked' && old.delivery !== null) {
       const kept = old.delivery.retention

@@ -47,6 +47,8 @@ export class StreamBuilder implements Builder<Stream> {
   readonly runs = new Runs()
   /** Parts of later levels are flaws, as they are for builds that do not know them. */
   level: Level = LEVELS.max
+  /** A dump has the settings of a queue, although its other parts are those of an earlier level. */
+  takesQueue = false
   #queue: QueueState | null = null
   #trail: Trail | null = null
   #lineage = NO_LINEAGE
@@ -92,7 +94,7 @@ export class StreamBuilder implements Builder<Stream> {
   #readNewer(part: number, reader: Reader): string | null {
     if (part === PART_LINEAGE && this.level >= JOIN_LEVEL) return this.#readLineage(reader)
     if (part === PART_TRAIL && this.level >= SHARED_QUEUES_LEVEL) return this.#readTrail(reader)
-    if (part !== PART_QUEUE || this.level < JOBS_LEVEL)
+    if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
     const queue = QueueState.read(reader, this.#queue)
     if (typeof queue === 'string') return queue

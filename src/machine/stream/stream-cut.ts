@@ -56,7 +56,7 @@ type Cuttable = Head & {
 }
 
 /** Writes the parts of `cut`, each after the number `kind`. */
-function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
+export function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
   for (let isLast = false; !isLast; ) {
     const { writer, bytesMax } = yield
     writer.u8(kind)

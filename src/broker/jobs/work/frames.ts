@@ -6,16 +6,15 @@ import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import type { EntryField } from '../replies.ts'
 import {
-  countFault,
-  levelFault,
-  nameFault,
   partitionedFault,
   type QueueSettings,
   rangeFault,
   settingsFault,
-} from '../settings.ts'
+  workerFault,
+} from '../../../machine/stream/jobs/queue-settings.ts'
+import type { EntryField } from '../replies.ts'
+import { countFault, levelFault, nameFault } from '../settings.ts'
 import { Attempt, type CancelReason } from './attempt.ts'
 
 const QUEUES_MAX = 64
@@ -103,12 +102,11 @@ export function openFault(
     return fail('ERR held tokens must come from an earlier call with the same queues and worker')
   if (partitions.length > 0 && partitions.length !== queues.length)
     return fail('ERR partitions needs a number for each queue')
-  if (settings.retentionMs !== undefined || settings.groups?.length)
-    return fail('ERR a worker cannot set the retention or the groups: configure the queue')
   const faultOf = (queue: string, i: number): ErrorReply | null =>
     nameFault(queue) ??
     (partitions[i] ? (countFault(queue, partitions[i], level) ?? partitionedFault(settings)) : null)
   return (
+    workerFault(settings) ??
     (settings.timeoutMs ? levelFault(level, JOBS_LEVEL) : null) ??
     queues.map(faultOf).find(fault => fault !== null) ??
     rangeFault('the concurrency', concurrency, 1, CONCURRENCY_MAX) ??

@@ -22,9 +22,9 @@ import {
   type Word,
 } from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
-import { setUp, workerSetUp } from '../set-up.ts'
 import { type Backlog, type BacklogReader, type Backlogs, POLL_MS } from './backlog.ts'
 import type { QueueLink } from './link.ts'
+import type { Membership } from './membership.ts'
 
 const READ_JOBS_MAX = 1_000
 /** Many gRPC clients accept at most 4 MiB. */
@@ -74,6 +74,7 @@ export type ReadEntry = {
 
 /** The queue of a reader. */
 export interface ReaderHost {
+  readonly membership: Membership
   /** Null: the worker has no other stream, so a read may block until a job comes. */
   readonly backlogs: Backlogs | null
   /** The capacity of the worker that reads in flight have taken. It is never below zero. */
@@ -248,22 +249,15 @@ export class JobReader implements BacklogReader {
 
   #setUp(): void {
     const link = this.#link
-    const { key } = link
-    const { commands, open } = link.host
-    const isPartition = link.partition !== null
-    const kind = isPartition ? 'partition' : commands.isUpgraded ? 'plain' : 'old'
-    const plan = workerSetUp(key, open.group, open.settings, kind)
-    const take = this.#begin<string>(warning => {
-      if (warning !== '') link.warn(warning)
-      this.#enter('resume')
-    })
-    setUp(commands, plan, outcome => {
-      if (isPartition && this.phase !== 'ended' && isError(outcome) && isQueueMissing(outcome))
-        this.#queue.recreatePartition(
-          key,
-          onSuccess(take, () => setUp(commands, plan, take)),
+    const queue = this.#queue
+    const take = this.#begin<null>(() => this.#enter('resume'))
+    queue.membership.join(link, error => {
+      if (link.partition !== null && this.phase !== 'ended' && error && isQueueMissing(error))
+        queue.recreatePartition(
+          link.key,
+          onSuccess(take, () => queue.membership.join(link, take)),
         )
-      else take(outcome)
+      else take(error)
     })
   }
 

@@ -3,9 +3,9 @@
 import { slotOf } from '../../../base/slot.ts'
 import type { Ms, ShardId, Slot } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
+import { latin1Of, WORKER_DEFAULTS } from '../../../machine/stream/jobs/queue-settings.ts'
 import type { ManagedGroup } from '../../managed-group.ts'
 import { isFailover, isQueueMissing, isTransient, type JobCommands, RETRY_MS } from '../commands.ts'
-import { LEASE_MS_DEFAULT, latin1Of } from '../settings.ts'
 import type { Attempt } from './attempt.ts'
 import type { WorkOpen } from './frames.ts'
 
@@ -62,7 +62,7 @@ export class QueueLink {
     this.name = name
     this.key = Buffer.from(key)
     this.#slot = slotOf(this.key)
-    this.leaseMs = host.open.settings.leaseMs ?? LEASE_MS_DEFAULT
+    this.leaseMs = host.open.settings.leaseMs ?? WORKER_DEFAULTS.leaseMs
   }
 
   get shard(): ShardId {

@@ -7,9 +7,10 @@ import { entryIn } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
+import { rangeFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
-import { rangeFault } from '../settings.ts'
+import type { Announcers } from './announcer.ts'
 import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
@@ -46,6 +47,7 @@ export class WorkSession implements QueueHost {
   readonly commands: JobCommands
   readonly open: WorkOpen
   readonly backlogs: Backlogs
+  readonly announcers: Announcers
   readonly streams: WorkedStream[] = []
   readonly warned = new Map<string, number>()
   readonly isFirstCall: boolean
@@ -69,7 +71,11 @@ export class WorkSession implements QueueHost {
     caller: JobCaller,
     open: WorkOpen,
     client: WorkClient,
-    shared: { readonly sessions: Set<WorkSession>; readonly backlogs: Backlogs },
+    shared: {
+      readonly sessions: Set<WorkSession>
+      readonly backlogs: Backlogs
+      readonly announcers: Announcers
+    },
   ) {
     const worker =
       open.worker || `${caller.address}-${Buffer.from(ports.random.bytes(4)).toString('hex')}`
@@ -78,6 +84,7 @@ export class WorkSession implements QueueHost {
     this.#client = client
     this.#all = shared.sessions.add(this)
     this.backlogs = shared.backlogs
+    this.announcers = shared.announcers
     this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
     this.#held = new HeldJobs(this, this.#queues, () => this.#out())
     this.#scheduler = new ReadScheduler(this, this.#queues, this.#held)
@@ -154,7 +161,11 @@ export class WorkSession implements QueueHost {
   close(): void {
     this.#all.delete(this)
     this.commands.close()
-    for (const queue of this.#queues) queue.retire()
+    for (const queue of this.#queues) queue.retire(!this.isDraining)
+  }
+
+  followLevel(): void {
+    for (const { membership } of this.#queues) membership.followLevel()
   }
 
   *overruns(): Generator<Overrun> {
@@ -241,7 +252,9 @@ export class WorkSession implements QueueHost {
   relocated(queue: WorkedQueue): void {
     const { relocates, partitions: [known = 0] = [] } = this.open
     this.#out().partitions = this.#queues.map(({ partitions }) => partitions)
-    if (relocates && known === 0 && queue === this.#queues[0]) this.#end(hasPartitions)
+    // A worker that is ready stays, since its next call would resume and not start in the new partitions.
+    if (relocates && !this.#isReady && known === 0 && queue === this.#queues[0])
+      this.#end(hasPartitions)
   }
 
   #drain(): void {

@@ -4,15 +4,17 @@ import { partitionKeyOf } from '../../../base/partitions.ts'
 import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
+import { latin1Of, partitionedFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import { type Done, isTransient, onSuccess } from '../commands.ts'
 import { declare, queueDeleted, recreatePartition } from '../configuring.ts'
 import type { Layout } from '../layout.ts'
 import { explained, isDeleting, Locator } from '../locator.ts'
-import { latin1Of, partitionedFault } from '../settings.ts'
+import type { Announcers } from './announcer.ts'
 import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
 import { JobReader, type ReadEntry, type ReaderHost } from './job-reader.ts'
 import { type LinkHost, QueueLink } from './link.ts'
+import { Membership } from './membership.ts'
 import { OutcomeSender } from './outcome-sender.ts'
 import { Renewals } from './renewals.ts'
 
@@ -33,6 +35,7 @@ export type WorkedStream = {
 
 export interface QueueHost extends LinkHost {
   readonly backlogs: Backlogs
+  readonly announcers: Announcers
   /** Those of all queues, and those that only earlier jobs belong to. */
   readonly streams: WorkedStream[]
   deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void
@@ -49,6 +52,7 @@ export class WorkedQueue implements ReaderHost {
   /** The stream that was read last. */
   turn = 0
   reserved = 0
+  readonly membership: Membership
   readonly #host: QueueHost
   readonly #number: number
   /** To the key with its name. */
@@ -61,6 +65,7 @@ export class WorkedQueue implements ReaderHost {
   constructor(host: QueueHost, number: number, key: Uint8Array | undefined) {
     this.#host = host
     this.#number = number
+    this.membership = new Membership(host, host.announcers)
     this.#link = new QueueLink(host, host.open.queues[number] as string, key)
     this.partitions = host.open.partitions?.[number] ?? 0
   }
@@ -139,7 +144,9 @@ export class WorkedQueue implements ReaderHost {
     for (const { reader } of this.streams) reader.drain()
   }
 
-  retire(): void {
+  /** @param isLost the worker's call has broken */
+  retire(isLost = false): void {
+    this.membership.leave(isLost)
     for (const { reader } of this.streams) reader.retire()
     this.streams = []
   }
@@ -222,6 +229,10 @@ export class WorkedQueue implements ReaderHost {
       )
       return stream
     })
+    this.membership.enter(
+      this.streams.map(({ link }) => link),
+      phase === 'resume',
+    )
     if (count === 0) return
     this.turn = commands.ports.random.below(count)
     commands.after(PATIENCE_MS, () => {

@@ -105,7 +105,7 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   const bytes = argv.bytes(3)
   const isOwn = isDump(bytes)
   if (!isOwn && !(at.level >= SCRIPTING_LEVEL && isPayload(bytes, at.level))) return notADump
-  const value = isOwn ? undump(bytes, at.prng) : valueOfPayload(bytes, at.prng, at.level)
+  const value = isOwn ? undump(bytes, at.prng, at.level) : valueOfPayload(bytes, at.prng, at.level)
   if (value === null) {
     const name = isOwn ? null : foreignTypeOf(bytes, at.level)
     return name === null ? badFormat : fail(`${badFormat.text}: Slotcast has no type ${name}`)

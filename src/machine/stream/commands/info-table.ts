@@ -73,14 +73,20 @@ xjob -2 1.0.0
   Depends on subcommand.
 xjob|create 5 1.0.0 write denyoom noscript no_multi, key 2 RW INSERT
   Writes the list of a queue's partitions, and its settings.
+xjob|define -4 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE, traits doesTasks givesSettings addsObjects
+  Creates a queue or a partition with its groups, or stores its settings.
 xjob|describe 3 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns the counts of a queue's jobs by state, and its settings.
+xjob|discard 3 1.0.0 write noscript no_multi, key 2 RW DELETE
+  Deletes a partition that has never had a job.
 xjob|drop 4 1.0.0 write noscript no_multi, key 2 RW DELETE
   Begins or ends the deletion of a partitioned queue.
 xjob|get 5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns the state, progress and result of a job.
 xjob|help 2 1.0.0 loading stale
   Returns helpful text about the different subcommands.
+xjob|join -6 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE, traits doesTasks givesSettings addsObjects announcesWorkers
+  Sets a queue or a partition up for a worker.
 xjob|keys 4 1.0.0 readonly noscript no_multi, key 2 RO, tips nondeterministic_output
   Returns a page of the keys of a queue or a partition.
   O(N) where N is the number of keys that it looks at, at most 20000.
@@ -93,6 +99,8 @@ xjob|remove 5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
   Deletes a job or a schedule, and frees the job's id.
 xjob|retry 5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
   Lets a dead or delayed job run now.
+xjob|running 7 1.0.0 readonly noscript no_multi, key 2 RO, traits givesUp announcesWorkers
+  Tells the leader whether the workers that gave some options are still running.
 xjob|wait 5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns a job once it is done or dead. Blocks until then.
 xlen 2 5.0.0 readonly fast, key 1 RO

@@ -42,14 +42,19 @@ export function deliverableOf(
 }
 
 /**
- * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the queue's time limit. The
+ * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the group's time limit. The
  * last one also has what PEEK would count, 1 if it must run alone, and the group's CONSUMERTTL.
  */
-export function withLeases(found: FoundGroup, entries: Reply, at: ApplyContext): Reply {
+export function withLeases(
+  found: FoundGroup,
+  name: string,
+  entries: Reply,
+  at: ApplyContext,
+): Reply {
   if (entries.kind !== 'array') return entries
   const { stream, group } = found
   const lease = integer(group.management?.settings.lease ?? 0)
-  const timeout = integer(stream.queue?.timeout ?? 0)
+  const timeout = integer(stream.queue?.timeoutOf(name) ?? 0)
   const { pending } = group
   const last = at.level < PARTITIONS_LEVEL ? -1 : entries.items.length - 1
   return array(

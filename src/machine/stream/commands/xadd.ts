@@ -10,11 +10,18 @@ import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../../replies/reply.ts'
+import {
+  type ErrorReply,
+  fail,
+  invalidStreamId,
+  NULL,
+  type Reply,
+  wrongType,
+} from '../../replies/reply.ts'
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
 import { setEnd } from '../delivery/due-entries.ts'
-import { fieldsOf } from '../delivery/notes.ts'
+import { fieldsOf, findValue } from '../delivery/notes.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
@@ -24,7 +31,8 @@ import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
 import { addOnce } from '../jobs/actions.ts'
-import { jobIdOf } from '../jobs/format.ts'
+import { JOB_FIELDS, jobIdOf } from '../jobs/format.ts'
+import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
 import { noteOrigin } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import {
@@ -222,13 +230,23 @@ function remember(stream: Stream, args: XaddArgs, id: StreamId, now: number): vo
   stream.idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
 }
 
+/** Whether the entry is a job that no worker would get, because its queue has partitions and has lost only their list. */
+function missesPartitions(state: Keyspace, args: XaddArgs, at: ApplyContext): boolean {
+  const argv = args.argv as Argv
+  const isJob = findValue(fieldsOf(argv, args.firstField), JOB_FIELDS.data) >= 0
+  return isJob && hasUnlistedPartitions(state, argv.key(1), at)
+}
+
 function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   const argv = args.argv as Argv
   const key = argv.key(1)
   let stream = state.stream(key)
-  if (!(stream instanceof Stream)) {
+  if (stream instanceof Stream) {
+    if (stream.entriesAdded === 0 && missesPartitions(state, args, at)) return wrongType
+  } else {
     if (stream !== null) return stream
     if (!args.makeStream) return NULL
+    if (missesPartitions(state, args, at)) return wrongType
     stream = new Stream()
     state.put(key, stream)
   }
@@ -285,6 +303,7 @@ function applyWithDelivery(
   const own = state.stream(argv.key(1))
   if (isError(own)) return own
   if (own === null && !args.makeStream) return NULL
+  if (delivery.isDelayed && missesPartitions(state, args, at)) return wrongType
   const key = delivery.isDelayed ? laterKeyOf(argv.key(1)) : argv.key(1)
   if (key === null) return noCompanion
   const stream = delivery.isDelayed ? state.stream(key) : own

@@ -26,24 +26,19 @@ import {
   syntaxError,
 } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
-import { ownDeadLetter } from '../delivery/companions.ts'
 import { deliveryOf } from '../delivery/due-entries.ts'
 import { HOLDER_BYTES } from '../delivery/growth.ts'
 import { groupsChanged } from '../delivery/reschedule.ts'
+import { retentionWith } from '../delivery/retention.ts'
 import { stepOn } from '../delivery/step.ts'
-import {
-  NO_LIMIT,
-  NO_RETENTION,
-  RETAINED_MAX,
-  type Retention,
-} from '../delivery/stream-delivery.ts'
+import { NO_LIMIT, RETAINED_MAX, type Retention } from '../delivery/stream-delivery.ts'
 import { forecastChange, forecastIds } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
 import { WORKERS } from '../jobs/format.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
 import { Stream } from '../stream.ts'
-import { equalIds, MIN_ID } from '../stream-id.ts'
+import { equalIds } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
 import { refPolicyAt } from './trim-options.ts'
 
@@ -52,10 +47,7 @@ const badDuration = fail(`ERR IDMP-DURATION must be between 1 and ${DURATION_MAX
 const badMaxSize = fail(`ERR IDMP-MAXSIZE must be between 1 and ${MAXSIZE_MAX} entries`)
 const durationTwice = fail('ERR IDMP-DURATION specified multiple times')
 const maxSizeTwice = fail('ERR IDMP-MAXSIZE specified multiple times')
-const deletesAll = fail('ERR MAXLEN 0 needs ACKED, or it would delete every entry at once')
-const noTimes = fail('ERR the IDs of this stream are no times')
 
-const DAY_MS: Ms = 24 * 60 * 60 * 1000
 const LIMITS = [
   ['MAXLEN', 'maxLength', NO_LIMIT, RETAINED_MAX],
   ['MAXAGE', 'maxAge', NO_LIMIT, limits.durationMsMax],
@@ -161,21 +153,6 @@ function hasRetention(settings: Settings | ErrorReply): boolean {
   return !isError(settings) && Object.keys(settings.retention).length > 0
 }
 
-/** The stream's retention with the changes, or why it cannot have it. */
-function retentionOf(
-  stream: Stream,
-  key: string,
-  given: Partial<Retention>,
-  now: Ms,
-): Retention | ErrorReply {
-  const retention = { ...(stream.delivery?.retention ?? NO_RETENTION), ...given }
-  if (retention.maxLength === 0 && retention.policy !== 'acked') return deletesAll
-  if (key !== '' && given.deadLetter === key) return ownDeadLetter
-  const { lastId } = stream
-  const hasTimes = equalIds(lastId, MIN_ID) || (lastId.ms >= now / 2 && lastId.ms <= now + DAY_MS)
-  return (given.maxAge ?? NO_LIMIT) === NO_LIMIT || hasTimes ? retention : noTimes
-}
-
 /** The arguments are parsed here, because a missing key comes first. */
 function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(1)
@@ -187,7 +164,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (flags.has('NX') && stream.groups.get(WORKERS)?.management) return OK
   const { length } = stream
   if (hasRetention(settings) && !(flags.has('DEFAULTS') && stream.queue?.isPinned('maxLength'))) {
-    const retention = retentionOf(stream, key, settings.retention, at.now)
+    const retention = retentionWith(stream, key, settings.retention, at.now)
     if (isError(retention)) return retention
     const own = stream.delivery === null ? HOLDER_BYTES : 0
     const full = state.shared.growth.tryTake(own + (settings.retention.deadLetter?.length ?? 0))
@@ -197,7 +174,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     groupsChanged(stepOn(state, key, stream, at))
   }
   if (flags.has('PIN') && 'maxLength' in settings.retention) queueStateOf(stream).pin('maxLength')
-  if (timeout !== null) queueStateOf(stream).timeout = timeout
+  if (timeout !== null) queueStateOf(stream).storeTimeout(timeout)
   const { duration, maxSize } = settings
   if (duration !== null || maxSize !== null) {
     const idempotence = stream.idempotence ?? new Idempotence()

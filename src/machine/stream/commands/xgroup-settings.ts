@@ -1,25 +1,13 @@
 // XGROUP CFGSET and XGROUP REDRIVE (docs/delivery.md).
 
 import type { Argv } from '../../../base/argv.ts'
-import {
-  DELIVERY_LEVEL,
-  JOBS_LEVEL,
-  LATE_ORDER_LEVEL,
-  type Level,
-  PARTITIONS_LEVEL,
-} from '../../../base/level.ts'
+import { DELIVERY_LEVEL, JOBS_LEVEL, type Level, PARTITIONS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
-import { globBytes } from '../../glob.ts'
-import { UNLIMITED } from '../../glob-piece.ts'
-import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, integer, OK, type Reply, syntaxError } from '../../replies/reply.ts'
-import { companionOf, noCompanion, ownDeadLetter } from '../delivery/companions.ts'
-import { hashOf } from '../delivery/delivery-filter.ts'
-import { NO_DEBT } from '../delivery/delivery-rate.ts'
 import {
   conflictOf,
   DEFAULT_SETTINGS,
@@ -29,16 +17,12 @@ import {
   TEXT_MAX,
   type TextSetting,
 } from '../delivery/group-settings.ts'
-import { HOLDER_BYTES, INDEXED_BYTES } from '../delivery/growth.ts'
-import { Lanes } from '../delivery/lanes.ts'
-import { FOR_EVER, Management } from '../delivery/management.ts'
+import { addedBytes, manageGroup, refusalOf } from '../delivery/managing.ts'
 import { redrive } from '../delivery/redrive.ts'
-import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { forecastOrder, forecastRedrive } from '../extents/forecasts.ts'
-import { type Group, INDEXED_MIN } from '../groups/group.ts'
+import { stepOn } from '../delivery/step.ts'
+import { forecastOrderOf, forecastRedrive } from '../extents/forecasts.ts'
 import { WORKERS } from '../jobs/format.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
-import { MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
 import { type FoundGroup, locatedGroup, shown } from './group-lookup.ts'
 
@@ -48,13 +32,6 @@ const REDRIVE_COUNT_DEFAULT = 100
 const ECHO_MAX = 128
 
 const notManaged = fail('ERR XX needs a group with settings')
-const orderInUse = fail('ERR ORDERBY can only change while nothing is pending')
-const nameTooLong = fail(
-  `ERR the name of a group with settings has at most ${limits.keyBytesMax} bytes`,
-)
-const tooManyManaged = fail(
-  `ERR a stream has at most ${limits.managedGroupsMax} groups with settings`,
-)
 
 /** What the words after each option set. */
 const OPTIONS: ReadonlyMap<string, readonly (keyof GroupSettings | 'pause')[]> = new Map([
@@ -154,78 +131,6 @@ function parseChange(argv: Argv, options = OPTIONS): Change | ErrorReply {
   return conflict === null ? change : fail(`ERR ${conflict}`)
 }
 
-/** While one worker makes a deleted queue again, another may take jobs from its group before that has settings. */
-function mayChangeOrder({ management, referenceCount }: Group, level: Level): boolean {
-  const isLate = management === null && level >= LATE_ORDER_LEVEL
-  return referenceCount <= (isLate ? limits.deliveryTasksMax : 0)
-}
-
-/** Lets later entries wait for those that were delivered before the group had an order. */
-function orderPending(
-  { stream, group: { pending } }: FoundGroup,
-  { lanes, settings }: Management,
-): void {
-  if (lanes === null) return
-  for (pending.first(); pending.valid; pending.next()) {
-    const entry = stream.get(pending.id())
-    const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
-    if (hash !== null) lanes.add(pending.id(), hash, 'taken')
-  }
-}
-
-/** Why the group cannot get `settings`, or null. @param settings null: it becomes plain */
-function refusalOf(
-  { stream, group }: FoundGroup,
-  key: string,
-  name: string,
-  settings: GroupSettings | null,
-  level: Level,
-): ErrorReply | null {
-  const orderBy = group.management?.settings.orderBy ?? ''
-  if ((settings?.orderBy ?? '') !== orderBy && !mayChangeOrder(group, level)) return orderInUse
-  if (settings === null) return null
-  if (name.length > limits.keyBytesMax) return nameTooLong
-  const { deadLetter, maxDeliveries } = settings
-  if (deadLetter !== '' && deadLetter === key) return ownDeadLetter
-  if (deadLetter === '' && maxDeliveries > 0 && companionOf(key, `dead:${name}`) === null)
-    return noCompanion
-  const isFull = stream.groups.managed.length >= limits.managedGroupsMax
-  return isFull && group.management === null ? tooManyManaged : null
-}
-
-/** The group's management with `settings`. What the old settings have caused stays unless they change. */
-function managementWith(group: Group, settings: GroupSettings, at: ApplyContext): Management {
-  const before = group.management?.settings ?? DEFAULT_SETTINGS
-  const management = group.management ?? new Management(settings)
-  management.settings = settings
-  if (settings.orderBy !== before.orderBy)
-    management.lanes =
-      settings.orderBy === '' ? null : new Lanes([at.prng.next() >>> 0, at.prng.next() >>> 0])
-  if (settings.rateCount !== before.rateCount || settings.rateMs !== before.rateMs)
-    management.debt = NO_DEBT
-  if (settings.deadLetter !== before.deadLetter) management.searchedTo = MIN_ID
-  management.attempts.finished.keep(settings.history)
-  management.forgetsAt = 0
-  return management
-}
-
-/** The memory that a change takes. One of numbers in a managed group takes none, so it works when memory is full. */
-function addedBytes({ management, pending }: Group, name: string, { given }: Change): number {
-  const { deadLetter = '', orderBy = '', filterField = '', filterPattern = '' } = given
-  // A managed group has an index of its pending entries.
-  const own =
-    management === null
-      ? HOLDER_BYTES + name.length + Math.min(pending.size, INDEXED_MIN) * INDEXED_BYTES
-      : 0
-  const texts = deadLetter.length + orderBy.length + filterField.length
-  return own + texts + (filterPattern === '' ? 0 : globBytes(filterPattern))
-}
-
-function pauseEnd(management: Management, pause: Ms, now: Ms): Ms {
-  if (pause !== 0) return pause < 0 ? FOR_EVER : now + pause
-  return Math.min(management.pausedUntil, now)
-}
-
 /** The given settings, without defaults for pinned ones. */
 function unpinned({ stream, group }: FoundGroup, name: string, change: Change): Change['given'] {
   const { given, marked, resets } = change
@@ -258,24 +163,15 @@ function applyTo(state: Keyspace, found: FoundGroup, change: Change, at: ApplyCo
   const base = (resets ? null : group.management?.settings) ?? DEFAULT_SETTINGS
   const settings =
     resets && argv.count === FIRST_OPTION + 1 ? null : { ...base, ...unpinned(found, name, change) }
-  const refusal = refusalOf(found, key, name, settings, at.level)
+  const step = stepOn(state, key, stream, at)
+  const groupChange = { name, group, settings, given, pause: change.pause ?? (resets ? 0 : null) }
+  const refusal = refusalOf(step, groupChange)
   if (refusal !== null) return refusal
   if (settings === null && group.management === null) return OK
-  const full = state.shared.growth.tryTake(settings === null ? 0 : addedBytes(group, name, change))
+  const full = state.shared.growth.tryTake(addedBytes(groupChange))
   if (full !== null) return full
   if (name === WORKERS) notePins(found, change)
-  const management = settings === null ? null : managementWith(group, settings, at)
-  if (management !== null && group.management === null) orderPending(found, management)
-  const pause = change.pause ?? (resets ? 0 : null)
-  if (management !== null && pause !== null)
-    management.pausedUntil = pauseEnd(management, pause, at.now)
-  // The filter is read now, and not by a read whose memory has no room for it.
-  if (given.filterPattern !== undefined) management?.matches('', UNLIMITED)
-  state.shared.strain += management === null ? group.releasedCount * ROW_WORK : 0
-  stream.groups.manage(name, group, management)
-  state.alarms.advance(key, at.now)
-  state.wake(key)
-  state.notify(EVENT.STREAM, 'xgroup-cfgset', key)
+  manageGroup(step, groupChange)
   return OK
 }
 
@@ -291,7 +187,7 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
     parse: parseChange,
     parseBeforeJobs: argv => parseChange(argv, UNMARKED_OPTIONS),
     forecast(state, argv, _at, { given }) {
-      if (given.orderBy) forecastOrder(state, argv)
+      if (given.orderBy) forecastOrderOf(state, argv.key(2), argv.key(3))
     },
     level(argv) {
       const change = parseChange(argv)

@@ -81,7 +81,7 @@ function capped(entriesRead: Half | null, stream: Stream): Half | null {
 }
 
 /** Without a group nothing could drain these entries, so the first one is made from the reserve of a full node. */
-function isFirstToDrain(value: unknown, level: Level): boolean {
+export function isFirstToDrain(value: unknown, level: Level): boolean {
   return (
     level >= JOBS_LEVEL && value instanceof Stream && value.length > 0 && value.groups.size === 0
   )
@@ -136,6 +136,7 @@ function applyDestroy(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (!(stream instanceof Stream)) return stream ?? keyRequired
   if (!stream.groups.delete(argv.latin1(3))) return ZERO
   forgetSkips(stream, argv.latin1(3))
+  stream.queue?.forgetGroup(argv.latin1(3))
   // Waiting readers run again and get an error. For WATCH this is no change.
   state.wake(key)
   groupsChanged(stepOn(state, key, stream, at))

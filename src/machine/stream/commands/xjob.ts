@@ -20,6 +20,7 @@ import {
   ONE,
   type Reply,
   text,
+  wrongType,
 } from '../../replies/reply.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
 import { scheduleIn } from '../delivery/delaying.ts'
@@ -37,11 +38,13 @@ import {
   locationText,
 } from '../jobs/job-queue.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
+import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
 import { keyAt, readRecord } from '../jobs/queue-keys.ts'
 import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../jobs/record.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { nameReply } from './group-lookup.ts'
+import { helpReply, nameReply } from './group-lookup.ts'
+import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 
 const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
@@ -152,7 +155,7 @@ function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Repl
     'backoff-max': settings?.backoffMax,
     'rate-count': settings?.rateCount,
     'rate-ms': settings?.rateMs,
-    timeout: stream?.queue?.timeout,
+    timeout: stream?.queue?.timeoutOf(WORKERS),
     maxlen: stream?.delivery?.retention.maxLength ?? NO_LIMIT,
     maxage: stream?.delivery?.retention.maxAge ?? NO_LIMIT,
   }
@@ -166,6 +169,10 @@ function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Repl
   })
 }
 
+function open(state: Keyspace, key: string, at: ApplyContext): JobQueue | ErrorReply {
+  return hasUnlistedPartitions(state, key, at) ? wrongType : JobQueue.open(state, key, at.now)
+}
+
 function reading<A extends { readonly key: string }>(
   name: string,
   parse: (argv: Argv) => A | ErrorReply,
@@ -175,7 +182,7 @@ function reading<A extends { readonly key: string }>(
     parse,
     level: () => JOBS_LEVEL,
     query(state, args, at) {
-      const queue = JobQueue.open(state, args.key, at.now)
+      const queue = open(state, args.key, at)
       return isError(queue) ? queue : read(queue, args, at)
     },
   })
@@ -202,7 +209,7 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
     level: () => JOBS_LEVEL,
     forecast,
     apply(state, args, at) {
-      const queue = at.level < JOBS_LEVEL ? notUpgraded : JobQueue.open(state, args.key, at.now)
+      const queue = at.level < JOBS_LEVEL ? notUpgraded : open(state, args.key, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector) ? selector : act(queue, selector, at)
@@ -246,6 +253,44 @@ function parseList(
   return isError(count) ? count : { key: argv.latin1(2), listed, after, count }
 }
 
+const HELP = [
+  'CREATE <key> <partitions> <settings>',
+  '    Write the list of partitions of a queue, and its settings unless they are empty.',
+  'DESCRIBE <key>',
+  '    Show the counts of jobs by state, and the settings of the queue.',
+  'DROP <key> <BEGIN | END>',
+  '    Mark a partitioned queue as being deleted, or delete its list.',
+  'GET <key> <ID id | ENTRY entry | SCHEDULE name>',
+  '    Show a job, or null if its state is unknown.',
+  'KEYS <key> <cursor>',
+  '    List the keys of a queue or a partition. The first and last cursor is 0.',
+  'LIST <key> <state> <cursor> <count>',
+  '    List jobs that are delayed, waiting, running, done, dead or recurring. The first and last cursor is 0.',
+  'PARTITIONS <key>',
+  '    Show the number of partitions, and the stored settings.',
+  'REMOVE <key> <ID id | ENTRY entry | SCHEDULE name>',
+  '    Delete a job, and free its id.',
+  'RETRY <key> <ID id | ENTRY entry>',
+  '    Let a dead or delayed job run now.',
+  'WAIT <key> <id> <milliseconds>',
+  '    Show a job once it is done or dead.',
+]
+const DEFINITION_HELP = [
+  'DEFINE <key> <settings> [NX | PARTITIONS <count>]',
+  '    Create a queue or a partition, or store its settings, which are JSON.',
+  'DISCARD <key>',
+  '    Delete a partition that has never had a job.',
+  'JOIN <key> <group> <announcer> <settings> [RESUME] [XX]',
+  '    Set a queue up for a worker that starts.',
+  'RUNNING <key> <group> <announcer> <settings> <RUNS | LOST | ENDED>',
+  '    Tell the leader whether workers with these options still run.',
+]
+
+/** Scripts can ask for help, and must get the same on every replica. */
+function helpAt(level: Level): Reply {
+  return helpReply('XJOB', level < SHARED_QUEUES_LEVEL ? HELP : [...HELP, ...DEFINITION_HELP])
+}
+
 export const xjob = container(
   'xjob',
   [
@@ -259,27 +304,8 @@ export const xjob = container(
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),
     ...queueCommands,
+    ...definitionCommands,
+    command('xjob|help', { query: (_state, _args, at) => helpAt(at.clusterLevel ?? at.level) }),
   ],
-  [
-    'CREATE <key> <partitions> <settings>',
-    '    Write the list of partitions of a queue, and its settings unless they are empty.',
-    'DESCRIBE <key>',
-    '    Show the counts of jobs by state, and the settings of the queue.',
-    'DROP <key> <BEGIN | END>',
-    '    Mark a partitioned queue as being deleted, or delete its list.',
-    'GET <key> <ID id | ENTRY entry | SCHEDULE name>',
-    '    Show a job, or null if its state is unknown.',
-    'KEYS <key> <cursor>',
-    '    List the keys of a queue or a partition. The first and last cursor is 0.',
-    'LIST <key> <state> <cursor> <count>',
-    '    List jobs that are delayed, waiting, running, done, dead or recurring. The first and last cursor is 0.',
-    'PARTITIONS <key>',
-    '    Show the number of partitions, and the stored settings.',
-    'REMOVE <key> <ID id | ENTRY entry | SCHEDULE name>',
-    '    Delete a job, and free its id.',
-    'RETRY <key> <ID id | ENTRY entry>',
-    '    Let a dead or delayed job run now.',
-    'WAIT <key> <id> <milliseconds>',
-    '    Show a job once it is done or dead.',
-  ],
+  null,
 )

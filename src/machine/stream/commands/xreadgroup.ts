@@ -288,7 +288,7 @@ function readAll(
     if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
     items.push(
       at.asked ? keyReply(source.key) : NULL,
-      args.withLease ? withLeases(source, entries, at) : entries,
+      args.withLease ? withLeases(source, args.group, entries, at) : entries,
     )
     if (source.group.isAwaited) {
       // Another reader waits for entries to claim. Now there are some.

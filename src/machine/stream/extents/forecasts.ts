@@ -163,16 +163,23 @@ export function foreseeDue(
 /** For a change of groups or settings, after which a standing trim may begin again at the front. */
 export function forecastChange(state: Keyspace, argv: Argv, { now }: Forecasting): void {
   const isOfGroup = argv.is(0, 'XGROUP')
-  const stream = storedAt(state, argv.key(isOfGroup ? 2 : 1))
-  if (stream === null || (isOfGroup && stream.delivery?.hasLimit !== true)) return
+  const key = argv.key(isOfGroup ? 2 : 1)
+  if (!isOfGroup || storedAt(state, key)?.delivery?.hasLimit === true)
+    forecastChangeOf(state, key, now)
+}
+
+/** For a command that may give the stream at `key` a limit. */
+export function forecastChangeOf(state: Keyspace, key: string, now: Ms): void {
+  const stream = storedAt(state, key)
+  if (stream === null) return
   stream.foresee({ from: MIN_ID, count: IDS_MAX })
   foreseeStandingTrim(stream, now)
 }
 
-/** For XGROUP CFGSET with ORDERBY, which reads the pending entries of a plain group. */
-export function forecastOrder(state: Keyspace, argv: Argv): void {
-  const stream = storedAt(state, argv.key(2))
-  const group = stream?.groups.get(argv.key(3))
+/** For a command that gives a group ORDERBY, which reads the pending entries of a plain one. */
+export function forecastOrderOf(state: Keyspace, key: string, name: string): void {
+  const stream = storedAt(state, key)
+  const group = stream?.groups.get(name)
   if (stream !== null && group?.management === null)
     foreseeRows(stream, group.pending, MIN_ID, limits.deliveryTasksMax)
 }

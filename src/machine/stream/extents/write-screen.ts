@@ -30,6 +30,8 @@ const UNSETTLING = new Set([
   'xgroup|cfgset',
   'xgroup|create',
   'xgroup|setid',
+  'xjob|define',
+  'xjob|join',
 ])
 /** While no damage is known, rehearsals take at most this part of the time, after a burst of BURST_MS. */
 const TIME_SHARE = 1 / 50

@@ -22,6 +22,19 @@ export const JOB_FIELDS = {
 export const REMEMBER_DEFAULT = 86_400_001
 export const REMEMBER_DEFAULT_MS = 86_400_000
 
+/** The bit of each option of a worker, in snapshots and in XJOB JOIN. */
+export const OPTION_BITS = {
+  leaseMs: 1,
+  maxDeliveries: 2,
+  backoffMs: 4,
+  rate: 8,
+  keepFinished: 16,
+  timeoutMs: 32,
+} as const
+export const ALL_OPTIONS = 63
+
+export type WorkerOption = keyof typeof OPTION_BITS
+
 export const RESULT_BYTES_MAX = 1024 * 1024
 export const PROGRESS_BYTES_MAX = 1024
 

@@ -2,15 +2,19 @@
 //
 //   head     := 0, time limit, pinned settings, count of finished jobs
 //   renewals := 1, rows
+//   groups   := 2, list of: name, given options, time limit + 1      (from SHARED_QUEUES_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
-import { partsOfRows, readRows } from '../../encoding/tagged-parts.ts'
+import { partsOfList, partsOfRows, readList, readRows } from '../../encoding/tagged-parts.ts'
+import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
 import type { Group } from '../groups/group.ts'
+import type { Groups } from '../groups/groups.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
+import { ALL_OPTIONS, WORKERS } from './format.ts'
 
 /** The settings of the group for which workers have defaults. */
 export const WORKER_SETTINGS = [
@@ -40,14 +44,73 @@ const OVERHEAD_BYTES = 192
 
 const HEAD = 0
 const RENEWALS = 1
+const GROUPS = 2
+const GROUP_BYTES = 128
+
+/** What the workers of one group have given. */
+export type GroupOptions = {
+  /** The OPTION_BITS of the options that a worker has given since they were last reset. */
+  readonly given: number
+  /** The group's own time limit; 0: it has none; null: that of the queue applies. */
+  readonly timeout: Ms | null
+}
+
+const NO_GROUPS: ReadonlyMap<string, GroupOptions> = new Map()
 
 export class QueueState {
-  /** For jobs without a time limit of their own; 0: none. */
+  /** The time limit for jobs and groups that have none of their own; 0: none. */
   timeout: Ms = 0
   doneCount = 0
   #pinned = 0
   /** A renewal overwrites the time of a delivery, which is kept here. A row holds while `RENEWED_AT` is that time. */
   #renewals = new Rows(WORDS)
+
+  /** The managed groups that a worker has joined. A change makes a new map, so cuts and copies can share it. */
+  #groups: ReadonlyMap<string, GroupOptions> = NO_GROUPS
+
+  /** Undefined: no worker has joined the group from SHARED_QUEUES_LEVEL on. */
+  optionsOf(group: string): GroupOptions | undefined {
+    return this.#groups.get(group)
+  }
+
+  setOptions(group: string, options: GroupOptions): void {
+    this.#groups = new Map(this.#groups).set(group, options)
+  }
+
+  forgetGroup(group: string): void {
+    if (this.#groups.has(group))
+      this.#groups = new Map([...this.#groups].filter(([name]) => name !== group))
+  }
+
+  /** Whether a worker of any group has given the option with this bit. */
+  wasGiven(bit: number): boolean {
+    return [...this.#groups.values()].some(({ given }) => (given & bit) !== 0)
+  }
+
+  timeoutOf(group: string): Ms {
+    return this.#groups.get(group)?.timeout ?? this.timeout
+  }
+
+  /** Configuring a queue replaces what the workers of `workers` have given, as it does for their other options. */
+  storeTimeout(timeout: Ms): void {
+    const options = this.#groups.get(WORKERS)
+    this.timeout = timeout
+    if (options !== undefined) this.setOptions(WORKERS, { ...options, timeout: null })
+  }
+
+  /** The part that DUMP writes: the settings, without counts and running jobs. Null: all are defaults. */
+  definition({ managed }: Groups): QueueState | null {
+    const groups = managed.flatMap(([name]) => {
+      const options = this.#groups.get(name)
+      return options?.given ? [[name, options] as const] : []
+    })
+    if (this.timeout === 0 && this.#pinned === 0 && groups.length === 0) return null
+    const copy = new QueueState()
+    copy.timeout = this.timeout
+    copy.#pinned = this.#pinned
+    copy.#groups = new Map(groups)
+    return copy
+  }
 
   /** Whether a worker's default leaves this setting alone. */
   isPinned(setting: string): boolean {
@@ -100,7 +163,7 @@ export class QueueState {
   }
 
   memoryBytes(): number {
-    return OVERHEAD_BYTES + rowsBytes(this.#renewals.size, WORDS)
+    return OVERHEAD_BYTES + rowsBytes(this.#renewals.size, WORDS) + this.#groups.size * GROUP_BYTES
   }
 
   copy(): QueueState {
@@ -109,6 +172,7 @@ export class QueueState {
     copy.doneCount = this.doneCount
     copy.#pinned = this.#pinned
     copy.#renewals = this.#renewals.copy()
+    copy.#groups = this.#groups
     return copy
   }
 
@@ -119,15 +183,23 @@ export class QueueState {
   *#parts(): SnapshotParts {
     const head = [this.timeout, this.#pinned, this.doneCount]
     const rows = this.#renewals.cut()
+    const groups = [...this.#groups]
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
     yield* partsOfRows(RENEWALS, rows)
+    yield* partsOfList(GROUPS, groups, (out, [name, { given, timeout }]) => {
+      out.latin1(name)
+      out.varint(given)
+      out.varint(timeout === null ? 0 : timeout + 1)
+    })
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
   static read(reader: Reader, before: QueueState | null): QueueState | string {
-    if (reader.u8() !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
+    const tag = reader.u8()
+    if (before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
+    if (tag !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
     if (before !== null)
       return readRows(reader, WORDS, (id, words) => before.#adopt(id, words)) ?? before
     const queue = new QueueState()
@@ -136,6 +208,18 @@ export class QueueState {
     queue.doneCount = reader.count()
     const fits = queue.timeout <= limits.durationMsMax && queue.#pinned <= PINNED_MAX
     return fits ? queue : 'the settings of a queue are in their limits'
+  }
+
+  #readGroups(reader: Reader): string | null {
+    const groups = new Map(this.#groups)
+    this.#groups = groups
+    return readList(reader, () => {
+      const [name, given, timeout] = [reader.latin1(), reader.count(), reader.count() - 1]
+      groups.set(name, { given, timeout: timeout < 0 ? null : timeout })
+      const fits =
+        name.length <= ATTEMPT_TEXT_MAX && given <= ALL_OPTIONS && timeout <= limits.durationMsMax
+      return fits ? null : 'the options of a group are in their limits'
+    })
   }
 
   #adopt(id: StreamId, words: readonly number[]): string | null {

@@ -5,7 +5,9 @@
 // or the client takes no answers.
 
 import { status as codes } from '@grpc/grpc-js'
+import type { Database } from '../../../base/database.ts'
 import { ProtobufWriter } from '../../../base/protobuf-writer.ts'
+import type { Consuming } from '../../../broker/jobs/running-workers.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
@@ -56,7 +58,7 @@ type Unsettled = {
   readonly renews: { readonly name: string; readonly ids: readonly string[] } | null
 }
 
-export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
+export class ConsumeCall implements SessionClient, ClientStream, ReaderHost, Consuming {
   readonly entries = new ProtobufWriter()
   readonly #channel: ServerCall<ConsumeRequest, Buffer>
   readonly #tools: ConsumeTools
@@ -102,6 +104,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     const client = { address, listener, localAddress, account, certificateUser, database }
     this.#options = { server: 'grpc', ordered: false, ...client }
     this.#session = tools.broker.connect(this, this.#options)
+    tools.broker.runningWorkers.consuming.add(this)
     channel.on('data', frame => this.#receive(frame))
     channel.on('drain', () => {
       this.#full = false
@@ -112,6 +115,11 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     })
     channel.on('end', () => this.finish('the client ended its side'))
     channel.on('close', () => this.#leave())
+  }
+
+  reads(database: Database, key: string, group: string): boolean {
+    const isOfGroup = this.#opened?.settings.groupName === group
+    return isOfGroup && (this.#options.database ?? 0) === database && this.#readers.has(key)
   }
 
   cut(): void {
@@ -429,6 +437,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     if (this.#heartbeat !== null) clearInterval(this.#heartbeat)
     for (const reader of this.#readers.values()) reader.end()
     this.#readers.clear()
+    this.#tools.broker.runningWorkers.consuming.delete(this)
     this.#tools.broker.disconnect(this.#session)
   }
 }

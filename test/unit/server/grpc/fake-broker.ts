@@ -43,6 +43,7 @@ const node = (id: number) => ({
 })
 
 export class FakeBroker implements BrokerPort<FakeSession> {
+  readonly runningWorkers = { consuming: new Set<never>() }
   readonly asked: Asked[] = []
   readonly sessions: FakeSession[] = []
   readonly #flushListeners: (() => void)[] = []
