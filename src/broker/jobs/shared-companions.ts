@@ -2,9 +2,9 @@
 
 import type { Reply } from '../../machine/replies/reply.ts'
 import { isEntryOf } from '../../machine/stream/jobs/ownership.ts'
+import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { type Done, type JobCommands, onSuccess, type Word } from './commands.ts'
 import { itemsOf, textIn } from './replies.ts'
-import { latin1Of } from './settings.ts'
 
 /** An entry may have several MiB, so pages are short. */
 const PAGE_ENTRIES = 16
