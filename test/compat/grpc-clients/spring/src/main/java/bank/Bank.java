@@ -25,6 +25,7 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Scope;
@@ -36,13 +37,14 @@ import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.stereotype.Component;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.RollbackOn;
 import org.springframework.transaction.annotation.Transactional;
 
 @Configuration
 @EnableAsync
 @EnableTransactionManagement
 public class Bank {
-  private static final DataSource DATABASE = new DriverManagerDataSource("jdbc:h2:mem:bank;DB_CLOSE_DELAY=-1");
+  static final DataSource DATABASE = new DriverManagerDataSource("jdbc:h2:mem:bank;DB_CLOSE_DELAY=-1");
   private static final JdbcTemplate SQL = new JdbcTemplate(DATABASE);
   private static final List<String> EVENTS = new CopyOnWriteArrayList<>();
 
@@ -174,13 +176,23 @@ public class Bank {
       Thread.sleep(200);
       return CompletableFuture.completedFuture(job.delivery());
     }
+
+    @SlotcastWorker(value = "t", timeout = "5m")
+    int patient(Job<Integer> job) throws InterruptedException {
+      Thread.sleep(1500);
+      return job.delivery();
+    }
+
+    @SlotcastWorker(value = "t", group = "search", timeout = "1s")
+    void hasty(Job<Integer> job) {
+      job.onCancel(() -> EVENTS.add("search " + job.cancellation().orElseThrow()));
+      if (job.delivery() == 1) until("the limit of search ends the job", job::isCancelled);
+    }
   }
 
   public static void main(String[] args) {
     SQL.execute("create table ledger(n int auto_increment, job varchar, step varchar)");
-    var application = new SpringApplicationBuilder(Bank.class, SlotcastAutoConfiguration.class)
-        .properties("slotcast.address=" + args[0], "slotcast.deadline=30s", "slotcast.shutdown-timeout=0s");
-    try (var context = application.run()) {
+    try (var context = start(Bank.class, args[0])) {
       var client = context.getBean(Slotcast.class);
       var queued = client.queue("queued", Integer.class);
       var kept = AddOptions.builder().keepResult(true);
@@ -189,6 +201,8 @@ public class Bank {
       transfers(client);
       for (var job : added) same(1, queued.await(job, Integer.class, WAIT));
       ordered(client);
+      same(1, client.queue("t", Integer.class).run(1, Integer.class, WAIT));
+      until("search has timed out", () -> EVENTS.contains("search timeout"));
       // The application's own calls keep Spring's rule.
       fails(RuntimeException.class, "the line is down", () -> {
         try {
@@ -199,6 +213,17 @@ public class Bank {
       });
       same(List.of("debit"), stepsOf("own"));
     }
+    try (var context = start(StrictBank.class, args[0])) {
+      var queue = context.getBean(Slotcast.class).queue("strict", String.class);
+      queue.run("throws", Void.class, WAIT, AddOptions.builder().id("strict").build());
+      same(List.of("debit", "credit"), stepsOf("strict"));
+    }
+  }
+
+  private static ConfigurableApplicationContext start(Class<?> application, String address) {
+    return new SpringApplicationBuilder(application, SlotcastAutoConfiguration.class)
+        .properties("slotcast.address=" + address, "slotcast.deadline=30s", "slotcast.shutdown-timeout=0s")
+        .run();
   }
 
   private static List<String> stepsOf(String id) {
@@ -231,5 +256,19 @@ public class Bank {
     same(true, queue.remove("a"));
     queue.await("b", Void.class, WAIT);
     same(List.of("a begins", "a ends", "b begins", "b ends"), EVENTS);
+  }
+}
+
+@EnableTransactionManagement(rollbackOn = RollbackOn.ALL_EXCEPTIONS)
+class StrictBank {
+  @Bean
+  DataSourceTransactionManager transactions() {
+    return new DataSourceTransactionManager(Bank.DATABASE);
+  }
+
+  @SlotcastWorker("strict")
+  @Transactional
+  void handle(Job<String> job) throws Exception {
+    Bank.transfer(job);
   }
 }
