@@ -5,6 +5,7 @@
 
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import type { Machine } from '../../src/machine/machine.ts'
@@ -58,6 +59,12 @@ const id = fc.oneof(
 )
 const ids = some(id)
 const job = fc.oneof(words('ENTRY', id), words('ID', digit))
+const queueSettings = fc.constantFrom(
+  '{}',
+  '{"leaseMs":10,"maxDeliveries":1,"timeoutMs":5}',
+  '{"keepFinished":2,"backoffMs":[0,0]}',
+  '{"keepFinished":-1,"rate":[3,10],"paused":false}',
+)
 const counted1 = counted(ids)
 const policy = fc.constantFrom<ArgvBuilder>([], [], ['KEEPREF'], ['DELREF'], ['ACKED'])
 const trim = fc.oneof(
@@ -285,6 +292,20 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   xidmprecord: words(stream, consumer, digit, id),
   'xjob|create': words(stream, digit, digit),
+  'xjob|define': words(
+    stream,
+    fc.oneof(queueSettings, fc.constant('{"groups":["g"],"retentionMs":30}')),
+    fc.constantFrom<ArgvBuilder>([], [], [], ['NX'], ['PARTITIONS', '1']),
+  ),
+  'xjob|discard': words(fc.constantFrom(...partitionKeysOf('s', 1))),
+  'xjob|join': words(
+    stream,
+    fc.constantFrom('g', 'workers'),
+    'a',
+    queueSettings,
+    maybe('RESUME'),
+    maybe('HELD', fc.constantFrom('0', '63'), fc.constantFrom('0', '0', '63')),
+  ),
   'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
   'xjob|remove': words(stream, job),
   'xjob|retry': words(stream, job),
@@ -383,6 +404,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|list': words(stream, fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
   'xjob|keys': words(stream, '0'),
   'xjob|partitions': words(stream),
+  'xjob|running': words(stream, group, 'a', queueSettings, 'RUNS'),
   'xjob|wait': words(stream, digit, '9'),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),

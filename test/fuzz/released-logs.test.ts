@@ -163,6 +163,8 @@ function storeReplies(log: ReleasedLog): void {
     'XGROUP CFGSET q workers PIN LEASE 5',
     'XCFGSET q JOBTIMEOUT 5',
     'XJOB HELP',
+    'XJOB JOIN q workers a {}',
+    'XJOB DEFINE q',
   ]) {
     assert.deepEqual(log.append([log.must(...run(script, line.split(' ')))]), [1])
     log.compare()

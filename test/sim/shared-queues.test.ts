@@ -244,3 +244,23 @@ test('two services that configure partitions at once lose no group', () => {
   for (const key of partitionKeysOf('q', 2))
     assert.equal(site.onKey(key, 'XINFO GROUPS KEY').length, 3)
 })
+
+test('setting a queue up needs the rights of the commands that did it before, and no others', () => {
+  const site = new Services('rights')
+  const rights = ['+xgroup|create', '+xgroup|cfgset', '+xcfgset']
+  const grant = commands => {
+    site.onKey('q', `ACL SETUSER default -@all +acl +xreadgroup ${commands.join(' ')}`)
+    site.pass(500)
+  }
+  for (const missing of rights) {
+    grant(['+xjob', ...rights.filter(right => right !== missing)])
+    const denial = `NOPERM User default has no permissions to run the '${missing.slice(1)}' command`
+    assert.deepEqual(site.worker().endings, [denial])
+    assert.equal(site.call('configure', { settings: {} }).text, denial)
+  }
+  assert.equal(site.keyCount, 0)
+  grant(rights)
+  site.worker({ settings: OWN })
+  site.pass(20_000)
+  assert.equal(site.worker().warnings.length, 3)
+})
