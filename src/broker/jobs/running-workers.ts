@@ -40,7 +40,7 @@ type Heard = Pick<Announcement, 'group' | 'state'> & {
   readonly heardAt: Ms
 }
 type StreamAnnouncers = { readonly announcers: Map<string, Heard>; heardAt: Ms; bytes: number }
-/** `since` is monotonic. Announcements may be missing for a while after the term, the slots or the level has changed. */
+/** A new term, other slots or another level begin a new tenure, which lacks announcements. `since` is monotonic. */
 type Tenure = { readonly name: string; readonly since: Ms }
 
 export class RunningWorkers {

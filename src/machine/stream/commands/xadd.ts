@@ -230,7 +230,7 @@ function remember(stream: Stream, args: XaddArgs, id: StreamId, now: number): vo
   stream.idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
 }
 
-/** Whether the entry is a job that no worker would get, because its queue has partitions and has lost only their list. */
+/** Whether no worker would get this job, because its queue has partitions and only their list is gone. */
 function missesPartitions(state: Keyspace, args: XaddArgs, at: ApplyContext): boolean {
   const argv = args.argv as Argv
   const isJob = findValue(fieldsOf(argv, args.firstField), JOB_FIELDS.data) >= 0

@@ -1,4 +1,4 @@
-// Gives a group settings, or makes it plain again. Callers check `refusalOf` and `addedBytes` before they change anything.
+// Gives a group settings, or makes it plain again. Callers check `refusalOf` and `addedBytes` first.
 
 import { LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'

@@ -87,7 +87,7 @@ export function lastingSettingsOf(stream: Stream | null): QueueSettings {
   return settings
 }
 
-/** Deletes the queue's stream, and those of its companions that hold nothing, since no later deletion would find them. */
+/** Deletes the queue's stream, and its empty companions, since no later deletion would find them. */
 export function removePlainQueue(state: Keyspace, key: string, stream: Stream | null): void {
   const names = [WORKERS, ...(stream?.groups.managed.map(([name]) => name) ?? [])]
   const companions = [laterKeyOf(key), ...names.map(name => companionOf(key, `dead:${name}`))]

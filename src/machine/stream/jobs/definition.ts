@@ -174,7 +174,7 @@ export function configureQueue(
   return deleted
 }
 
-/** Gives the worker's group its settings, and creates `workers` too, whose jobs must outlast the acks of other groups. */
+/** Gives the worker's group its settings, and creates `workers`, whose jobs must outlast other groups' acks. */
 export function joinQueue(step: DeliveryStep, join: Join): Joined | ErrorReply {
   const { stream } = step
   const joining = new Joining(stream, join)

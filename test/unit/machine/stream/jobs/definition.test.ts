@@ -65,8 +65,8 @@ test('a change that is refused leaves no part behind', () => {
   const q = new Queue()
   q.run('XADD q 1-1 data 1')
   assert.match(q.define({ groups: ['a', 'b'], retentionMs: 5 }), /IDs of this stream are no times/)
-  q.grant = { bytes: 3_000, isShort: true }
-  assert.match(q.join('search'), /^!OOM/)
+  q.grant = { bytes: 16_384, isShort: true }
+  assert.match(q.define({ groups: [...'abcdefghij'] }), /^!OOM/)
   assert.deepEqual(q.run('XINFO GROUPS q'), [])
   assert.deepEqual(q.join('workers'), [0, '{}'])
   q.grant = { bytes: 0, isShort: true }
