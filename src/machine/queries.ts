@@ -58,6 +58,7 @@ export class Queries {
     if (room.isSpent) return replyTooLarge
     keyspace.pack()
     keyspace.shared.begin(at.now, null, quiet)
+    keyspace.shared.readLevel = at.clusterLevel ?? at.level
     let outcome: Reply | Wait
     try {
       outcome = spec.query(keyspace, args, at)

@@ -39,6 +39,8 @@ export class KeyspaceShared {
   index: Index = 0
   /** Level of the entry that is being applied. */
   level: Level = FIRST_LEVEL
+  /** The level by which a query goes. After a restart it is known before any entry is applied. */
+  readLevel: Level = FIRST_LEVEL
   /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
   quiet = false
   /** Whether this node has so much free memory that keys which are used often stay open (busy-keys.ts). */
@@ -88,7 +90,8 @@ export class KeyspaceShared {
 
   /** Whether the records of unfinished jobs outlive their expiry (stream/jobs/record-expiry.ts). */
   get keepsRecords(): boolean {
-    return (this.isAsSource ? this.#sourceLevel : this.level) >= SHARED_QUEUES_LEVEL
+    const level = this.applies ? this.level : this.readLevel
+    return (this.isAsSource ? this.#sourceLevel : level) >= SHARED_QUEUES_LEVEL
   }
 
   /**

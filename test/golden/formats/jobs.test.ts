@@ -1,8 +1,8 @@
-// What level 11 adds to snapshots. `GOLDEN_WRITE=1` writes the file anew.
+// What jobs add to snapshots. `GOLDEN_WRITE=1` writes the files anew.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { JOBS_LEVEL } from '../../../src/base/level.ts'
+import { JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../src/base/level.ts'
 import { Leader } from '../../support/delivery/leader.ts'
 import { assertFrozenSnapshot } from './frozen-snapshot.ts'
 
@@ -26,4 +26,22 @@ test('records of jobs and the state of a queue have not changed', () => {
     assert.doesNotMatch(String(leader.run(line)), /^(!|0$)/, line)
   }
   assertFrozenSnapshot(leader.machine, 'jobs.hex')
+})
+
+test('the trail of a queue has not changed', () => {
+  const leader = new Leader()
+  leader.level = SHARED_QUEUES_LEVEL
+  leader.run('XADD q DELAY 5 * data 1')
+  leader.passUntil(leader.now + 5)
+  for (const line of [
+    'XGROUP CREATE q workers 0',
+    'XGROUP CFGSET q workers MAXDELIVERIES 1',
+    'XREADGROUP GROUP workers w STREAMS q >',
+    `XNACK q workers FATAL IDS 1 ${leader.now}-0`,
+    'XGROUP REDRIVE q workers',
+  ]) {
+    leader.now += 1
+    assert.doesNotMatch(String(leader.run(line)), /^(!|0$)/, line)
+  }
+  assertFrozenSnapshot(leader.machine, 'job-trail.hex')
 })
