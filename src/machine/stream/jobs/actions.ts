@@ -30,6 +30,7 @@ import { type JobQueue, type JobSelector, locationText } from './job-queue.ts'
 import { keyAt, readRecord, setText, writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, idKeyOf, type JobLocation, newRecord, recordKeyOf } from './record.ts'
+import { removeFromFurtherGroups } from './removal.ts'
 
 const needsId = fail('ERR JOB needs a field id that is not empty')
 const noRecordKey = fail('ERR the id is too long, or the key has no companions')
@@ -153,5 +154,6 @@ function removeEntry(queue: JobQueue, { location, entryId }: JobLocation, at: Ap
       queueStateOf(step.stream).noteRemoval(group, entryId)
     else settle(step, group, entryId)
   }
+  if (location === 'queue') removeFromFurtherGroups(step, entryId)
   entriesRemoved(step)
 }

@@ -3,6 +3,7 @@
 //   head     := 0, time limit, pinned settings, count of finished jobs
 //   renewals := 1, rows
 //   groups   := 2, list of: name, given options, time limit + 1      (from SHARED_QUEUES_LEVEL on)
+//   removed  := 3, rows                                              (from SHARED_QUEUES_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
@@ -45,6 +46,7 @@ const OVERHEAD_BYTES = 192
 const HEAD = 0
 const RENEWALS = 1
 const GROUPS = 2
+const REMOVED = 3
 const GROUP_BYTES = 128
 
 /** What the workers of one group have given. */
@@ -61,6 +63,8 @@ export class QueueState {
   /** The time limit for jobs and groups that have none of their own; 0: none. */
   timeout: Ms = 0
   doneCount = 0
+  /** The jobs that were removed while a further group ran them (removal.ts). */
+  removed = new Rows(ID_WORDS)
   #pinned = 0
   /** A renewal overwrites the time of a delivery, which is kept here. A row holds while `RENEWED_AT` is that time. */
   #renewals = new Rows(WORDS)
@@ -154,6 +158,7 @@ export class QueueState {
   }
 
   isRemoved(id: StreamId): boolean {
+    if (this.removed.seek(id)) return true
     return this.#renewals.seek(id) && this.#renewals.word(IS_REMOVED) === 1
   }
 
@@ -163,13 +168,15 @@ export class QueueState {
   }
 
   memoryBytes(): number {
-    return OVERHEAD_BYTES + rowsBytes(this.#renewals.size, WORDS) + this.#groups.size * GROUP_BYTES
+    const rows = rowsBytes(this.#renewals.size, WORDS) + rowsBytes(this.removed.size, ID_WORDS)
+    return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES
   }
 
   copy(): QueueState {
     const copy = new QueueState()
     copy.timeout = this.timeout
     copy.doneCount = this.doneCount
+    copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
     copy.#renewals = this.#renewals.copy()
     copy.#groups = this.#groups
@@ -181,6 +188,7 @@ export class QueueState {
   }
 
   *#parts(): SnapshotParts {
+    const removed = this.removed.cut()
     const head = [this.timeout, this.#pinned, this.doneCount]
     const rows = this.#renewals.cut()
     const groups = [...this.#groups]
@@ -193,12 +201,15 @@ export class QueueState {
       out.varint(given)
       out.varint(timeout === null ? 0 : timeout + 1)
     })
+    yield* partsOfRows(REMOVED, removed)
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
   static read(reader: Reader, before: QueueState | null): QueueState | string {
     const tag = reader.u8()
     if (before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
+    if (before !== null && tag === REMOVED)
+      return readRows(reader, ID_WORDS, id => before.#adoptRemoved(id)) ?? before
     if (tag !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
     if (before !== null)
       return readRows(reader, WORDS, (id, words) => before.#adopt(id, words)) ?? before
@@ -220,6 +231,10 @@ export class QueueState {
         name.length <= ATTEMPT_TEXT_MAX && given <= ALL_OPTIONS && timeout <= limits.durationMsMax
       return fits ? null : 'the options of a group are in their limits'
     })
+  }
+
+  #adoptRemoved(id: StreamId): string | null {
+    return this.removed.place(id) ? null : 'a job is removed once'
   }
 
   #adopt(id: StreamId, words: readonly number[]): string | null {
