@@ -23,6 +23,7 @@ import {
 } from '../../replies/reply.ts'
 import { HOLDER_BYTES } from '../delivery/growth.ts'
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
+import { endSupersededOf, seek } from '../delivery/seeking.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { forecastChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
@@ -122,10 +123,11 @@ function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: Appl
   if (argv.count > SETID_WORDS_MAX) return badSubcommand('XGROUP', argv.latin1(1))
   const id = argv.is(4, '$') ? found.stream.lastId : parseOpenId(argv, 4)
   if (id === null) return invalidStreamId
-  found.stream.groups.place(found.group, id)
+  const step = stepOn(state, argv.latin1(2), found.stream, at)
+  seek(step, found.group, id)
   forgetSkips(found.stream, argv.latin1(3))
   found.group.entriesRead = capped(entriesRead, found.stream)
-  groupsChanged(stepOn(state, argv.latin1(2), found.stream, at))
+  groupsChanged(step)
   state.notify(EVENT.STREAM, 'xgroup-setid', argv.latin1(2))
   return OK
 }
@@ -165,6 +167,7 @@ function applyDeleteConsumer(state: Keyspace, argv: Argv, at: ApplyContext): Rep
   const pending = consumer.pendingCount
   const step = stepOn(state, argv.latin1(2), stream, at)
   if (group.management !== null && pending > 0) {
+    endSupersededOf(step, group, consumer)
     group.releaseAllOf(consumer)
     state.wake(step.key)
   }

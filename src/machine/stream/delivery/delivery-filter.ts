@@ -1,6 +1,6 @@
 // Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL, redrives and skips.
 
-import { UNDO_LEVEL } from '../../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { halfSip } from '../../encoding/half-sip.ts'
 import { UNLIMITED } from '../../glob-piece.ts'
@@ -80,8 +80,10 @@ export class DeliveryFilter {
 
   #inLane(id: StreamId, fields: EntryFields | null, lanes: Lanes, hash: number): FilterVerdict {
     const group = this.#group
-    // After XGROUP SETID an entry may be pending already. As in Redis, it is delivered again.
+    // After XGROUP SETID an entry may be pending already. Earlier levels deliver it at once, as Redis does.
     const isPending = group.pending.seek(id)
+    if (isPending && this.#step.at.level >= SHARED_QUEUES_LEVEL && lanes.stateOf(id) !== null)
+      return this.#pass(fields, () => lanes.repeat(id))
     if (isPending || lanes.headOf(hash) === null) {
       if (!this.#noAck) lanes.add(id, hash, 'taken')
       return this.#deliver(id)

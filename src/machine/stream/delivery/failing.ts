@@ -16,6 +16,7 @@ import { backoffAfter } from './group-settings.ts'
 import type { Management } from './management.ts'
 import { bytesOfWords, withNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
+import { isSuperseded } from './seeking.ts'
 import { settle } from './settle.ts'
 import type { DeliveryStep } from './step.ts'
 import { append, targetBytes, targetOf } from './target.ts'
@@ -98,7 +99,7 @@ export function letterBytes(
   return bytes
 }
 
-/** Lets a pending entry wait until `delay` after `from`. */
+/** Lets a pending entry wait until `delay` after `from`. After a seek back it waits for its turn instead. */
 export function giveBack(
   step: DeliveryStep,
   group: Group,
@@ -107,6 +108,11 @@ export function giveBack(
   from: Ms,
   delay: Ms,
 ): void {
+  if (isSuperseded(step, group, id)) {
+    noteProgress(step, group, id, '')
+    settle(step, group, id)
+    return
+  }
   group.pending.seek(id)
   group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
   noteProgress(step, group, id, '', from + delay)

@@ -2,15 +2,22 @@
 // settled.
 //
 // One entry of a lane is active: it is `ready` for its first delivery, or `taken`, which means pending. The others are
-// `held`. When the active one is settled, the lowest ID of the lane becomes ready. Only FORCE and XGROUP SETID can make
-// two entries of a lane active.
+// `held`. When the active one is settled, the lowest ID of the lane becomes ready. Only FORCE, and XGROUP SETID below
+// SHARED_QUEUES_LEVEL, can make two entries of a lane active.
+//
+// A pending entry that the group comes to again after XGROUP SETID is `repeated`. It stays active until its delivery
+// ends, and is then held (seeking.ts).
 
 import { type FixedRows, ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
-import { MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
 
 /** By their numbers in snapshots. */
-const STATES = ['held', 'ready', 'taken'] as const
+const STATES = ['held', 'ready', 'taken', 'repeated'] as const
 export type LaneState = (typeof STATES)[number]
+
+function isPendingState(state: LaneState): boolean {
+  return state === 'taken' || state === 'repeated'
+}
 
 const HASH = ID_WORDS
 const STATE = ID_WORDS + 1
@@ -24,6 +31,7 @@ export class Lanes {
   /** Timed rows with the hash in place of the time. */
   #byLane = new Rows(TIMED_WORDS, true)
   #ready = new Rows(ID_WORDS)
+  /** The number of pending entries. */
   #taken = 0
 
   constructor(secret: readonly [number, number]) {
@@ -97,17 +105,36 @@ export class Lanes {
     this.#byId.setWord(STATE, STATES.indexOf(state))
     this.#byLane.placeTimed(0, hash, id)
     if (state === 'ready') this.#ready.place(id)
-    if (state === 'taken') this.#taken += 1
+    if (isPendingState(state)) this.#taken += 1
     return true
   }
 
   /** The entry has become pending. It need not be in a lane. */
   take(id: StreamId): void {
     const state = this.stateOf(id)
-    if (state === null || state === 'taken') return
+    if (state === null || isPendingState(state)) return
     this.#byId.setWord(STATE, STATES.indexOf('taken'))
     this.#taken += 1
     if (this.#ready.seek(id)) this.#ready.remove()
+  }
+
+  /** The group has come to a pending entry again. */
+  repeat(id: StreamId): void {
+    if (this.#byId.seek(id)) this.#byId.setWord(STATE, STATES.indexOf('repeated'))
+  }
+
+  /** The delivery of the repeated entry `id` has ended. It waits for its turn, and the lowest ID becomes ready. */
+  requeue(id: StreamId): void {
+    this.#byId.seek(id)
+    this.#byId.setWord(STATE, STATES.indexOf('held'))
+    this.#taken -= 1
+    this.#advance(this.#byId.word(HASH))
+  }
+
+  get hasRepeated(): boolean {
+    const rows = this.#byId
+    for (rows.first(); rows.valid; rows.next()) if (this.#stateHere() === 'repeated') return true
+    return false
   }
 
   /** Removes a settled entry, and makes the next one of its lane ready. @returns whether it was in a lane */
@@ -117,21 +144,28 @@ export class Lanes {
     const hash = this.#byId.word(HASH)
     this.#byId.remove()
     if (this.#byLane.seekTimed(0, hash, id)) this.#byLane.remove()
-    if (state === 'taken') this.#taken -= 1
+    if (isPendingState(state)) this.#taken -= 1
     if (state === 'ready' && this.#ready.seek(id)) this.#ready.remove()
-    const head = state === 'held' ? null : this.headOf(hash)
-    if (head !== null && this.stateOf(head) === 'held') {
-      this.#byId.setWord(STATE, STATES.indexOf('ready'))
-      this.#ready.place(head)
-    }
+    if (state !== 'held') this.#advance(hash)
     return true
   }
 
-  /** New lanes with only those of the entries that are in `pending`. */
-  only(pending: Rows): Lanes {
+  #advance(hash: number): void {
+    const head = this.headOf(hash)
+    if (head === null || this.stateOf(head) !== 'held') return
+    this.#byId.setWord(STATE, STATES.indexOf('ready'))
+    this.#ready.place(head)
+  }
+
+  /** New lanes with the entries up to `last` as they are, and the others only if they are pending. */
+  upTo(last: StreamId | null, pending: Rows): Lanes {
     const lanes = new Lanes(this.secret)
+    const rows = this.#byId
+    if (last !== null)
+      for (rows.first(); rows.valid && compareIds(rows.id(), last) <= 0; rows.next())
+        lanes.add(rows.id(), rows.word(HASH), this.#stateHere())
     for (pending.first(); pending.valid; pending.next())
-      if (this.#byId.seek(pending.id())) lanes.add(pending.id(), this.#byId.word(HASH), 'taken')
+      if (rows.seek(pending.id())) lanes.add(pending.id(), rows.word(HASH), 'taken')
     return lanes
   }
 
@@ -148,7 +182,7 @@ export class Lanes {
     isPending: boolean,
   ): string | null {
     const state = STATES[number]
-    if (state === undefined || (state === 'taken') !== isPending)
+    if (state === undefined || isPendingState(state) !== isPending)
       return 'the taken entries of lanes are the pending ones'
     return this.add(id, hash, state) ? null : 'an entry is in one lane'
   }

@@ -36,7 +36,8 @@ export function settle(
     const most = growth.spares(attemptBytes(attempt)) ? kept : attempts.finished.size
     attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, most)
   }
-  if (group.settle(id)) growth.take(-PENDING_BYTES)
+  if (management?.lanes?.stateOf(id) === 'repeated') group.requeue(id)
+  else if (group.settle(id)) growth.take(-PENDING_BYTES)
   growth.take((management?.attempts.bytes ?? 0) - storiesBytes)
   removeIfSettled(step, id)
   if (wakes) step.state.wake(step.key)

@@ -461,6 +461,16 @@ export class Group implements Referring {
     return isPending
   }
 
+  /** Like `settle` for an entry that its lane calls repeated. It stays in the lane, and waits for its turn. */
+  requeue(id: StreamId): void {
+    const { management } = this
+    assert(management?.lanes != null && this.pending.seek(id), 'a repeated entry is pending')
+    this.#leaveHere(id)
+    this.pending.remove()
+    management.lanes.requeue(id)
+    management.attempts.failing.delete(id)
+  }
+
   /** See `DeliveryOrder.due`. */
   due(until: Ms, setBacks: number, visit: (id: StreamId) => boolean | null): void {
     this.#indexed().order.due(until, setBacks, visit)

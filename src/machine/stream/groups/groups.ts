@@ -124,13 +124,19 @@ export class Groups {
     this.#references?.wentBack(group)
   }
 
-  /** Like `rewind`, but held entries are forgotten. */
-  place(group: Group, id: StreamId): void {
+  /**
+   * Like `rewind`, but held entries are forgotten.
+   *
+   * @param keepsEarlier those up to `id` stay
+   */
+  place(group: Group, id: StreamId, keepsEarlier = false): void {
     this.rewind(group, id)
     const { management } = group
-    if (management === null || group.passedCount === 0) return
+    const lanes = management?.lanes ?? null
+    if (management === null || lanes === null) return
+    if (lanes.passedCount === 0 && !lanes.hasRepeated) return
     this.#references?.leave(group)
-    management.lanes = management.lanes?.only(group.pending) ?? null
+    management.lanes = lanes.upTo(keepsEarlier ? id : null, group.pending)
     this.#references?.join(group)
   }
 

@@ -1,0 +1,58 @@
+// Keeps the order of each key when XGROUP SETID moves a group with ORDERBY back, from SHARED_QUEUES_LEVEL on.
+//
+// The group will come to the entries after its new position again. Their earlier deliveries are superseded:
+//
+//   held, ready or in a backoff   The entry is forgotten at once.
+//   leased                        The attempt keeps its key until it ends, in whichever way. The entry then waits for
+//                                 its turn like the others.
+
+import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import type { Consumer, Group } from '../groups/group.ts'
+import type { Stream } from '../stream.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
+import { settle } from './settle.ts'
+import { type DeliveryStep, ROW_WORK } from './step.ts'
+
+/** Whether the pending entry `id` will be delivered anew, whatever becomes of this delivery. */
+export function isSuperseded({ at }: DeliveryStep, group: Group, id: StreamId): boolean {
+  const state = at.level < SHARED_QUEUES_LEVEL ? null : group.management?.lanes?.stateOf(id)
+  return state === 'repeated' || (state === 'taken' && compareIds(id, group.lastId) > 0)
+}
+
+/** Whether the stream has state that earlier levels cannot read. */
+export function hasRepeatedEntries({ groups }: Stream): boolean {
+  return groups.managed.some(([, { management }]) => management?.lanes?.hasRepeated === true)
+}
+
+/** Sets the last delivered ID of `group`. */
+export function seek(step: DeliveryStep, group: Group, id: StreamId): void {
+  const { stream, at } = step
+  if (at.level < SHARED_QUEUES_LEVEL || (group.management?.lanes ?? null) === null) {
+    stream.groups.place(group, id)
+    return
+  }
+  // A seek back skips nothing, also when it is repeated. So earlier entries that still wait for their keys stay.
+  const isBack = compareIds(id, group.lastId) <= 0 && compareIds(id, stream.lastId) < 0
+  stream.groups.place(group, id, isBack)
+  const { pending } = group
+  const failed: StreamId[] = []
+  for (pending.seek(id); pending.valid; pending.next())
+    if (group.ownerHere() === null) failed.push(pending.id())
+  endSuperseded(step, group, failed)
+}
+
+/** To be called before the entries of `consumer` are released. */
+export function endSupersededOf(step: DeliveryStep, group: Group, consumer: Consumer): void {
+  const rows = group.idsOf(consumer)
+  const ids: StreamId[] = []
+  for (rows.first(); rows.valid; rows.next()) ids.push(rows.id())
+  endSuperseded(step, group, ids)
+}
+
+function endSuperseded(step: DeliveryStep, group: Group, ids: readonly StreamId[]): void {
+  for (const id of ids)
+    if (isSuperseded(step, group, id)) {
+      step.state.shared.strain += ROW_WORK
+      settle(step, group, id)
+    }
+}
