@@ -8,7 +8,7 @@ import { limits } from '../../base/limits.ts'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { readTransaction, type Watched } from '../../base/transaction.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { Reply } from '../../machine/replies/reply.ts'
+import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { NO_KEYS } from '../../topology/route.ts'
 import type { CommandIndex } from '../dispatch/command-index.ts'
@@ -18,7 +18,7 @@ import type { Session } from '../sessions/session.ts'
 import type { SessionClient } from '../sessions/session-client.ts'
 import { Transaction } from '../transactions/transaction.ts'
 import { Watch } from '../transactions/watch.ts'
-import { outcomeReply, type Pipeline } from './pipeline.ts'
+import { isRefusal, outcomeReply, type Pipeline } from './pipeline.ts'
 import type { ForwardCaller } from './port.ts'
 import { notInPipeline, replyTooLarge } from './refusals.ts'
 import type { SessionPort } from './runner.ts'
@@ -50,7 +50,7 @@ export class PipelineRun implements SessionClient {
   readonly #writes: boolean[] = []
   readonly #replies: Reply[] = []
   #isExecDue: boolean
-  /** A command has found that this node does not lead, so no further one begins. */
+  /** No further command begins: this node does not lead, or the pipeline stops at a refusal. */
   #isStopped = false
 
   /**
@@ -140,6 +140,10 @@ export class PipelineRun implements SessionClient {
     session.database = argv.database
     if (!this.#isExecDue) this.#writes.push(isKnown && !command.spec.flags.includes('readonly'))
     return argv
+  }
+
+  commandFailed(error: ErrorReply): void {
+    if (this.#pipeline.stopsAtRefusal === true && isRefusal(error)) this.#isStopped = true
   }
 
   /** @param tag 0: the command was to be queued, and EXEC tells if it was not */

@@ -3,11 +3,12 @@
 // The leader keeps nothing between two pipelines. Each brings its databases and watched keys with it.
 
 import type { Database } from '../../base/database.ts'
+import { clientErrorOf } from '../../base/errors.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { readTransaction, type Watched, writeTransaction } from '../../base/transaction.ts'
 import type { NodeId } from '../../base/types.ts'
-import { array, bulk, integer, type Reply } from '../../machine/replies/reply.ts'
+import { array, bulk, type ErrorReply, integer, type Reply } from '../../machine/replies/reply.ts'
 import { NO_BYTES } from './batch.ts'
 import type { Cancel, ForwardCaller } from './port.ts'
 
@@ -22,6 +23,14 @@ export type Pipeline = {
   readonly producer?: ProducerMark | undefined
   /** What each command adds to the first sequence, if there are gaps. Builds without partitions ignore it. */
   readonly offsets?: readonly number[]
+  /** No command begins after one that `isRefusal`. Builds below SHARED_QUEUES_LEVEL ignore it. */
+  readonly stopsAtRefusal?: boolean
+}
+
+/** Whether a command has had no effect, and may succeed when it is repeated. */
+export function isRefusal(reply: Reply): reply is ErrorReply {
+  const retry = reply.kind === 'error' && clientErrorOf(reply.text).retry
+  return retry === 'later' || retry === 'elsewhere'
 }
 
 export type PipelineOutcome = {

@@ -24,6 +24,7 @@ export type ForwardedRequest = {
 
 /** More than the tags, lengths and numbers take. */
 const FIELDS_BYTES = 96
+const STOPS_TAG = (16 << 3) | VARINT
 
 export function encodeRequest(request: ForwardedRequest): Buffer {
   const { login, address, traceparent, argv, pipeline, listener = '' } = request
@@ -58,6 +59,11 @@ export function encodeRequest(request: ForwardedRequest): Buffer {
     const { offsets = [] } = pipeline
     const bytes = Buffer.from(offsets.flatMap(offset => [offset & 0xff, offset >>> 8]))
     if (offsets.some((offset, i) => offset !== i)) writer.bytes(15, bytes)
+  }
+  if (pipeline?.stopsAtRefusal === true) {
+    // The writer's fields have tags of one byte.
+    writer.varint(STOPS_TAG)
+    writer.varint(1)
   }
   return writer.take()
 }
@@ -102,6 +108,7 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
     else if (tag === ((9 << 3) | VARINT)) pipeline.isTransaction = reader.flag()
     else if (tag === ((10 << 3) | VARINT)) pipeline.protocol = reader.flag() ? 3 : 2
     else if (tag === ((11 << 3) | BYTES)) named = { listener: reader.bytes().toString() }
+    else if (tag === STOPS_TAG) Object.assign(pipeline, { stopsAtRefusal: reader.flag() })
     else readProducer(reader, tag, producer, pipeline)
   }
   if (producer.id !== '') Object.assign(pipeline, { producer })

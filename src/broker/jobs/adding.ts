@@ -21,7 +21,7 @@ import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
 export const BATCH_JOBS_MAX = 512
 const FIELDS_MAX = 64
 const WORD_FRAME_BYTES = 16
-/** Of the words before a job's options, without the queue's name. */
+/** The size of the words before a job's options, without the queue's name. */
 const HEAD_BYTES = 80
 
 /** See `NewJob` in job.proto. An empty text counts as absent. */
@@ -49,8 +49,8 @@ export type AddRequest = {
 
 export type AddedJob = { readonly entry: string; readonly duplicate: boolean } | ErrorReply
 
-/** `words` follow the key of XADD, and `place` is that in the request. */
-type Valid = { readonly job: NewJob; readonly words: readonly Word[]; readonly place: number }
+/** `words` follow the key of XADD, and `index` is the job's position in the request. */
+type Valid = { readonly job: NewJob; readonly words: readonly Word[]; readonly index: number }
 
 const missingPartition = fail(
   'ERR the job was not added, because its partition was missing. Add it again, with a new sequence if it has one',
@@ -132,10 +132,10 @@ export function addJobs(
   if (fault !== null) return fault
   const added: AddedJob[] = []
   const valid: Valid[] = []
-  for (const [place, job] of jobs.entries()) {
+  for (const [index, job] of jobs.entries()) {
     const words = faultOf(job) ?? wordsOf(request, job)
-    if (isError(words)) added[place] = words
-    else valid.push({ job, words, place })
+    if (isError(words)) added[index] = words
+    else valid.push({ job, words, index })
   }
   const bytes = valid
     .flatMap(({ words }) => words)
@@ -145,7 +145,7 @@ export function addJobs(
   const attempt = (layout: Layout, end: Done<null>): void =>
     new Adding(commands, layout, producer, added).send(valid, end)
   const finish: Done<null> = error => {
-    if (error !== null) for (const { place } of valid) added[place] = error
+    if (error !== null) for (const { index } of valid) added[index] = error
     done(added)
   }
   const take = onSuccess<Layout | null>(finish, layout =>
@@ -188,46 +188,47 @@ class Adding {
     const first = producer
       ? layout.indexOf(producer.id) + (producer.sequence % length)
       : this.#commands.ports.random.below(length)
-    const shares = Map.groupBy(jobs, ({ job: { order, id, every }, place }) => {
+    const shares = Map.groupBy(jobs, ({ job: { order, id, every }, index }) => {
       const word = order || id || every?.name
-      return word === undefined ? (first + place) % length : layout.indexOf(word)
+      return word === undefined ? (first + index) % length : layout.indexOf(word)
     })
     inEach<null>(
       layout,
-      (_, end, index) => this.#sendTo(index, shares.get(index) ?? [], () => end(null)),
+      (_, end, partition) => this.#sendTo(partition, shares.get(partition) ?? [], () => end(null)),
       () => {
-        const outcomes = jobs.map(({ place }) => this.#added[place])
+        const outcomes = jobs.map(({ index }) => this.#added[index])
         done(outcomes.every(isWrongType) ? (outcomes[0] ?? null) : null)
       },
     )
   }
 
-  #sendTo(index: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
+  #sendTo(partition: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
     const [commands, layout] = [this.#commands, this.#layout]
-    const key = layout.keys[index] as string
+    const key = layout.keys[partition] as string
     const isPlain = layout.partitions === 0
     const head = isPlain ? ['XADD', key] : ['XADD', key, 'NOMKSTREAM']
     // Builds without partitions know only consecutive sequences.
-    const all = jobs.map(({ words, place }, i) => ({
+    const all = jobs.map(({ job, words, index }, i) => ({
       words: [...head, ...words],
-      offset: isPlain ? i : place,
+      offset: isPlain ? i : index,
+      order: job.order ?? '',
     }))
     new Batch(commands, all, this.#producer, replies => {
       const missed = jobs.filter((_, i) => replies[i]?.kind === 'null')
-      for (const [i, { job, place }] of jobs.entries()) {
+      for (const [i, { job, index }] of jobs.entries()) {
         const added = addedBy(replies[i] as Reply, job)
-        this.#added[place] = isError(added)
+        this.#added[index] = isError(added)
           ? added
-          : { ...added, entry: layout.qualify(index, added.entry) }
+          : { ...added, entry: layout.qualify(partition, added.entry) }
       }
       if (missed.length === 0 || isRecreated) return done()
       recreatePartition(commands, layout.name, key, now => {
         if (!(now instanceof Layout))
-          for (const { place } of missed)
-            this.#added[place] = now ? notRecreated(now) : queueDeleted
+          for (const { index } of missed)
+            this.#added[index] = now ? notRecreated(now) : queueDeleted
         // A job must not follow later ones of its order.
         if (now instanceof Layout && missed.length === jobs.length)
-          this.#sendTo(index, jobs, done, true)
+          this.#sendTo(partition, jobs, done, true)
         else done()
       })
     }).send()

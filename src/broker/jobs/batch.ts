@@ -1,5 +1,9 @@
 // Commands on one key, as one pipeline at its leader. Those without a reply are sent again, unless they may have run
 // and have no producer.
+//
+// A command must not overtake a refused one of its order. So if an order occurs twice, the batch ends at the first
+// refusal, and the commands behind it get that error too. A leader that cannot stop there gets each order only once in
+// a pipeline.
 
 import type { Argv } from '../../base/argv.ts'
 import { DATABASE_MARK } from '../../base/database.ts'
@@ -8,22 +12,37 @@ import { writeTransaction } from '../../base/transaction.ts'
 import { type Ms, NO_NODE } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
-import { outcomeOf } from '../forwarding/pipeline.ts'
+import { isRefusal, outcomeOf } from '../forwarding/pipeline.ts'
 import { noLeader } from '../forwarding/refusals.ts'
 import { inDoubt } from '../refusals.ts'
 import { isFailover, type JobCommands, RETRY_MS, type Word } from './commands.ts'
 
-/** Its sequence is that of the producer's mark plus `offset`. */
-type Numbered = { readonly words: readonly Word[]; readonly offset: number }
+type Numbered = {
+  readonly words: readonly Word[]
+  /** The command's sequence is that of the producer's mark plus this. */
+  readonly offset: number
+  /** Empty: it has none. */
+  readonly order: string
+}
+
+/** The number of commands before the first one whose order has occurred already. */
+function distinctCount(orders: readonly string[]): number {
+  const seen = new Set<string>()
+  const index = orders.findIndex(order => order !== '' && seen.size === seen.add(order).size)
+  return index < 0 ? orders.length : index
+}
 
 export class Batch {
   readonly #commands: JobCommands
   readonly #all: readonly Argv[]
   readonly #offsets: readonly number[]
+  readonly #orders: readonly string[]
+  readonly #stopsAtRefusal: boolean
   readonly #producer: ProducerMark | undefined
   readonly #done: (replies: Reply[]) => void
   readonly #replies: Reply[] = []
-  readonly #since: Ms
+  /** When the last pipeline succeeded, or else when the batch began, in monotonic time. */
+  #since: Ms
   #isInDoubt = false
 
   constructor(
@@ -35,6 +54,8 @@ export class Batch {
     this.#commands = commands
     this.#all = all.map(({ words }) => commands.argvOf(words))
     this.#offsets = all.map(({ offset }) => offset)
+    this.#orders = all.map(({ order }) => order)
+    this.#stopsAtRefusal = distinctCount(this.#orders) < all.length
     this.#producer = producer
     this.#done = done
     this.#since = commands.ports.clock.monotonic()
@@ -43,12 +64,15 @@ export class Batch {
   send(): void {
     const { caller, ports } = this.#commands
     const sent = this.#replies.length
-    const rest = this.#all.slice(sent)
-    const leader = rest[0] === undefined ? NO_NODE : ports.forwarder.leaderOf(rest[0])
+    const next = this.#all[sent]
+    const leader = next === undefined ? NO_NODE : ports.forwarder.leaderOf(next)
     if (leader === NO_NODE) {
-      this.#take(noLeader)
+      this.#take(noLeader, this.#all.length)
       return
     }
+    const canStop = leader === ports.self || this.#commands.sharesQueues
+    const end = canStop ? this.#all.length : sent + distinctCount(this.#orders.slice(sent))
+    const rest = this.#all.slice(sent, end)
     const mark = Buffer.from(caller.database === 0 ? [] : [DATABASE_MARK, caller.database])
     const bytes = Buffer.concat(rest.flatMap(({ buffer }) => [mark, buffer]))
     const first = this.#offsets[sent] as number
@@ -61,25 +85,36 @@ export class Batch {
       isTransaction: false,
       protocol: 3,
       producer,
-      offsets: this.#offsets.slice(sent).map(offset => offset - first),
+      offsets: this.#offsets.slice(sent, end).map(offset => offset - first),
+      stopsAtRefusal: this.#stopsAtRefusal,
     } as const
     this.#commands.track<Reply>(
-      end =>
+      done =>
         ports.forwarder.pipeline(caller, leader, pipeline, false, reply =>
-          ports.clock.soon(() => end(reply)),
+          ports.clock.soon(() => done(reply)),
         ),
-      reply => this.#take(reply),
+      reply => this.#take(reply, end),
     )
   }
 
-  #take(reply: Reply): void {
+  /** @param end the index behind the last command that was sent */
+  #take(reply: Reply, end: number): void {
     const outcome = isError(reply) ? null : outcomeOf(reply)
-    const error = isError(reply) ? reply : noLeader
+    const refusal = this.#stopsAtRefusal ? outcome?.replies.find(isRefusal) : undefined
+    const error = isError(reply) ? reply : (refusal ?? noLeader)
     // A refusal of the repetition does not tell what became of the first attempt.
     for (const each of outcome?.replies ?? [])
       this.#replies.push(this.#isInDoubt && isError(each) ? inDoubt : each)
     this.#isInDoubt ||= outcome?.isInDoubt ?? error.text.startsWith('INDOUBT')
-    const mayRepeat = isFailover(error) && (!this.#isInDoubt || this.#producer !== undefined)
+    if (refusal === undefined && this.#replies.length === end && end < this.#all.length) {
+      this.#since = this.#commands.ports.clock.monotonic()
+      this.send()
+      return
+    }
+    const mayRepeat =
+      refusal === undefined &&
+      isFailover(error) &&
+      (!this.#isInDoubt || this.#producer !== undefined)
     const hasTime = this.#commands.mayRetry(this.#since)
     if (this.#replies.length < this.#all.length && mayRepeat && hasTime)
       this.#commands.after(RETRY_MS, () => this.send())

@@ -1,6 +1,6 @@
 // What a server provides for each of its sessions.
 
-import type { Reply } from '../../machine/replies/reply.ts'
+import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { Publication } from '../pubsub/publication.ts'
 import type { Moved } from '../pubsub/subscriber.ts'
 
@@ -11,6 +11,8 @@ import type { Moved } from '../pubsub/subscriber.ts'
 export interface SessionClient {
   /** Called once for each `execute`, in ordered sessions in the order of the calls. */
   answer(tag: number, reply: Reply): void
+  /** A command has failed. This is called at once, while `answer` may still wait for earlier commands. */
+  commandFailed?(error: ErrorReply): void
   /** A command is done whose reply the client does not want (CLIENT REPLY). */
   replySuppressed?(): void
   /** A bug prevented a reply: end the connection or the call at once. Absent: there is nothing to end. */

@@ -346,6 +346,7 @@ export class Session implements Requester<Reply>, Subscriber {
     if (this.closed) return
     const reply =
       given.kind === 'error' ? this.#owner.explained(given, this.replies.slot(position)) : given
+    if (reply.kind === 'error') this.client.commandFailed?.(reply)
     this.#endReplay(position, reply)
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1

@@ -2632,7 +2632,10 @@ export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
  */
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
-  /** Adds jobs. Those for one queue or partition keep their order. */
+  /**
+   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   */
   add: {
     path: "/slotcast.v1.JobService/Add" as const,
     requestStream: false as const,
@@ -2789,7 +2792,10 @@ export const JobServiceService = {
 } as const;
 
 export interface JobServiceServer extends UntypedServiceImplementation {
-  /** Adds jobs. Those for one queue or partition keep their order. */
+  /**
+   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   */
   add: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
   /** Runs jobs. The call outlasts failovers. After UNAVAILABLE or a broken connection, open another one. */
   work: handleBidiStreamingCall<JobServiceWorkRequest, JobServiceWorkResponse>;
@@ -2818,7 +2824,10 @@ export interface JobServiceServer extends UntypedServiceImplementation {
 }
 
 export interface JobServiceClient extends Client {
-  /** Adds jobs. Those for one queue or partition keep their order. */
+  /**
+   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   */
   add(
     request: JobServiceAddRequest,
     callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,

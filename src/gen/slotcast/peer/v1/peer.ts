@@ -845,6 +845,8 @@ export interface ForwardedRequest {
   firstSequence: bigint;
   /** If the sequences have gaps: what each command adds to the first, as 16 bits, little-endian. Sent from level 12 on. */
   sequenceOffsets: Buffer;
+  /** From level 15 on: no command of `pipeline` begins after one that was refused and may be repeated. */
+  stopsAtRefusal: boolean;
 }
 
 /** The reply to a forwarded command, or an item of it. */
@@ -4472,6 +4474,7 @@ function createBaseForwardedRequest(): ForwardedRequest {
     producerEpoch: 0,
     firstSequence: 0n,
     sequenceOffsets: Buffer.alloc(0),
+    stopsAtRefusal: false,
   };
 }
 
@@ -4527,6 +4530,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     }
     if (message.sequenceOffsets.length !== 0) {
       writer.uint32(122).bytes(message.sequenceOffsets);
+    }
+    if (message.stopsAtRefusal !== false) {
+      writer.uint32(128).bool(message.stopsAtRefusal);
     }
     return writer;
   },
@@ -4664,6 +4670,14 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
             message.sequenceOffsets = Buffer.from(reader.bytes());
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.stopsAtRefusal = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4721,6 +4735,11 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         : isSet(object.sequence_offsets)
         ? Buffer.from(bytesFromBase64(object.sequence_offsets))
         : Buffer.alloc(0),
+      stopsAtRefusal: isSet(object.stopsAtRefusal)
+        ? globalThis.Boolean(object.stopsAtRefusal)
+        : isSet(object.stops_at_refusal)
+        ? globalThis.Boolean(object.stops_at_refusal)
+        : false,
     };
   },
 
@@ -4771,6 +4790,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     if (message.sequenceOffsets.length !== 0) {
       obj.sequenceOffsets = base64FromBytes(message.sequenceOffsets);
     }
+    if (message.stopsAtRefusal !== false) {
+      obj.stopsAtRefusal = message.stopsAtRefusal;
+    }
     return obj;
   },
 
@@ -4798,6 +4820,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
       ? BigInt(object.firstSequence)
       : 0n;
     message.sequenceOffsets = object.sequenceOffsets ?? Buffer.alloc(0);
+    message.stopsAtRefusal = object.stopsAtRefusal ?? false;
     return message;
   },
 };
