@@ -37,12 +37,14 @@ export function stateText<State extends string>(
 export function partitionsText(row: {
   readonly partitions?: number | undefined
   readonly missingPartitions?: number | undefined
+  readonly unlisted?: boolean | undefined
 }): string | null {
-  const { partitions, missingPartitions } = row
+  const { partitions, missingPartitions, unlisted } = row
   if (!partitions) return null
-  return missingPartitions
+  const covered = missingPartitions
     ? `only ${partitions - missingPartitions} of ${partitions}`
     : `${partitions}`
+  return unlisted ? `${covered}, no list` : covered
 }
 
 /** How long the running or the final attempt of a job has taken; null: unknown. */

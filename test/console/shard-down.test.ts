@@ -1,4 +1,4 @@
-// While a shard is down, the console and `slotcast ctl` count the other partitions of a queue, and say so.
+// While a shard is down, the console and `slotcast ctl` count and list the other partitions of a queue, and say so.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { cells, figure, launch, needsChromium, section, settles, visit } from '.
 
 const skip = needsChromium.skip || ONLY_FULL
 
-test('the counts of a queue are marked as partial', { skip }, () =>
+test('the counts and lists of a queue are marked as partial', { skip }, () =>
   LocalCluster.run({ settings: { replicas_per_shard: 1 } }, async cluster => {
     const ctl = (line: string) =>
       run([SLOTCAST, 'ctl', ...line.split(' ')], { SLOTCAST_ADDRESS: cluster.grpcAddress(1) })
@@ -23,6 +23,10 @@ test('the counts of a queue are marked as partial', { skip }, () =>
         const leader = await cluster.leaderOf(key)
         assert.equal(leader === 3, i === index)
         await askAt(cluster.respPort(leader), ['XADD', key, '*', 'data', 1])
+        const ask = (line: string) => askAt(cluster.respPort(leader), line.split(' '))
+        const [[, [[id]]]] = await ask(`XREADGROUP GROUP workers w STREAMS ${key} >`)
+        await ask(`XNACK ${key} workers FATAL IDS 1 ${id} REASON bad`)
+        await ask(`XADD ${key} * data 2`)
       }
     }
     await cluster.node(3).kill()
@@ -36,9 +40,13 @@ test('the counts of a queue are marked as partial', { skip }, () =>
           () => cells(section(page, 'Partitions'), 'State', 'Waiting'),
           [0, 1, 2].map(i => (i === index ? ['no answer', '–'] : ['', '1'])),
         )
+        await settles(() => cells(section(page, 'Jobs'), 'Data'), [['2'], ['2']])
         await section(page, 'Groups').getByRole('link', { name: 'workers' }).click()
         await section(page, 'Consumers').waitFor()
         await settles(() => figure(page, 'Partitions'), 'only 2 of 3')
+        const letters = section(page, 'Dead letters')
+        await letters.getByText(`Incomplete: partition ${index} did not answer.`).waitFor()
+        await settles(() => cells(letters, 'Reason'), [['bad'], ['bad']])
       })
       const { code, stdout, stderr } = await printed
       assert.equal(code, 10, stderr)

@@ -27,6 +27,11 @@ export const May = z
   .array(z.enum(OPERATION_IDS))
   .meta({ id: 'May', description: 'The operations that this user may do here.' })
 
+export const AllowPartial = z
+  .boolean()
+  .default(false)
+  .describe('Leaves out partitions that do not answer.')
+
 export const Missing = z
   .array(z.string())
   .describe('Nodes, shards or partitions that did not answer. The response lacks their part.')

@@ -1,7 +1,17 @@
 // Schemas of a group, its pending entries and dead letters, and of the requests that get it going.
 
 import * as z from 'zod'
-import { Bytes, Count, EntryId, EntryName, May, Missing, pageSize, UnixMs } from './common.ts'
+import {
+  AllowPartial,
+  Bytes,
+  Count,
+  EntryId,
+  EntryName,
+  May,
+  Missing,
+  pageSize,
+  UnixMs,
+} from './common.ts'
 import { GroupSummary } from './queues.ts'
 import { Attempt, Entry } from './streams.ts'
 
@@ -68,7 +78,11 @@ export type PendingEntry = z.infer<typeof PendingEntry>
 export const PendingPage = z.object({ entries: z.array(PendingEntry), next: Next })
 export type PendingPage = z.infer<typeof PendingPage>
 
-export const DeadLettersQuery = z.object({ after: After, count: pageSize(50, 500) })
+export const DeadLettersQuery = z.object({
+  after: After,
+  count: pageSize(50, 500),
+  allowPartial: AllowPartial,
+})
 
 export const DeadLetter = z.object({
   ...Entry.shape,
@@ -87,6 +101,7 @@ export const DeadLetterPage = z.object({
   key: Bytes.nullable().describe('The dead-letter stream; null with partitions.'),
   entries: z.array(DeadLetter).describe('Oldest first, one partition after the other.'),
   next: Next,
+  missing: Missing,
 })
 export type DeadLetterPage = z.infer<typeof DeadLetterPage>
 

@@ -1,7 +1,7 @@
 // Schemas of jobs and their queues. The broker checks the ranges of values.
 
 import * as z from 'zod'
-import { Bytes, Count, May, Missing, pageSize, UnixMs } from './common.ts'
+import { AllowPartial, Bytes, Count, May, Missing, pageSize, UnixMs } from './common.ts'
 
 const JobState = z.enum(['delayed', 'waiting', 'running', 'done', 'dead'])
 const Listed = z.enum([...JobState.options, 'schedules'])
@@ -55,7 +55,7 @@ export const QueueChange = QueueSettings.extend({
 }).partial()
 
 export const QueueQuery = z.object({
-  allowPartial: z.boolean().default(false).describe('Leaves out partitions that do not answer.'),
+  allowPartial: AllowPartial,
 })
 
 const Counts = z.record(Listed, Count).describe('`done` includes jobs that are forgotten.')
@@ -75,11 +75,13 @@ export const JobsQuery = z.object({
   state: Listed.describe('Of those that are done, only jobs with an `id` are known.'),
   count: pageSize(50, 500),
   after: z.string().optional(),
+  allowPartial: AllowPartial,
 })
 
 export const JobPage = z.object({
   jobs: z.array(Job).describe('It may be empty although more pages follow.'),
   next: z.string().nullable().describe('The value of `after` for the next page.'),
+  missing: Missing,
 })
 
 export const JobQuery = z.object({

@@ -33,12 +33,14 @@ export const Finding = z
       'no-worker',
       'hot-partition',
       'missing-partitions',
+      'no-list',
     ]),
     text: z.string().describe('What is wrong.'),
     advice: z.string().describe('What to do.'),
     consumer: Bytes.nullable(),
     entryId: z.string().nullable(),
     count: Count.describe('The number of affected entries.'),
+    partitions: Count.optional().describe('With `no-list`: their number.'),
   })
   .meta({ id: 'Finding' })
 export type Finding = z.infer<typeof Finding>
@@ -92,6 +94,10 @@ export const Queue = z
     shard: Count,
     node: z.string().describe('The leader of its shard.'),
     ...OF_PARTITIONED,
+    unlisted: z
+      .boolean()
+      .optional()
+      .describe('The partitions have lost their list. Another row may have this key too.'),
   })
   .meta({ id: 'Queue' })
 export type Queue = z.infer<typeof Queue>

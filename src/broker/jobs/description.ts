@@ -7,6 +7,7 @@ import type { QueueSettings } from '../../machine/stream/jobs/queue-settings.ts'
 import type { Done, JobCommands } from './commands.ts'
 import { failureAmong, inEach } from './fan-out.ts'
 import type { Layout } from './layout.ts'
+import type { Outage } from './outage.ts'
 import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 
 type Figures = ReadonlyMap<string, Reply>
@@ -22,15 +23,19 @@ export type QueueDescription = {
   readonly partitions: readonly { key: string; counts: JobCounts; error: string }[]
 }
 
+/** @param outage null: every stream must answer */
 export function describe(
   commands: JobCommands,
   layout: Layout,
-  allowPartial: boolean,
+  outage: Outage | null,
   done: Done<QueueDescription>,
 ): void {
-  const isPartial = allowPartial && layout.partitions > 0
-  const ask = (key: string, end: Done<Reply>): unknown =>
-    commands[isPartial ? 'run' : 'persist'](['XJOB', 'DESCRIBE', key], end)
+  const isPartial = outage !== null && layout.partitions > 0
+  const ask = (key: string, end: Done<Reply>): void => {
+    const words = ['XJOB', 'DESCRIBE', key]
+    if (outage === null) commands.persist(words, end)
+    else outage.read(key, words, end)
+  }
   inEach<Reply>(layout, ask, replies => {
     const all = replies.map(namedIn)
     const managed = all.find(each => numberIn(each.get('managed')) === 1)

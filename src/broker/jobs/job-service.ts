@@ -20,6 +20,7 @@ import { deleteGroup, redrive, seek } from './groups.ts'
 import type { Layout } from './layout.ts'
 import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
+import { Outage } from './outage.ts'
 import type { JobInfo } from './replies.ts'
 import { countFault, levelFault, nameFault } from './settings.ts'
 import { Announcers } from './work/announcer.ts'
@@ -122,9 +123,13 @@ export class JobService {
 
   list(caller: JobCaller, request: ListRequest, done: Done<JobList>): Cancel {
     const fault = lengthFault(request.pageToken ?? '')
-    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
-      new Lookups(commands, layout).list(request, end),
-    )
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) => {
+      const outage = new Outage(commands)
+      const attempt = (tried: Layout, then: Done<JobList>): void =>
+        new Lookups(commands, tried).list(request, then, outage)
+      if (request.allowPartial === true) outage.onPartitions(layout, attempt, end)
+      else attempt(layout, end)
+    })
   }
 
   retry(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
@@ -161,9 +166,13 @@ export class JobService {
     request: OfQueue & { readonly allowPartial?: boolean | undefined },
     done: Done<QueueDescription>,
   ): Cancel {
-    return this.#onLayout(caller, request, null, done, (commands, layout, end) =>
-      describe(commands, layout, request.allowPartial === true, end),
-    )
+    return this.#onLayout(caller, request, null, done, (commands, layout, end) => {
+      const outage = request.allowPartial === true ? new Outage(commands) : null
+      const attempt = (tried: Layout, then: Done<QueueDescription>): void =>
+        describe(commands, tried, outage, then)
+      if (outage === null) attempt(layout, end)
+      else outage.onPartitions(layout, attempt, end)
+    })
   }
 
   /** Libraries ask after WRONGTYPE, which must remain the answer at any level and with any rights. */

@@ -12,9 +12,10 @@ import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
-import { type Done, type JobCommands, onSuccess, reasonOf } from './commands.ts'
+import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
+import type { MissingPartition, Outage } from './outage.ts'
 import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
 import { search } from './search.ts'
 
@@ -43,8 +44,13 @@ export type PageRequest = {
   readonly listed: Listed
   readonly pageSize?: number | undefined
   readonly pageToken?: string | undefined
+  readonly allowPartial?: boolean | undefined
 }
-export type JobList = { readonly jobs: readonly JobInfo[]; readonly nextPageToken: string }
+export type JobList = {
+  readonly jobs: readonly JobInfo[]
+  readonly nextPageToken: string
+  readonly missing: readonly MissingPartition[]
+}
 type Action = 'RETRY' | 'REMOVE'
 /** `isIdFree`: the job's `id` is no longer remembered, so a newer job may have it. */
 type Found = { readonly index: number; readonly job: JobInfo; readonly isIdFree: boolean }
@@ -132,29 +138,37 @@ export class Lookups {
       )
   }
 
-  list({ listed, pageSize, pageToken }: PageRequest, done: Done<JobList>): void {
+  list(request: PageRequest, done: Done<JobList>, outage: Outage): void {
+    const { listed, pageSize, pageToken, allowPartial = false } = request
     const layout = this.#layout
     const size = pageSize || PAGE_JOBS_DEFAULT
     const jobs: JobInfo[] = []
+    const missing: MissingPartition[] = []
     let bytes = 0
     let reads = 0
     const read = (index: number, cursor: string): void => {
       const key = layout.keys[index]
       const isFull = jobs.length >= size || bytes >= PAGE_BYTES_MIN || reads >= PAGE_READS_MAX
       reads += 1
-      if (key === undefined) done({ jobs, nextPageToken: '' })
+      if (key === undefined) done({ jobs, nextPageToken: '', missing })
       else if (isFull || (jobs.length > 0 && cursor !== '0'))
-        done({ jobs, nextPageToken: layout.qualify(index, cursor) })
-      else
-        this.#commands.persist(
-          ['XJOB', 'LIST', key, listed, cursor, String(size - jobs.length)],
-          onSuccess(done, reply => {
-            const [next, found] = itemsOf(reply)
-            bytes += replyBytes(reply)
-            for (const each of itemsOf(found)) jobs.push(this.#jobIn(index, each) as JobInfo)
-            read(textIn(next) === '0' ? index + 1 : index, textIn(next))
-          }),
-        )
+        done({ jobs, nextPageToken: layout.qualify(index, cursor), missing })
+      else {
+        const words = ['XJOB', 'LIST', key, listed, cursor, String(size - jobs.length)]
+        if (allowPartial) outage.read(key, words, reply => take(index, key, reply))
+        else this.#commands.persist(words, reply => take(index, key, outage.named(key, reply)))
+      }
+    }
+    const take = (index: number, key: string, reply: Reply): void => {
+      if (!isError(reply)) {
+        const [next, found] = itemsOf(reply)
+        bytes += replyBytes(reply)
+        for (const each of itemsOf(found)) jobs.push(this.#jobIn(index, each) as JobInfo)
+        read(textIn(next) === '0' ? index + 1 : index, textIn(next))
+      } else if (allowPartial && isFailover(reply) && missing.length + 1 < layout.partitions) {
+        missing.push({ index, shard: outage.shardOf(key) })
+        read(index + 1, '0')
+      } else done(reply)
     }
     if (!pageToken) read(0, '0')
     else this.#atEntry({ by: 'entry', name: pageToken }, done, (i, { name }) => read(i, name))

@@ -56,7 +56,7 @@ export class Census implements Counts {
   /** The streams of partitioned queues, by the queue's name and their key. */
   readonly members = new Map<string, Map<string, Member>>()
   /** The lists of partitions, which are not among `lists`. */
-  readonly #names = new Set<string>()
+  readonly names = new Set<string>()
   readonly #keyspace: Keyspace
   /** The slots that were visible at the walk; null: there must be another one. */
   #slots: unknown = null
@@ -87,8 +87,8 @@ export class Census implements Counts {
     if (record.number > this.#passed && record.number < this.#end) return
     this.revision += 1
     if (record.value.type === 'stream') this.#countStream(record, change)
-    else if (change === 1 && listedCount(record) > 0) this.#names.add(record.key)
-    else if (change === 1 || !this.#names.delete(record.key)) this.lists += change
+    else if (change === 1 && listedCount(record) > 0) this.names.add(record.key)
+    else if (change === 1 || !this.names.delete(record.key)) this.lists += change
   }
 
   #countStream(record: QueueRecord, change: 1 | -1): void {
@@ -110,7 +110,7 @@ export class Census implements Counts {
     this.streams = 0
     this.lists = 0
     this.members.clear()
-    this.#names.clear()
+    this.names.clear()
     this.revision += 1
     const count = (record: QueueRecord): number => {
       this.count(record, 1)

@@ -222,15 +222,13 @@ class Collector<P> {
       yield
     }
     for (const [node, { isWhole }] of parts) if (!isWhole) this.#missing.add(node)
-    if (this.#needsAllLeaders([...parts.values()])) {
+    const sorted = [...parts].sort(([a], [b]) => a - b).map(([, { part }]) => part)
+    const missing = [...this.#missing].sort((a, b) => a - b).map(node => nameOf(context, node))
+    if (this.#needsAllLeaders([...parts.values()]) || query.needsSecondRound?.(sorted, missing)) {
       new Collector(this.#request, this.#words, undefined).begin(this.#silent)
       return null
     }
-    const merged = query.merge(
-      [...parts].sort(([a], [b]) => a - b).map(([, { part }]) => part),
-      [...this.#missing].sort((a, b) => a - b).map(node => nameOf(context, node)),
-      Math.floor(context.ports.clock.now()),
-    )
+    const merged = query.merge(sorted, missing, Math.floor(context.ports.clock.now()))
     return isError(merged) ? merged : report.shape.write(merged)
   }
 }

@@ -10,6 +10,7 @@ import { addUp, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
+import { LIST_SHARES, listSharesOf, UnlistedQueues } from './unlisted-partitions.ts'
 import { wholeGroups } from './whole-group.ts'
 import { findingOf } from './wording.ts'
 import {
@@ -24,7 +25,11 @@ const COUNT_DEFAULT = 100
 const COUNT_MAX = 1_000
 const FINDING_UNITS = 40
 
-const SHAPE = withOptional(FINDINGS, { groupShares: GROUP_SHARES, unworked: UNWORKED_SHARES })
+const SHAPE = withOptional(FINDINGS, {
+  groupShares: GROUP_SHARES,
+  unworked: UNWORKED_SHARES,
+  listShares: LIST_SHARES,
+})
 type Findings = ShapeValue<typeof SHAPE>
 
 type Case = {
@@ -45,8 +50,10 @@ function worstFirst(a: Case, b: Case): number {
   )
 }
 
-function caseOf({ key, group, cause, count }: Finding): Case {
-  return { row: { key, name: group }, problem: { rank: CAUSES.indexOf(cause), count } }
+function caseOf({ key, group, cause, severity, count }: Finding): Case {
+  // Empty partitions without a list are the least of all problems.
+  const rank = cause === 'no-list' && severity === 'warning' ? CAUSES.length : CAUSES.indexOf(cause)
+  return { row: { key, name: group }, problem: { rank, count } }
 }
 
 function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
@@ -74,7 +81,8 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
     if (slicer.spend(FINDING_UNITS)) yield
   }
   const groupShares = yield* groupSharesOf(partContext, {})
-  return { findings, ...groups, groupShares, unworked: unworked.all(), missing: [] }
+  const lists = yield* listSharesOf(partContext)
+  return { findings, ...groups, ...lists, groupShares, unworked: unworked.all(), missing: [] }
 }
 
 /** The groups whose only findings come from workers. No part counts them, since several nodes may report one group. */
@@ -92,12 +100,21 @@ export const FINDINGS_REPORT: Report<Findings> = {
   shape: SHAPE,
   parse(options, { visibility }) {
     const count = options.number('COUNT', COUNT_DEFAULT, 1, COUNT_MAX)
+    const unlistedQueues = new UnlistedQueues()
     return {
       part: partContext => partOf(count, partContext),
+      needsSecondRound: (parts, missing) => unlistedQueues.needsSecondRound(parts, missing),
       merge(parts, missing) {
-        const troubled = wholeGroups(parts, missing, visibility).filter(
-          ({ findings }) => findings.length > 0,
-        )
+        const unlisted = unlistedQueues.findings(parts, missing)
+        const ids = new Set(unlisted.map(({ key, partitions }) => `${partitions} ${key}`))
+        // The remedies for the groups of such a queue need its list.
+        const troubled = [
+          ...wholeGroups(parts, missing, visibility).filter(
+            ({ key, partitions, findings }) =>
+              findings.length > 0 && !ids.has(`${partitions} ${key}`),
+          ),
+          ...unlisted.map(finding => ({ state: finding.severity, findings: [finding] })),
+        ]
         const stuck = sumOf(troubled, ({ state }) => Number(state === 'stuck'))
         const shares = parts.flatMap(part => part.unworked ?? [])
         const unworked = addUp(UNWORKED_KIND, shares).map(noWorker)

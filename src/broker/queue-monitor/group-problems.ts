@@ -11,10 +11,10 @@ import { type GroupSurvey, lastSeen, NEVER } from './survey.ts'
 /** Steps of the history in a row in which the lag must have risen. */
 export const GROWTH_STEPS = 3
 
-/** The others are in worker-problems.ts and whole-group.ts. */
+/** The others are in worker-problems.ts, whole-group.ts and unlisted-partitions.ts. */
 export type GroupCause = Exclude<
   Cause,
-  'hung-handler' | 'last-attempt' | 'no-worker' | 'hot-partition' | 'missing-partitions'
+  'no-list' | 'hung-handler' | 'last-attempt' | 'no-worker' | 'hot-partition' | 'missing-partitions'
 >
 
 export type GroupProblem = {

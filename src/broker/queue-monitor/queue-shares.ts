@@ -38,11 +38,18 @@ export function shareOfMember(
   own: Queue,
   { queue, index, count, rest }: Member,
   isMatch: boolean,
+  isUnlisted: boolean,
 ): QueueShare {
   const firstId = own.firstId && entryIn(index, own.firstId)
   const lastId = own.lastId && entryIn(index, own.lastId)
   const row = { ...own, key: queue, ...(rest === '' ? { firstId, lastId } : ONLY_SIZE) }
-  return { row, count, seen: Number(rest === ''), hasList: false, isMatch }
+  return {
+    row: isUnlisted ? { ...row, unlisted: true } : row,
+    count,
+    seen: Number(rest === ''),
+    hasList: false,
+    isMatch,
+  }
 }
 
 function addRows(a: Queue, b: Queue): Queue {
@@ -50,6 +57,7 @@ function addRows(a: Queue, b: Queue): Queue {
   const { firstId, oldestAt } = ids[0] === a.firstId ? a : b
   return {
     ...{ ...a, firstId, oldestAt },
+    ...(b.unlisted && { unlisted: true }),
     lastId: ids.at(-1) ?? null,
     length: a.length + b.length,
     bytes: a.bytes + b.bytes,
@@ -70,17 +78,14 @@ export const QUEUE_KIND: ShareKind<QueueShare> = {
   }),
 }
 
+/** Partitions that have lost their list may share their name with another queue. */
 export function wholeQueues(
   shares: readonly QueueShare[],
   allGroups: readonly GroupSummary[],
 ): Queue[] {
   const byQueue = Map.groupBy(allGroups, ({ key, partitions }) => `${partitions} ${key}`)
-  const byName = new Map<string, QueueShare>()
-  // A list that was deleted by itself may have left partitions with another count behind.
-  for (const share of addUp(QUEUE_KIND, shares))
-    if (share.isMatch && (share.hasList || !byName.has(share.row.key)))
-      byName.set(share.row.key, share)
-  return Array.from(byName.values(), share => {
+  const wholes = addUp(QUEUE_KIND, shares).filter(({ isMatch }) => isMatch)
+  return wholes.map(share => {
     const groups = byQueue.get(QUEUE_KIND.idOf(share)) ?? []
     return {
       ...share.row,

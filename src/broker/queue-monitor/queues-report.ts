@@ -30,6 +30,7 @@ import { SHARE_UNITS, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import { timeOfId } from './tracked-group.ts'
+import { holderOfName } from './unlisted-partitions.ts'
 import { wholeGroups } from './whole-group.ts'
 
 const COUNT_DEFAULT = 100
@@ -176,9 +177,9 @@ function* sharesOf(
     const { tracker, key } = member
     const record = tracker.keyspace.recordOf(key)
     if (record === null || !isQueue(tracker.keyspace, record)) return
-    shares.add(
-      shareOfMember(plainRowOf(record, tracker, partContext), member, knowsJob(tracker, key, job)),
-    )
+    const row = plainRowOf(record, tracker, partContext)
+    const isUnlisted = holderOfName(member, partContext) !== null
+    shares.add(shareOfMember(row, member, knowsJob(tracker, key, job), isUnlisted))
     const cost = SHARE_UNITS + measureCost(record, tracker) + matchCost(job ?? '', ROW_UNITS)
     if (partContext.slicer.spend(cost)) yield
   })
@@ -228,8 +229,15 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   return { ...part, next: null }
 }
 
+/** Of the rows with one key, that of the key's present holder comes last. */
+function byClaim(a: Queue, b: Queue): number {
+  const claimOf = ({ unlisted, partitions, missingPartitions = 0 }: Queue): number =>
+    unlisted ? 0 : partitions === undefined ? 3 : missingPartitions > 0 ? 1 : 2
+  return claimOf(a) - claimOf(b)
+}
+
 function merge(
-  { sort, count, after }: Query,
+  { sort, count, after, keys }: Query,
   visibility: KeyVisibility,
   parts: readonly QueuePage[],
   missing: readonly string[],
@@ -237,18 +245,22 @@ function merge(
   const shares = parts.flatMap(({ queueShares = [] }) => queueShares)
   const wholes = wholeQueues(shares, wholeGroups(parts, missing, visibility))
   const rows = [...wholes, ...parts.flatMap(({ queues }) => queues)]
-  // At the end of a move both shards may have a key.
-  const byKey = new Map(rows.map(queue => [queue.key, queue]))
+  // At the end of a move both shards may have a key. A key that is asked for gets one row, that of its present holder.
+  const idOf = ({ key, partitions }: Queue): string => (keys ? key : `${partitions} ${key}`)
+  const byKey = new Map(rows.toSorted(byClaim).map(queue => [idOf(queue), queue]))
   const placed = Array.from(byKey.values(), queue => {
     const value = sort === 'name' ? 0 : queue[sort === 'rate' ? 'writeRate' : sort]
     return { key: queue.key, value: value ?? 0, queue }
   })
     .filter(place => after === null || byPlace(place, after) > 0)
-    .sort(byPlace)
+    .sort((a, b) => byPlace(a, b) || byClaim(b.queue, a.queue))
   const cut = placed.findIndex(({ key }) =>
     parts.some(({ next, queues }) => next === CUT && queues.at(-1)?.key === key),
   )
-  const size = cut < 0 ? count : Math.min(count, cut + 1)
+  const end = placed[(cut < 0 ? count : Math.min(count, cut + 1)) - 1]
+  // No cursor lies between two rows with one key and one value.
+  const size =
+    end === undefined ? count : placed.findLastIndex(each => byPlace(each, end) === 0) + 1
   const last = placed.length > size || cut >= 0 ? placed[size - 1] : undefined
   return {
     queues: placed.slice(0, size).map(({ queue }) => queue),

@@ -47,6 +47,8 @@ export type ReportQuery<P> = {
   readonly keys?: readonly string[] | undefined
   /** Whether one of `keys` has turned out to name a partitioned queue. Then all leaders are asked. */
   isSpread?(part: P): boolean
+  /** Whether the parts show something that only a second round can confirm. Then all nodes are asked again. */
+  needsSecondRound?(parts: readonly P[], missing: readonly string[]): boolean
   /** The parts do not need the present state of the groups. */
   readonly isPast?: boolean
   /** The parts walk all keys. */

@@ -23,6 +23,7 @@ export type GroupState = (typeof GROUP_STATES)[number]
 
 /** In the order in which findings are listed. */
 export const CAUSES = [
+  'no-list',
   'silent-consumer',
   'poison-entry',
   'unacknowledged',
@@ -46,7 +47,7 @@ const missing = listOf(TEXT)
 /** The fields of a row that stands for a whole partitioned queue. */
 const OF_PARTITIONED = { partitions: WHOLE, missingPartitions: WHOLE }
 
-const FINDING = recordOf({
+const PLAIN_FINDING = recordOf({
   key: NAME,
   group: NAME,
   severity: word<'stuck' | 'warning'>(),
@@ -57,6 +58,8 @@ const FINDING = recordOf({
   entryId: orNull(TEXT),
   count: WHOLE,
 })
+/** `partitions` comes only with `no-list`. */
+const FINDING = withOptional(PLAIN_FINDING, { partitions: WHOLE })
 export type Finding = ShapeValue<typeof FINDING>
 
 export const FINDINGS = recordOf({
@@ -88,7 +91,7 @@ const PLAIN_QUEUE = recordOf({
   shard: WHOLE,
   node: TEXT,
 })
-export const QUEUE = withOptional(PLAIN_QUEUE, OF_PARTITIONED)
+export const QUEUE = withOptional(PLAIN_QUEUE, { ...OF_PARTITIONED, unlisted: FLAG })
 export type Queue = ShapeValue<typeof QUEUE>
 
 export const QUEUE_PAGE = recordOf({

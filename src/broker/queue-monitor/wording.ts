@@ -182,6 +182,32 @@ export function missingWords(missing: number, count: number): Words {
   }
 }
 
+/** What has the name of a partitioned queue in place of its list. `partitioned`: a list with another count. */
+export type NameHolder = 'nothing' | 'stream' | 'partitioned' | 'key'
+
+const NAME_HOLDERS: Readonly<Record<NameHolder, readonly [fate: string, firstStep: string]>> = {
+  nothing: [': it was deleted', ''],
+  stream: [
+    ': a queue or stream without partitions has the name',
+    'If that one has had entries, let its jobs finish and delete it. ',
+  ],
+  partitioned: [
+    ': a queue with another number of partitions has the name',
+    'Let the jobs of that queue finish, and delete it. ',
+  ],
+  key: [': another value has the name', 'Rename or delete that key. '],
+}
+
+/** @param holder null: it is not known */
+export function noListWords(count: number, entries: number, holder: NameHolder | null): Words {
+  const [fate, firstStep] = holder === null ? ['', ''] : NAME_HOLDERS[holder]
+  const partitions = counted(count, 'partition', 'partitions')
+  return {
+    text: `The queue has ${partitions} with ${counted(entries, 'entry', 'entries')}, but no list of them${fate}`,
+    advice: `${firstStep}Create the queue again with ${partitions}, by \`ctl configure-queue\` with \`--partitions ${count}\`. If you do not need its jobs, run \`ctl delete-queue\` after that.`,
+  }
+}
+
 export function noWorkerWords(count: number, waited: Ms): Words {
   return {
     text: `The queue has no worker: ${counted(count, 'job is', 'jobs are')} waiting, the oldest for ${spellAge(waited)}`,

@@ -79,18 +79,25 @@ export class AnyNode {
   }
 
   /** Makes a call about a key at the key's leader. A write needs a producer, since it may be repeated. */
-  requestLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
-    return this.atLeader(address => call(address, method, request, ANSWER_MS))
+  requestLeader<Q, R>(
+    method: Method<Q, R>,
+    request: NoInfer<Q>,
+    timeoutMs = RETRY_TIMEOUT_MS,
+  ): Promise<R> {
+    const answerMs = Math.min(ANSWER_MS, timeoutMs)
+    return this.atLeader(address => call(address, method, request, answerMs), timeoutMs)
   }
 
   /** Runs `calls` like `run`, and follows redirects. The node that answers is asked first from then on. */
-  atLeader<R>(calls: (address: string) => Promise<R>): Promise<R> {
-    return this.run(first =>
-      redirected(first, async address => {
-        const result = await calls(address)
-        if (address !== first) this.#addresses = new Set([address, ...this.#addresses])
-        return result
-      }),
+  atLeader<R>(calls: (address: string) => Promise<R>, timeoutMs = RETRY_TIMEOUT_MS): Promise<R> {
+    return this.run(
+      first =>
+        redirected(first, async address => {
+          const result = await calls(address)
+          if (address !== first) this.#addresses = new Set([address, ...this.#addresses])
+          return result
+        }),
+      timeoutMs,
     )
   }
 
@@ -133,12 +140,16 @@ export class AnyNode {
     if (node === this.map.nodeId) this.#next()
   }
 
-  /** Begins with a node that has the keys of `slot`. Others can only guess its size. */
-  preferOwnerOf(slot: number): void {
-    const { shards, nodes, nodeId } = this.map
-    const shard = shards.find(({ ranges }) =>
+  shardOf(slot: number): Topology['shards'][number] | undefined {
+    return this.map.shards.find(({ ranges }) =>
       ranges.some(({ first, last }) => first <= slot && slot <= last),
     )
+  }
+
+  /** Begins with a node that has the keys of `slot`. Others can only guess its size. */
+  preferOwnerOf(slot: number): void {
+    const { nodes, nodeId } = this.map
+    const shard = this.shardOf(slot)
     const leader = nodes.find(node => node.nodeId === shard?.leaderNodeId)
     if (leader === undefined || shard?.replicaNodeIds.includes(nodeId)) return
     this.#addresses = new Set([addressOf(leader.grpc), ...this.#addresses])

@@ -48,7 +48,13 @@ async function timesIn(
   for (let left = PAGES_MAX; left > 0 && next !== undefined; left -= 1) {
     // The token of running jobs is the ID after which their page begins.
     const pageToken = idBefore('the ID', next, 0)
-    const request = { queue: key.toString(), which, pageSize: PAGE_JOBS, pageToken }
+    const request = {
+      queue: key.toString(),
+      which,
+      pageSize: PAGE_JOBS,
+      pageToken,
+      allowPartial: false,
+    }
     const page = await call(cluster.address, service.list, request, CALL_MS).catch(() => null)
     for (const { entry, startTime } of page?.jobs ?? [])
       times.set(entry, runningMsOf(msOf(startTime), null))

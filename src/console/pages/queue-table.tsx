@@ -48,7 +48,7 @@ export function QueueTable({ queues, type, empty, sorting }: Props) {
   return (
     <Table<Queue>
       rows={queues}
-      keyOf={({ key }) => segmentOf(key)}
+      keyOf={({ key, partitions }) => `${partitions} ${segmentOf(key)}`}
       empty={empty}
       {...(sorting && {
         sorted: {

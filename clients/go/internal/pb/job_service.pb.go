@@ -453,7 +453,9 @@ type JobServiceListRequest struct {
 	// At most 1,000; 100 if unset. A page also ends after about 1 MiB.
 	PageSize uint32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// From the page before. For dead jobs it may also be the `entry` after which the page begins.
-	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Pass over partitions that do not answer, and name them in `missing`. Otherwise the call fails at the first.
+	AllowPartial  *bool `protobuf:"varint,6,opt,name=allow_partial,json=allowPartial,proto3,oneof" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +536,13 @@ func (x *JobServiceListRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *JobServiceListRequest) GetAllowPartial() bool {
+	if x != nil && x.AllowPartial != nil {
+		return *x.AllowPartial
+	}
+	return false
+}
+
 type isJobServiceListRequest_Which interface {
 	isJobServiceListRequest_Which()
 }
@@ -559,6 +568,8 @@ type JobServiceListResponse struct {
 	Jobs []*Job `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// Empty after the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The partitions that this page has passed over. Only with `allow_partial`.
+	Missing       []*MissingPartition `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -607,6 +618,68 @@ func (x *JobServiceListResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *JobServiceListResponse) GetMissing() []*MissingPartition {
+	if x != nil {
+		return x.Missing
+	}
+	return nil
+}
+
+// A partition that did not answer.
+type MissingPartition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its number, from 0 on.
+	Index uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The shard that has it.
+	Shard         uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MissingPartition) Reset() {
+	*x = MissingPartition{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MissingPartition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MissingPartition) ProtoMessage() {}
+
+func (x *MissingPartition) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MissingPartition.ProtoReflect.Descriptor instead.
+func (*MissingPartition) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MissingPartition) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *MissingPartition) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
 // Request message for JobService.Retry.
 type JobServiceRetryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -620,7 +693,7 @@ type JobServiceRetryRequest struct {
 
 func (x *JobServiceRetryRequest) Reset() {
 	*x = JobServiceRetryRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[9]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +705,7 @@ func (x *JobServiceRetryRequest) String() string {
 func (*JobServiceRetryRequest) ProtoMessage() {}
 
 func (x *JobServiceRetryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[9]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +718,7 @@ func (x *JobServiceRetryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRetryRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRetryRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{9}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobServiceRetryRequest) GetQueue() string {
@@ -673,7 +746,7 @@ type JobServiceRetryResponse struct {
 
 func (x *JobServiceRetryResponse) Reset() {
 	*x = JobServiceRetryResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[10]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -685,7 +758,7 @@ func (x *JobServiceRetryResponse) String() string {
 func (*JobServiceRetryResponse) ProtoMessage() {}
 
 func (x *JobServiceRetryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[10]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -698,7 +771,7 @@ func (x *JobServiceRetryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRetryResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRetryResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{10}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JobServiceRetryResponse) GetRetried() bool {
@@ -723,7 +796,7 @@ type JobServiceRemoveRequest struct {
 
 func (x *JobServiceRemoveRequest) Reset() {
 	*x = JobServiceRemoveRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[11]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +808,7 @@ func (x *JobServiceRemoveRequest) String() string {
 func (*JobServiceRemoveRequest) ProtoMessage() {}
 
 func (x *JobServiceRemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[11]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +821,7 @@ func (x *JobServiceRemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRemoveRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRemoveRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{11}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JobServiceRemoveRequest) GetQueue() string {
@@ -783,7 +856,7 @@ type JobServiceRemoveResponse struct {
 
 func (x *JobServiceRemoveResponse) Reset() {
 	*x = JobServiceRemoveResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[12]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +868,7 @@ func (x *JobServiceRemoveResponse) String() string {
 func (*JobServiceRemoveResponse) ProtoMessage() {}
 
 func (x *JobServiceRemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[12]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +881,7 @@ func (x *JobServiceRemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRemoveResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRemoveResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{12}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobServiceRemoveResponse) GetRemoved() bool {
@@ -833,7 +906,7 @@ type JobServiceConfigureRequest struct {
 
 func (x *JobServiceConfigureRequest) Reset() {
 	*x = JobServiceConfigureRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[13]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +918,7 @@ func (x *JobServiceConfigureRequest) String() string {
 func (*JobServiceConfigureRequest) ProtoMessage() {}
 
 func (x *JobServiceConfigureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[13]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +931,7 @@ func (x *JobServiceConfigureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceConfigureRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{13}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobServiceConfigureRequest) GetQueue() string {
@@ -891,7 +964,7 @@ type JobServiceConfigureResponse struct {
 
 func (x *JobServiceConfigureResponse) Reset() {
 	*x = JobServiceConfigureResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +976,7 @@ func (x *JobServiceConfigureResponse) String() string {
 func (*JobServiceConfigureResponse) ProtoMessage() {}
 
 func (x *JobServiceConfigureResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +989,7 @@ func (x *JobServiceConfigureResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceConfigureResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{14}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{15}
 }
 
 // Request message for JobService.Describe.
@@ -932,7 +1005,7 @@ type JobServiceDescribeRequest struct {
 
 func (x *JobServiceDescribeRequest) Reset() {
 	*x = JobServiceDescribeRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -944,7 +1017,7 @@ func (x *JobServiceDescribeRequest) String() string {
 func (*JobServiceDescribeRequest) ProtoMessage() {}
 
 func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -957,7 +1030,7 @@ func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{15}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobServiceDescribeRequest) GetQueue() string {
@@ -989,7 +1062,7 @@ type JobServiceDescribeResponse struct {
 
 func (x *JobServiceDescribeResponse) Reset() {
 	*x = JobServiceDescribeResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1074,7 @@ func (x *JobServiceDescribeResponse) String() string {
 func (*JobServiceDescribeResponse) ProtoMessage() {}
 
 func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1087,7 @@ func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *JobServiceDescribeResponse) GetSettings() *QueueSettings {
@@ -1053,7 +1126,7 @@ type QueuePartition struct {
 
 func (x *QueuePartition) Reset() {
 	*x = QueuePartition{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1065,7 +1138,7 @@ func (x *QueuePartition) String() string {
 func (*QueuePartition) ProtoMessage() {}
 
 func (x *QueuePartition) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1078,7 +1151,7 @@ func (x *QueuePartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuePartition.ProtoReflect.Descriptor instead.
 func (*QueuePartition) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QueuePartition) GetKey() string {
@@ -1118,7 +1191,7 @@ type JobServiceLocateRequest struct {
 
 func (x *JobServiceLocateRequest) Reset() {
 	*x = JobServiceLocateRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1203,7 @@ func (x *JobServiceLocateRequest) String() string {
 func (*JobServiceLocateRequest) ProtoMessage() {}
 
 func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1216,7 @@ func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JobServiceLocateRequest) GetQueue() string {
@@ -1178,7 +1251,7 @@ type JobServiceLocateResponse struct {
 
 func (x *JobServiceLocateResponse) Reset() {
 	*x = JobServiceLocateResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1190,7 +1263,7 @@ func (x *JobServiceLocateResponse) String() string {
 func (*JobServiceLocateResponse) ProtoMessage() {}
 
 func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1203,7 +1276,7 @@ func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JobServiceLocateResponse) GetKeys() []string {
@@ -1228,7 +1301,7 @@ type JobServiceRedriveRequest struct {
 
 func (x *JobServiceRedriveRequest) Reset() {
 	*x = JobServiceRedriveRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1313,7 @@ func (x *JobServiceRedriveRequest) String() string {
 func (*JobServiceRedriveRequest) ProtoMessage() {}
 
 func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1326,7 @@ func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobServiceRedriveRequest) GetQueue() string {
@@ -1288,7 +1361,7 @@ type JobServiceRedriveResponse struct {
 
 func (x *JobServiceRedriveResponse) Reset() {
 	*x = JobServiceRedriveResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1373,7 @@ func (x *JobServiceRedriveResponse) String() string {
 func (*JobServiceRedriveResponse) ProtoMessage() {}
 
 func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1386,7 @@ func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JobServiceRedriveResponse) GetCount() uint32 {
@@ -1338,7 +1411,7 @@ type JobServiceSeekRequest struct {
 
 func (x *JobServiceSeekRequest) Reset() {
 	*x = JobServiceSeekRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1423,7 @@ func (x *JobServiceSeekRequest) String() string {
 func (*JobServiceSeekRequest) ProtoMessage() {}
 
 func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1436,7 @@ func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobServiceSeekRequest) GetQueue() string {
@@ -1396,7 +1469,7 @@ type JobServiceSeekResponse struct {
 
 func (x *JobServiceSeekResponse) Reset() {
 	*x = JobServiceSeekResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1481,7 @@ func (x *JobServiceSeekResponse) String() string {
 func (*JobServiceSeekResponse) ProtoMessage() {}
 
 func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1494,7 @@ func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
 }
 
 // Request message for JobService.Delete.
@@ -1439,7 +1512,7 @@ type JobServiceDeleteRequest struct {
 
 func (x *JobServiceDeleteRequest) Reset() {
 	*x = JobServiceDeleteRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1524,7 @@ func (x *JobServiceDeleteRequest) String() string {
 func (*JobServiceDeleteRequest) ProtoMessage() {}
 
 func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1537,7 @@ func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JobServiceDeleteRequest) GetQueue() string {
@@ -1499,7 +1572,7 @@ type JobServiceDeleteResponse struct {
 
 func (x *JobServiceDeleteResponse) Reset() {
 	*x = JobServiceDeleteResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1584,7 @@ func (x *JobServiceDeleteResponse) String() string {
 func (*JobServiceDeleteResponse) ProtoMessage() {}
 
 func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1597,7 @@ func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JobServiceDeleteResponse) GetDeleted() bool {
@@ -1565,18 +1638,24 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x123\n" +
 	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"<\n" +
 	"\x16JobServiceWaitResponse\x12\"\n" +
-	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\xc1\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\xfd\x01\n" +
 	"\x15JobServiceListRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12-\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateH\x00R\x05state\x12\x1e\n" +
 	"\tschedules\x18\x03 \x01(\bH\x00R\tschedules\x12\x1b\n" +
 	"\tpage_size\x18\x04 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageTokenB\a\n" +
-	"\x05which\"f\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12(\n" +
+	"\rallow_partial\x18\x06 \x01(\bH\x01R\fallowPartial\x88\x01\x01B\a\n" +
+	"\x05whichB\x10\n" +
+	"\x0e_allow_partial\"\x9f\x01\n" +
 	"\x16JobServiceListResponse\x12$\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x10.slotcast.v1.JobR\x04jobs\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"Z\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x127\n" +
+	"\amissing\x18\x03 \x03(\v2\x1d.slotcast.v1.MissingPartitionR\amissing\">\n" +
+	"\x10MissingPartition\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard\"Z\n" +
 	"\x16JobServiceRetryRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\"3\n" +
@@ -1667,7 +1746,7 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceAddRequest)(nil),        // 0: slotcast.v1.JobServiceAddRequest
 	(*JobServiceAddResponse)(nil),       // 1: slotcast.v1.JobServiceAddResponse
@@ -1678,87 +1757,89 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceWaitResponse)(nil),      // 6: slotcast.v1.JobServiceWaitResponse
 	(*JobServiceListRequest)(nil),       // 7: slotcast.v1.JobServiceListRequest
 	(*JobServiceListResponse)(nil),      // 8: slotcast.v1.JobServiceListResponse
-	(*JobServiceRetryRequest)(nil),      // 9: slotcast.v1.JobServiceRetryRequest
-	(*JobServiceRetryResponse)(nil),     // 10: slotcast.v1.JobServiceRetryResponse
-	(*JobServiceRemoveRequest)(nil),     // 11: slotcast.v1.JobServiceRemoveRequest
-	(*JobServiceRemoveResponse)(nil),    // 12: slotcast.v1.JobServiceRemoveResponse
-	(*JobServiceConfigureRequest)(nil),  // 13: slotcast.v1.JobServiceConfigureRequest
-	(*JobServiceConfigureResponse)(nil), // 14: slotcast.v1.JobServiceConfigureResponse
-	(*JobServiceDescribeRequest)(nil),   // 15: slotcast.v1.JobServiceDescribeRequest
-	(*JobServiceDescribeResponse)(nil),  // 16: slotcast.v1.JobServiceDescribeResponse
-	(*QueuePartition)(nil),              // 17: slotcast.v1.QueuePartition
-	(*JobServiceLocateRequest)(nil),     // 18: slotcast.v1.JobServiceLocateRequest
-	(*JobServiceLocateResponse)(nil),    // 19: slotcast.v1.JobServiceLocateResponse
-	(*JobServiceRedriveRequest)(nil),    // 20: slotcast.v1.JobServiceRedriveRequest
-	(*JobServiceRedriveResponse)(nil),   // 21: slotcast.v1.JobServiceRedriveResponse
-	(*JobServiceSeekRequest)(nil),       // 22: slotcast.v1.JobServiceSeekRequest
-	(*JobServiceSeekResponse)(nil),      // 23: slotcast.v1.JobServiceSeekResponse
-	(*JobServiceDeleteRequest)(nil),     // 24: slotcast.v1.JobServiceDeleteRequest
-	(*JobServiceDeleteResponse)(nil),    // 25: slotcast.v1.JobServiceDeleteResponse
-	(*NewJob)(nil),                      // 26: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),         // 27: google.protobuf.Duration
-	(*Producer)(nil),                    // 28: slotcast.v1.Producer
-	(*Error)(nil),                       // 29: slotcast.v1.Error
-	(*JobSelector)(nil),                 // 30: slotcast.v1.JobSelector
-	(*Job)(nil),                         // 31: slotcast.v1.Job
-	(JobState)(0),                       // 32: slotcast.v1.JobState
-	(*QueueSettings)(nil),               // 33: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),                   // 34: slotcast.v1.JobCounts
-	(*timestamppb.Timestamp)(nil),       // 35: google.protobuf.Timestamp
-	(*JobServiceWorkRequest)(nil),       // 36: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),      // 37: slotcast.v1.JobServiceWorkResponse
+	(*MissingPartition)(nil),            // 9: slotcast.v1.MissingPartition
+	(*JobServiceRetryRequest)(nil),      // 10: slotcast.v1.JobServiceRetryRequest
+	(*JobServiceRetryResponse)(nil),     // 11: slotcast.v1.JobServiceRetryResponse
+	(*JobServiceRemoveRequest)(nil),     // 12: slotcast.v1.JobServiceRemoveRequest
+	(*JobServiceRemoveResponse)(nil),    // 13: slotcast.v1.JobServiceRemoveResponse
+	(*JobServiceConfigureRequest)(nil),  // 14: slotcast.v1.JobServiceConfigureRequest
+	(*JobServiceConfigureResponse)(nil), // 15: slotcast.v1.JobServiceConfigureResponse
+	(*JobServiceDescribeRequest)(nil),   // 16: slotcast.v1.JobServiceDescribeRequest
+	(*JobServiceDescribeResponse)(nil),  // 17: slotcast.v1.JobServiceDescribeResponse
+	(*QueuePartition)(nil),              // 18: slotcast.v1.QueuePartition
+	(*JobServiceLocateRequest)(nil),     // 19: slotcast.v1.JobServiceLocateRequest
+	(*JobServiceLocateResponse)(nil),    // 20: slotcast.v1.JobServiceLocateResponse
+	(*JobServiceRedriveRequest)(nil),    // 21: slotcast.v1.JobServiceRedriveRequest
+	(*JobServiceRedriveResponse)(nil),   // 22: slotcast.v1.JobServiceRedriveResponse
+	(*JobServiceSeekRequest)(nil),       // 23: slotcast.v1.JobServiceSeekRequest
+	(*JobServiceSeekResponse)(nil),      // 24: slotcast.v1.JobServiceSeekResponse
+	(*JobServiceDeleteRequest)(nil),     // 25: slotcast.v1.JobServiceDeleteRequest
+	(*JobServiceDeleteResponse)(nil),    // 26: slotcast.v1.JobServiceDeleteResponse
+	(*NewJob)(nil),                      // 27: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),         // 28: google.protobuf.Duration
+	(*Producer)(nil),                    // 29: slotcast.v1.Producer
+	(*Error)(nil),                       // 30: slotcast.v1.Error
+	(*JobSelector)(nil),                 // 31: slotcast.v1.JobSelector
+	(*Job)(nil),                         // 32: slotcast.v1.Job
+	(JobState)(0),                       // 33: slotcast.v1.JobState
+	(*QueueSettings)(nil),               // 34: slotcast.v1.QueueSettings
+	(*JobCounts)(nil),                   // 35: slotcast.v1.JobCounts
+	(*timestamppb.Timestamp)(nil),       // 36: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),       // 37: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),      // 38: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	26, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	27, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	28, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	27, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	28, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	29, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	29, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	30, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	31, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	27, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	31, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	32, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	31, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
-	30, // 11: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	30, // 12: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	33, // 13: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	33, // 14: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	34, // 15: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	17, // 16: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	34, // 17: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	35, // 18: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 19: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	36, // 20: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 21: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 22: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 23: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	9,  // 24: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	11, // 25: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	13, // 26: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	15, // 27: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	18, // 28: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	20, // 29: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	22, // 30: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	24, // 31: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 32: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	37, // 33: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 34: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 35: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 36: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	10, // 37: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	12, // 38: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	14, // 39: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	16, // 40: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	19, // 41: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	21, // 42: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	23, // 43: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	25, // 44: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	32, // [32:45] is the sub-list for method output_type
-	19, // [19:32] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	30, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	31, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	32, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	28, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	32, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	33, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	32, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	9,  // 11: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
+	31, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	31, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	34, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	34, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	35, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	18, // 17: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	35, // 18: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	36, // 19: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 20: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	37, // 21: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 22: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 23: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 24: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 25: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 26: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 27: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	16, // 28: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	19, // 29: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	21, // 30: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	23, // 31: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	25, // 32: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 33: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	38, // 34: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 35: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 36: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 37: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 38: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 39: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 40: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	17, // 41: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	20, // 42: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	22, // 43: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	24, // 44: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	26, // 45: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	33, // [33:46] is the sub-list for method output_type
+	20, // [20:33] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -1775,16 +1856,16 @@ func file_slotcast_v1_job_service_proto_init() {
 		(*JobServiceListRequest_State)(nil),
 		(*JobServiceListRequest_Schedules)(nil),
 	}
-	file_slotcast_v1_job_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[24].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,5 +1,6 @@
 // The commands of `slotcast ctl` for groups, their pending entries and dead letters and single entries.
 
+import { missingNames } from '../../../api/partial.ts'
 import { type Part, type Parts, sumOf } from '../../../api/parts.ts'
 import { entryIn, splitEntry } from '../../../base/partitions.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
@@ -9,7 +10,7 @@ import { isNotServed } from '../calls.ts'
 import { type DeadLetter, deadLetterOf } from '../dead-letter.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { isWorkers, runningTimes } from '../job-calls.ts'
-import { type Names, withParts } from '../keyed.ts'
+import { type Names, withNames, withParts } from '../keyed.ts'
 import { refuse, show } from '../output/output.ts'
 import {
   addGroupFacts,
@@ -22,6 +23,7 @@ import {
 } from '../output/print-delivery.ts'
 import { pendingFacts, printPending } from '../output/print-queues.ts'
 import { shown } from '../output/untrusted.ts'
+import { markPartial, PARTIAL_MS, readPartly } from '../partial.ts'
 import { idBefore, isId, parseEntry } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { nameWord, parseName, shownName } from '../shell-words.ts'
@@ -42,7 +44,8 @@ const SEARCHED_GROUPS_MAX = 20
 export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   group: ofGroup(showGroup),
   pending: ofGroup(pending),
-  'dead-letters': ofGroup(deadLetters),
+  'dead-letters': (flags, args) =>
+    withNames(flags, args, (cluster, names) => deadLetters(flags, cluster, names)),
   entry,
   redrive: ofGroup(redrive),
 }
@@ -147,18 +150,18 @@ async function noteDeadLetter(
   }
 }
 
-async function deadLetters(
-  flags: ControlFlags,
-  cluster: AnyNode,
-  names: Names,
-  parts: Parts,
-): Promise<void> {
+async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
   if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; continue with --after`)
-  const sources = await parts.each(async part => {
-    const { settings } = await cluster.requestLeader(groups.describe, { ...names, key: part.key })
+  const {
+    parts,
+    found: sources,
+    missing,
+  } = await readPartly(cluster, names.key, async (part, all) => {
+    const request = { ...names, key: part.key }
+    const { settings } = await cluster.requestLeader(groups.describe, request, PARTIAL_MS)
     const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
-    return { part, key, after: parts.resumeIn(part, flags.after || undefined) }
+    return { part, key, after: all.resumeIn(part, flags.after || undefined) }
   })
   const key = parts.count > 0 ? null : sources[0]?.key
   const found: DeadLetter[] = []
@@ -172,13 +175,15 @@ async function deadLetters(
     found.push(letter)
     for (const { name, value } of letter.fields) bytes += name.length + value.length
   }
-  show(flags, { key, deadLetters: found, after }, () =>
+  const partial = markPartial(missing)
+  show(flags, { key, deadLetters: found, after, missing: missingNames(missing) }, () =>
     [
       ...found.map(printDeadLetter),
-      ...(found.length === 0
+      ...(found.length === 0 && missing.length === 0
         ? [`There are no dead letters of this group in ${shownName(key ?? names.key)}.`]
         : []),
       ...(after === null ? [] : [`There are more: add --after ${after}`]),
+      ...partial,
     ].join('\n'),
   )
 }

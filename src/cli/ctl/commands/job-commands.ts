@@ -1,6 +1,7 @@
 // The commands of `slotcast ctl` for jobs. Any node serves them, by JobService.
 
 import { isUtf8 } from 'node:buffer'
+import { missingNames } from '../../../api/partial.ts'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
 import { counted } from '../../../base/readable.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
@@ -22,6 +23,7 @@ import {
   printJobs,
 } from '../output/print-jobs.ts'
 import { safeText, shown } from '../output/untrusted.ts'
+import { markPartial } from '../partial.ts'
 import { isWord } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { parseName, shownName } from '../shell-words.ts'
@@ -95,16 +97,21 @@ async function listJobs({ flags, cluster, queue }: OnQueue, state: string): Prom
     LISTS.get(state.toLowerCase()) ??
     refuse(`${shown(state)} is not one of ${[...LISTS.keys()].join(', ')}`)
   const pageSize = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
-  const request = { queue, which, pageSize, pageToken: flags.after ?? '' }
-  const { jobs, nextPageToken: next } = await cluster.request(service.list, request)
+  const request = { queue, which, pageSize, pageToken: flags.after ?? '', allowPartial: true }
+  const { jobs, nextPageToken: next, missing } = await cluster.request(service.list, request)
   const none = isWord(state, 'done')
     ? 'None found. Only jobs with an id are remembered.'
     : 'None found.'
-  show(flags, { jobs: jobs.map(jobFacts), next: next || null }, () =>
-    [
-      jobs.length > 0 ? printJobs(jobs) : none,
-      ...(next === '' ? [] : [`There may be more: add --after ${next}`]),
-    ].join('\n'),
+  const partial = markPartial(missing)
+  show(
+    flags,
+    { jobs: jobs.map(jobFacts), next: next || null, missing: missingNames(missing) },
+    () =>
+      [
+        jobs.length > 0 ? printJobs(jobs) : none,
+        ...(next === '' ? [] : [`There may be more: add --after ${next}`]),
+        ...partial,
+      ].join('\n'),
   )
 }
 

@@ -7,7 +7,7 @@ import { bytesJson } from './output.ts'
 import { safeText } from './untrusted.ts'
 
 /** The arguments of `slotcast ctl`, in the order in which to run them. None if only a worker can help. */
-function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[] {
+function remediesOf({ key, group, cause, consumer, entryId, partitions }: Finding): string[] {
   const names = `${nameWord(key)} ${nameWord(group)}`
   const owner = consumer === undefined ? entryId : `--consumer ${nameWord(consumer)}`
   switch (cause) {
@@ -27,6 +27,8 @@ function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[]
       return [`job ${nameWord(key)} ${entryId} --by entry`]
     case 'no-worker':
       return [`jobs ${nameWord(key)} waiting`]
+    case 'no-list':
+      return [`configure-queue ${nameWord(key)} --partitions ${partitions}`]
     case 'hot-partition':
     case 'missing-partitions':
       return [`jobs ${nameWord(key)} --partitions`]

@@ -3,7 +3,7 @@
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { DeadLetter, Group } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
-import { Empty, Loaded, Section } from '../../parts/layout.tsx'
+import { Empty, Loaded, Missing, Section } from '../../parts/layout.tsx'
 import { Name, Phrase } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { figure, Table } from '../../parts/table.tsx'
@@ -17,7 +17,11 @@ const PAGE_SIZE = 10
 
 export function DeadLetters({ group }: { group: Group }) {
   const paging = usePaging()
-  const query = { count: PAGE_SIZE, ...(paging.cursor !== null && { after: paging.cursor }) }
+  const query = {
+    count: PAGE_SIZE,
+    allowPartial: true,
+    ...(paging.cursor !== null && { after: paging.cursor }),
+  }
   const version = group.deadLetters
   const page = useResource('listDeadLetters', paramsOf(group), { query, version, everyMs: null })
   const stream = page.data?.key ?? null
@@ -36,8 +40,9 @@ export function DeadLetters({ group }: { group: Group }) {
   return (
     <Section title="Dead letters" note={count(group.deadLetters)} tools={tools}>
       <Loaded of={page}>
-        {({ key, entries, next }) => (
+        {({ key, entries, next, missing }) => (
           <>
+            <Missing nodes={missing} />
             <Letters stream={key ?? ''} letters={entries} />
             <Pager paging={paging} next={next} />
           </>

@@ -120,7 +120,7 @@ function JobSection({
     <Section title="Jobs" note={noteOf(settings)} tools={tools}>
       <Missing nodes={missing} />
       {id === '' ? (
-        <JobList queue={queue} may={may} state={listed} />
+        <JobList queue={queue} may={may} state={listed} told={missing} />
       ) : (
         <JobDetail queue={queue} may={may} sought={{ id, entry: isEntry ? id : null }} />
       )}
@@ -128,9 +128,19 @@ function JobSection({
   )
 }
 
-function JobList({ state, ...inQueue }: InQueue & { state: Listed }) {
+/** @param told the missing partitions that the section names already */
+function JobList({
+  state,
+  told,
+  ...inQueue
+}: InQueue & { state: Listed; told: readonly string[] }) {
   const paging = usePaging(state)
-  const query = { state, count: PAGE_SIZE, ...(paging.cursor !== null && { after: paging.cursor }) }
+  const query = {
+    state,
+    count: PAGE_SIZE,
+    allowPartial: true,
+    ...(paging.cursor !== null && { after: paging.cursor }),
+  }
   const pace = state === 'done' && { everyMs: DONE_EVERY_MS }
   const page = useResource('listJobs', { key: inQueue.queue }, { query, ...pace })
   const none = state === 'schedules' ? 'There are no schedules' : `No ${state} jobs were found`
@@ -139,8 +149,9 @@ function JobList({ state, ...inQueue }: InQueue & { state: Listed }) {
   )
   return (
     <Loaded of={page}>
-      {({ jobs, next }) => (
+      {({ jobs, next, missing }) => (
         <>
+          <Missing nodes={missing.filter(name => !told.includes(name))} />
           <Table<Job>
             rows={jobs}
             keyOf={({ entry }) => entry}

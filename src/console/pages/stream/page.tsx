@@ -121,7 +121,7 @@ function Findings({ stream }: { stream: Stream }) {
   const ofGroups = stream.groups.flatMap(({ findings }) => findings)
   const troubled = byGroup([...ofGroups, ...ofWorkers]).slice(0, TROUBLED_SHOWN)
   if (troubled.length === 0) return null
-  const isStuck = ofGroups.some(({ severity }) => severity === 'stuck')
+  const isStuck = [...ofGroups, ...ofWorkers].some(({ severity }) => severity === 'stuck')
   return (
     <div class={`verdict ${isStuck ? 'bad' : 'warning'}`}>
       <ul>

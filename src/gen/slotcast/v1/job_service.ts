@@ -128,6 +128,8 @@ export interface JobServiceListRequest {
   pageSize: number;
   /** From the page before. For dead jobs it may also be the `entry` after which the page begins. */
   pageToken: string;
+  /** Pass over partitions that do not answer, and name them in `missing`. Otherwise the call fails at the first. */
+  allowPartial?: boolean | undefined;
 }
 
 /** Response message for JobService.List. */
@@ -136,6 +138,16 @@ export interface JobServiceListResponse {
   jobs: Job[];
   /** Empty after the last page. */
   nextPageToken: string;
+  /** The partitions that this page has passed over. Only with `allow_partial`. */
+  missing: MissingPartition[];
+}
+
+/** A partition that did not answer. */
+export interface MissingPartition {
+  /** Its number, from 0 on. */
+  index: number;
+  /** The shard that has it. */
+  shard: number;
 }
 
 /** Request message for JobService.Retry. */
@@ -944,7 +956,7 @@ export const JobServiceWaitResponse: MessageFns<JobServiceWaitResponse> = {
 };
 
 function createBaseJobServiceListRequest(): JobServiceListRequest {
-  return { queue: "", which: undefined, pageSize: 0, pageToken: "" };
+  return { queue: "", which: undefined, pageSize: 0, pageToken: "", allowPartial: undefined };
 }
 
 export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
@@ -965,6 +977,9 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.pageToken !== "") {
       writer.uint32(42).string(message.pageToken);
+    }
+    if (message.allowPartial !== undefined) {
+      writer.uint32(48).bool(message.allowPartial);
     }
     return writer;
   },
@@ -1022,6 +1037,14 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
             message.pageToken = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.allowPartial = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1052,6 +1075,11 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
         : isSet(object.page_token)
         ? globalThis.String(object.page_token)
         : "",
+      allowPartial: isSet(object.allowPartial)
+        ? globalThis.Boolean(object.allowPartial)
+        : isSet(object.allow_partial)
+        ? globalThis.Boolean(object.allow_partial)
+        : undefined,
     };
   },
 
@@ -1070,6 +1098,9 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.pageToken !== "") {
       obj.pageToken = message.pageToken;
+    }
+    if (message.allowPartial !== undefined) {
+      obj.allowPartial = message.allowPartial;
     }
     return obj;
   },
@@ -1096,12 +1127,13 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.allowPartial = object.allowPartial ?? undefined;
     return message;
   },
 };
 
 function createBaseJobServiceListResponse(): JobServiceListResponse {
-  return { jobs: [], nextPageToken: "" };
+  return { jobs: [], nextPageToken: "", missing: [] };
 }
 
 export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
@@ -1111,6 +1143,9 @@ export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
     }
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    for (const v of message.missing) {
+      MissingPartition.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1144,6 +1179,14 @@ export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.missing.push(MissingPartition.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1164,6 +1207,9 @@ export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
         : isSet(object.next_page_token)
         ? globalThis.String(object.next_page_token)
         : "",
+      missing: globalThis.Array.isArray(object?.missing)
+        ? object.missing.map((e: any) => MissingPartition.fromJSON(e))
+        : [],
     };
   },
 
@@ -1175,6 +1221,9 @@ export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
     if (message.nextPageToken !== "") {
       obj.nextPageToken = message.nextPageToken;
     }
+    if (message.missing?.length) {
+      obj.missing = message.missing.map((e) => MissingPartition.toJSON(e));
+    }
     return obj;
   },
 
@@ -1185,6 +1234,92 @@ export const JobServiceListResponse: MessageFns<JobServiceListResponse> = {
     const message = createBaseJobServiceListResponse();
     message.jobs = object.jobs?.map((e) => Job.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
+    message.missing = object.missing?.map((e) => MissingPartition.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseMissingPartition(): MissingPartition {
+  return { index: 0, shard: 0 };
+}
+
+export const MissingPartition: MessageFns<MissingPartition> = {
+  encode(message: MissingPartition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint32(message.index);
+    }
+    if (message.shard !== 0) {
+      writer.uint32(16).uint32(message.shard);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissingPartition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissingPartition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.shard = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MissingPartition {
+    return {
+      index: isSet(object.index) ? globalThis.Number(object.index) : 0,
+      shard: isSet(object.shard) ? globalThis.Number(object.shard) : 0,
+    };
+  },
+
+  toJSON(message: MissingPartition): unknown {
+    const obj: any = {};
+    if (message.index !== 0) {
+      obj.index = Math.round(message.index);
+    }
+    if (message.shard !== 0) {
+      obj.shard = Math.round(message.shard);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MissingPartition>): MissingPartition {
+    return MissingPartition.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MissingPartition>): MissingPartition {
+    const message = createBaseMissingPartition();
+    message.index = object.index ?? 0;
+    message.shard = object.shard ?? 0;
     return message;
   },
 };

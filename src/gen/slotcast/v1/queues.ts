@@ -63,6 +63,8 @@ export interface Queue {
   partitions: number;
   /** The partitions that the figures leave out: they did not answer, do not exist, or the user may not read them. */
   missingPartitions: number;
+  /** The partitions have lost their list. Another row may then have the same key. */
+  unlisted: boolean;
 }
 
 /** Something that is wrong with a group. */
@@ -75,7 +77,7 @@ export interface Finding {
   severity: string;
   /**
    * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`, `last-attempt`,
-   * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters` and `paused`.
+   * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters`, `paused` and `no-list`.
    */
   cause: string;
   /** What is wrong. */
@@ -90,6 +92,8 @@ export interface Finding {
   entryId: string;
   /** The number of entries concerned. */
   count: bigint;
+  /** With `no-list`: the number of partitions. */
+  partitions: number;
 }
 
 /**
@@ -263,6 +267,7 @@ function createBaseQueue(): Queue {
     diskBytes: 0n,
     partitions: 0,
     missingPartitions: 0,
+    unlisted: false,
   };
 }
 
@@ -339,6 +344,9 @@ export const Queue: MessageFns<Queue> = {
     }
     if (message.missingPartitions !== 0) {
       writer.uint32(144).uint32(message.missingPartitions);
+    }
+    if (message.unlisted !== false) {
+      writer.uint32(152).bool(message.unlisted);
     }
     return writer;
   },
@@ -500,6 +508,14 @@ export const Queue: MessageFns<Queue> = {
             message.missingPartitions = reader.uint32();
             continue;
           }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.unlisted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -564,6 +580,7 @@ export const Queue: MessageFns<Queue> = {
         : isSet(object.missing_partitions)
         ? globalThis.Number(object.missing_partitions)
         : 0,
+      unlisted: isSet(object.unlisted) ? globalThis.Boolean(object.unlisted) : false,
     };
   },
 
@@ -623,6 +640,9 @@ export const Queue: MessageFns<Queue> = {
     if (message.missingPartitions !== 0) {
       obj.missingPartitions = Math.round(message.missingPartitions);
     }
+    if (message.unlisted !== false) {
+      obj.unlisted = message.unlisted;
+    }
     return obj;
   },
 
@@ -653,6 +673,7 @@ export const Queue: MessageFns<Queue> = {
     message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
     message.partitions = object.partitions ?? 0;
     message.missingPartitions = object.missingPartitions ?? 0;
+    message.unlisted = object.unlisted ?? false;
     return message;
   },
 };
@@ -668,6 +689,7 @@ function createBaseFinding(): Finding {
     consumer: undefined,
     entryId: "",
     count: 0n,
+    partitions: 0,
   };
 }
 
@@ -702,6 +724,9 @@ export const Finding: MessageFns<Finding> = {
         throw new globalThis.Error("value provided for field message.count of type uint64 too large");
       }
       writer.uint32(72).uint64(message.count);
+    }
+    if (message.partitions !== 0) {
+      writer.uint32(80).uint32(message.partitions);
     }
     return writer;
   },
@@ -791,6 +816,14 @@ export const Finding: MessageFns<Finding> = {
             message.count = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -818,6 +851,7 @@ export const Finding: MessageFns<Finding> = {
         ? globalThis.String(object.entry_id)
         : "",
       count: isSet(object.count) ? BigInt(object.count) : 0n,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : 0,
     };
   },
 
@@ -850,6 +884,9 @@ export const Finding: MessageFns<Finding> = {
     if (message.count !== 0n) {
       obj.count = message.count.toString();
     }
+    if (message.partitions !== 0) {
+      obj.partitions = Math.round(message.partitions);
+    }
     return obj;
   },
 
@@ -867,6 +904,7 @@ export const Finding: MessageFns<Finding> = {
     message.consumer = object.consumer ?? undefined;
     message.entryId = object.entryId ?? "";
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
+    message.partitions = object.partitions ?? 0;
     return message;
   },
 };

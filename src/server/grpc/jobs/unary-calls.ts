@@ -77,7 +77,7 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
           ? 'a state or schedules is required'
           : jobs.list(caller, { ...page, listed }, done)
       },
-      page => ({ ...page, jobs: page.jobs.map(jobMessageOf) }),
+      page => ({ ...page, jobs: page.jobs.map(jobMessageOf), missing: [...page.missing] }),
     ),
     retry: unary(
       onJob<boolean>((caller, job, done) => jobs.retry(caller, job, done)),

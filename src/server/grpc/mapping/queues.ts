@@ -35,6 +35,7 @@ function queueOf(queue: reports.Queue): messages.Queue {
     ...queue,
     ...counts(queue, 'length', 'bytes', 'groupCount', 'lag', 'pending'),
     key: bytesOf(queue.key),
+    unlisted: queue.unlisted === true,
     diskBytes: BigInt(queue.diskBytes ?? 0),
     writeRate: queue.writeRate ?? undefined,
     oldestAt: timeOf(queue.oldestAt),
@@ -49,6 +50,7 @@ function findingOf(finding: reports.Finding): messages.Finding {
   return {
     ...finding,
     ...counts(finding, 'count'),
+    partitions: finding.partitions ?? 0,
     key: bytesOf(finding.key),
     group: bytesOf(finding.group),
     consumer: finding.consumer === null ? undefined : bytesOf(finding.consumer),

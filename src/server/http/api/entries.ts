@@ -1,6 +1,7 @@
 // The entries of a stream, and the dead letters of a group: pages of them, one in full, and its deletion.
 
-import type { Parts } from '../../../api/parts.ts'
+import type { MissingPartition } from '../../../api/partial.ts'
+import type { Bytes } from '../../../api/schemas/common.ts'
 import type { DeadLetter } from '../../../api/schemas/groups.ts'
 import type { Attempt, Entry, EntryInGroup } from '../../../api/schemas/streams.ts'
 import {
@@ -22,7 +23,7 @@ import { FETCHED_BYTES_MAX, inBatches, VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { HttpFault } from './faults.ts'
 import type { Handlers } from './handler.ts'
-import { READ_A_PARTITION, withParts } from './partitions.ts'
+import { missingIn, READ_A_PARTITION, readPartly, withParts } from './partitions.ts'
 import { argOf, bytesOf, bytesOrNull, cut, numberOrNull, plainOf } from './replies.ts'
 import { mayUnder } from './rights.ts'
 
@@ -145,12 +146,16 @@ function letterOf({ id, key, index }: LetterRow, own: EntryFields, notes: Notes)
 /** The dead-letter stream of a plain stream's group, and the rows of all such streams in turn. */
 async function letterRows(
   commands: Commands,
-  parts: Parts,
+  name: Bytes,
   group: Arg,
   after: string | undefined,
   most: number,
-): Promise<{ key: Value; rows: AsyncGenerator<LetterRow> }> {
-  const sources = await parts.each(async part => {
+): Promise<{ key: Value; rows: AsyncGenerator<LetterRow>; missing: MissingPartition[] }> {
+  const {
+    parts,
+    found: sources,
+    missing,
+  } = await readPartly(commands, name, async part => {
     const fields = fieldsOf(await commands.read(['XINFO', 'SETTINGS', part.key, group]))
     return { part, key: fields.get('deadletter') ?? null, isEmpty: fields.get('dead') === 0 }
   })
@@ -163,7 +168,7 @@ async function letterRows(
         yield { ...row, ...source, id: entryIn(part.index, row.id) }
     }
   }
-  return { key: parts.count > 0 ? null : (sources[0]?.key ?? null), rows: rows() }
+  return { key: parts.count > 0 ? null : (sources[0]?.key ?? null), rows: rows(), missing }
 }
 
 export const entryHandlers = {
@@ -203,11 +208,10 @@ export const entryHandlers = {
       return { deleted: numberOf(await commands.change(['XDEL', key, id])) }
     }),
 
-  async listDeadLetters({ commands, params, query: { after, count } }) {
+  async listDeadLetters({ commands, params, query: { after, count, allowPartial } }) {
     const group = bufferOf(argOf(params.group)).toString('latin1')
-    const found = await withParts(commands, params.key, parts =>
-      letterRows(commands, parts, argOf(params.group), after, count + 1),
-    )
+    const found = await letterRows(commands, params.key, argOf(params.group), after, count + 1)
+    const missing = missingIn(found.missing, allowPartial)
     const key = bytesOrNull(found.key)
     const entries: DeadLetter[] = []
     let last: string | null = null
@@ -215,7 +219,7 @@ export const entryHandlers = {
     let searched = 0
     for await (const row of found.rows) {
       if (entries.length === count || fetched >= FETCHED_BYTES_MAX || searched === LETTERS_SEARCHED)
-        return { key, entries, next: last }
+        return { key, entries, next: last, missing }
       const { own, notes } = readNotes(row.fields) ?? {}
       if (own !== undefined && notes?.get('@key') === row.stream && notes?.get('@group') === group)
         entries.push(letterOf(row, own, notes as Notes))
@@ -223,6 +227,6 @@ export const entryHandlers = {
       fetched += row.bytes
       searched += 1
     }
-    return { key, entries, next: null }
+    return { key, entries, next: null, missing }
   },
 } satisfies Partial<Handlers>

@@ -1,6 +1,7 @@
 // Why an operation fails, and the response for it.
 
 import type { IncomingMessage } from 'node:http'
+import { ShardsDown } from '../../../api/partial.ts'
 import { PartsRefused } from '../../../api/parts.ts'
 import { RemedyRefused } from '../../../api/remedies.ts'
 import { type ErrorReply, internalError } from '../../../machine/replies/reply.ts'
@@ -46,6 +47,7 @@ export function isUnavailable(error: unknown): boolean {
 export function httpErrorFor(error: unknown, request: IncomingMessage): HttpError {
   if (error instanceof RemedyRefused || error instanceof PartsRefused)
     return { status: 409, headers: {}, error: error.message }
+  if (error instanceof ShardsDown) return httpErrorFor(new HttpFault(503, error.message), request)
   if (error instanceof HttpFault) {
     const { status, message } = error
     return { status, headers: status === 503 ? { 'retry-after': '1' } : {}, error: message }

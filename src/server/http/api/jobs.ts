@@ -13,6 +13,7 @@ import { VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { CommandFault, HttpFault } from './faults.ts'
 import type { ApiCall, Handlers } from './handler.ts'
+import { missingIn } from './partitions.ts'
 import { bytesOf, cut } from './replies.ts'
 import { demandRights, mayUnder } from './rights.ts'
 
@@ -125,15 +126,18 @@ export const jobHandlers = {
 
   deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
 
-  async listJobs({ commands, params, query: { state, count, after } }) {
+  async listJobs({ commands, params, query: { state, count, after, allowPartial } }) {
     const listed = state === 'schedules' ? 'recurring' : state
     const request = { queue: utf8(params.key), listed, pageSize: count, pageToken: after } as const
-    const page = await commands.readJobs<JobList>((jobs, caller, done) =>
-      jobs.list(caller, request, done),
+    // The broker tells soon which shards are down only if it may go on without them.
+    const page = await commands.readJobs<JobList>(
+      (jobs, caller, done) => jobs.list(caller, { ...request, allowPartial: true }, done),
+      PARTIAL_MS,
     )
     return {
       jobs: page.jobs.map(job => jobOf(job, VALUE_BYTES_SHOWN)),
       next: page.nextPageToken || null,
+      missing: missingIn(page.missing, allowPartial),
     }
   },
 

@@ -1,8 +1,18 @@
 // What the operations on streams do with the name of a partitioned queue.
 
+import {
+  type MissingPartition,
+  missingNames,
+  missingText,
+  type PartialPorts,
+  readAnswering,
+  ShardsDown,
+} from '../../../api/partial.ts'
 import { onParts, type Part, type Parts, sumOf } from '../../../api/parts.ts'
 import { type Bytes, EntryName } from '../../../api/schemas/common.ts'
+import { QueuePage } from '../../../api/schemas/queues.ts'
 import { numberOf } from '../../../api/value.ts'
+import { slotOf } from '../../../base/slot.ts'
 import { wrongType } from '../../../machine/replies/reply.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { type AuthenticatedRequest, callerOf } from '../authenticated-request.ts'
@@ -10,7 +20,7 @@ import { refuse } from '../http-error.ts'
 import type { Match } from '../router.ts'
 import { Commands } from './commands.ts'
 import { CommandFault, HttpFault, httpErrorFor, isUnavailable } from './faults.ts'
-import { argOf, bytesOf } from './replies.ts'
+import { argOf, bytesOf, decode } from './replies.ts'
 
 export const READ_A_PARTITION =
   'read the stream of one partition. GET /v1/streams/{key}/queue lists their keys'
@@ -22,6 +32,35 @@ export function withParts<T>(
   work: (parts: Parts) => Promise<T>,
 ): Promise<T> {
   return onParts(args => commands.read(args), argOf(key), work)
+}
+
+/** As `readAnswering`. */
+export function readPartly<T>(
+  commands: Commands,
+  key: Bytes,
+  read: (part: Part, parts: Parts) => Promise<T>,
+): ReturnType<typeof readAnswering<T>> {
+  const ports: PartialPorts = {
+    read: args => commands.read(args),
+    isUnavailable,
+    shardOf(own) {
+      const slot = slotOf(own)
+      const shards = [...commands.broker.map().shards.values()]
+      const isOwner = ({ ranges }: (typeof shards)[number]): boolean =>
+        ranges.some(({ first, last }) => first <= slot && slot <= last)
+      return shards.find(isOwner)?.id ?? null
+    },
+    partitionsOf: async name =>
+      decode(QueuePage, await commands.report(['QUEUES', 'KEYS', '1', name])).queues[0]?.partitions,
+  }
+  return readAnswering(ports, argOf(key), read)
+}
+
+/** The field `missing` of a list. @throws ShardsDown if the list is partial, and the client has not allowed that */
+export function missingIn(missing: readonly MissingPartition[], allowPartial: boolean): string[] {
+  if (missing.length > 0 && !allowPartial)
+    throw new ShardsDown(`${missingText(missing)}. allowPartial=true lists the other partitions`)
+  return missingNames(missing)
 }
 
 /** As `Parts.each`, without the partitions that do not answer. */
