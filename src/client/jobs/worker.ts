@@ -126,7 +126,7 @@ export class Worker {
 
   #begin(attempt: Attempt): void {
     if (this.#isClosing || attempt.isCancelled) attempt.end(RELEASED)
-    else void this.#process(attempt)
+    else this.#validate(attempt)
   }
 
   async #takeTurns(steps: readonly (() => void)[]): Promise<void> {
@@ -145,25 +145,40 @@ export class Worker {
     this.#isStarting = false
   }
 
-  async #process(attempt: Attempt): Promise<void> {
-    const { queue, data, keepResult } = attempt.leased
+  #validate(attempt: Attempt): void {
+    const { queue, data } = attempt.leased
+    const fail = (error: unknown): void => this.#fail(attempt, error, null)
     this.#running.add(attempt)
+    try {
+      const value = decode(data, this.#schemas.get(queue) ?? null)
+      if (!(value instanceof Promise)) void this.#run(attempt, value)
+      // Handlers whose validations end together would run back to back, and each would seem to take the time of all.
+      else value.then(valid => this.#takeTurns([() => void this.#run(attempt, valid)]), fail)
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  async #run(attempt: Attempt, value: unknown): Promise<void> {
     let job: Job<unknown> | null = null
     try {
-      let value = decode(data, this.#schemas.get(queue) ?? null)
-      if (value instanceof Promise) {
-        value = await value
-        // Handlers whose validations end together would run back to back, and each would seem to take the time of all.
-        await new Promise<void>(resolve => void this.#takeTurns([resolve]))
-      }
       job = new Job(attempt, value, this.#contextOf(attempt))
       attempt.start()
       const result = await this.#handler(job)
-      attempt.end(keepResult && result !== undefined ? doneWith(attempt, result) : DONE)
+      const isKept = attempt.leased.keepResult && result !== undefined
+      this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
     } catch (error) {
-      attempt.end(outcomeOf(error))
-      if (!(error instanceof RetryLater)) void this.#report(error, attempt, job)
+      this.#fail(attempt, error, job)
     }
+  }
+
+  #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {
+    this.#end(attempt, outcomeOf(error))
+    if (!(error instanceof RetryLater)) void this.#report(error, attempt, job)
+  }
+
+  #end(attempt: Attempt, outcome: Outcome): void {
+    attempt.end(outcome)
     this.#running.delete(attempt)
     if (this.#isClosing) this.#wake()
   }

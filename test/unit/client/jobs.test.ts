@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { msOf } from '../../../src/client/consume/duration.ts'
+import { ReplyError } from '../../../src/client/errors.ts'
 import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
 import { JobServiceWorkResponse } from '../../../src/gen/slotcast/v1/work.ts'
 import { eventually, until } from '../../support/until.ts'
@@ -118,3 +121,61 @@ test('the workers and calls of a partitioned queue are spread over the nodes', (
     await until(() => workers.length === 3, 'the workers', 30_000)
     for (const names of [workers, reads]) assert.deepEqual(names.sort(), ['n1', 'n2', 'n3'])
   }))
+
+test('a time limit does not count validation or other handlers, and a new call repeats the starts', () =>
+  PlayedCluster.run(1, async cluster => {
+    const BLOCK_MS = 100
+    const jobs = ['a', 'b', 'c', 'free'].map(token => ({
+      ...{ token, queue: 'q', data: Buffer.from('1') },
+      timeout: token === 'free' ? undefined : { seconds: 60n },
+    }))
+    const calls = []
+    const serve = call => {
+      const seen = { starts: {}, outcomes: [] }
+      const isFirst = calls.push(seen) === 1
+      call.on('data', ({ open, started, outcomes, drain }) => {
+        const say = values => call.write(JobServiceWorkResponse.fromPartial(values))
+        if (open?.reportsStarts)
+          say({ ready: true, jobs: isFirst ? jobs : [], ping: { seconds: 60n } })
+        for (const { token, elapsed } of started) seen.starts[token] = msOf(elapsed)
+        for (const { token } of outcomes) seen.outcomes.push([token, token in seen.starts])
+        if (drain) say({ confirmed: jobs.map(job => job.token) })
+        if (drain || (isFirst && seen.outcomes.length === jobs.length)) call.end()
+      })
+    }
+    cluster.node(1).serve({ work }, { work: serve })
+    const validated = sleep(3 * BLOCK_MS)
+    const schema = { '~standard': { validate: value => validated.then(() => ({ value })) } }
+    const spans = []
+    const worker = (await cluster.client()).queue('q', { schema }).work(
+      () => {
+        spans.push(performance.now())
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BLOCK_MS)
+      },
+      { concurrency: jobs.length },
+    )
+    await eventually(() => calls[1]?.outcomes.length === jobs.length)
+    await worker.close()
+    assert.deepEqual(
+      calls[0].outcomes,
+      jobs.map(({ token }) => [token, token !== 'free']),
+    )
+    assert.deepEqual(calls[1], calls[0])
+    // Each reported time ends before the next handler begins, so it includes no other.
+    for (const [i, token] of ['a', 'b', 'c'].entries()) {
+      const elapsedMs = calls[0].starts[token]
+      assert.ok(
+        elapsedMs >= BLOCK_MS - 1 && elapsedMs < spans[i + 1] - spans[i] + BLOCK_MS / 2,
+        token,
+      )
+    }
+  }))
+
+test('an error has the reason that its node has sent, or that of a released text', () => {
+  assert.equal(new ReplyError('ERR other words', false, 'QUEUE_DELETED').reason, 'QUEUE_DELETED')
+  for (const sent of ['', 'ERR'])
+    assert.equal(
+      new ReplyError('ERR not before all nodes are upgraded', false, sent).reason,
+      'NOT_UPGRADED',
+    )
+})
