@@ -25,17 +25,21 @@ export function grantCredit(
   calls: readonly ConsumeCall[],
   call: ConsumeCall,
 ): void {
+  const reading = calls.filter(({ isLeaving }) => !isLeaving)
   const missing = (unit: Unit): number => {
     const credit = unit === 'entries' ? plan.credit : plan.creditBytes
-    const shareOf = ({ streams: { size } }: ConsumeCall): number => {
+    const shareOf = (one: ConsumeCall): number => {
+      const { size } = one.streams
+      // Rounding at the sum of the earlier calls makes the shares add up to the credit.
+      const before = sumOf(reading.slice(0, reading.indexOf(one)), each => each.streams.size)
+      const upTo = (count: number): number => Math.floor((credit * count) / streams.size)
       // Each idle stream holds one entry of credit, and the others must still get theirs.
       const least = unit === 'entries' ? 2 * size - 1 : Math.min(size, 1)
-      return Math.max(Math.floor((credit * size) / streams.size), least)
+      return Math.max(upTo(before + size) - upTo(before), least)
     }
     const wanted = shareOf(call) - call.unspent[unit] - heldIn(call.streams, unit)
     // Without acks nothing stays held, and ending a call could lose the entries that are on their way.
     if (wanted <= 0 || plan.open.noAck) return Math.max(0, wanted)
-    const reading = calls.filter(({ isLeaving }) => !isLeaving)
     const limit = Math.max(credit, sumOf(reading, shareOf))
     const room =
       limit - heldIn(streams.values(), unit) - sumOf(reading, ({ unspent }) => unspent[unit])
