@@ -120,7 +120,7 @@ func TestWhatEndsInDoubt(t *testing.T) {
 		answers []*pb.CallResult
 	}{
 		"a write that is refused later":    {"SET", []*pb.CallResult{breakCall, fails("NOPERM", "")}},
-		"a write whose reply is forgotten": {"SET", []*pb.CallResult{fails("INDOUBT", "no longer remembered")}},
+		"a write whose reply is forgotten": {"SET", []*pb.CallResult{fails("INDOUBT", "the reply to this producer sequence is no longer remembered")}},
 		"a write that meets a bug":         {"SET", []*pb.CallResult{fails("ERR", "internal error")}},
 		"a write without an answer":        {"SET", []*pb.CallResult{noAnswer}},
 		"a message":                        {"PUBLISH", []*pb.CallResult{fails("LOADING", ""), breakCall}},

@@ -173,3 +173,38 @@ func TestAHandlerLearnsWhyItIsCancelled(t *testing.T) {
 	})
 	equal(t, []error{next(t, causes), next(t, causes)}, []error{ErrJobTimeout, ErrJobRemoved})
 }
+
+func TestAFrameHasTheStartAndTheProgressOfItsOutcomes(t *testing.T) {
+	began := time.Now().Add(-time.Hour)
+	w := &worker{progress: map[string][]byte{}, wakeSend: newSignal()}
+	for i := range 3 * workFrameBytes / progressBytesMax {
+		token := fmt.Sprint(i)
+		w.progress[token], w.outcomes = make([]byte, progressBytesMax), append(w.outcomes, &pb.JobOutcome{Token: token})
+		w.starts = append(w.starts, &attempt{LeasedJob: &pb.LeasedJob{Token: token}, startedAt: began, endedAt: began.Add(time.Second)})
+	}
+	elapsed, reported := map[string]time.Duration{}, map[string]bool{}
+	for len(w.outcomes) > 0 {
+		frame := w.nextFrame()
+		for _, each := range frame.Started {
+			elapsed[each.Token] = each.Elapsed.AsDuration()
+		}
+		for _, each := range frame.Progress {
+			reported[each.Token] = true
+		}
+		for _, each := range frame.Outcomes {
+			equal(t, []any{elapsed[each.Token], reported[each.Token]}, []any{time.Second, true})
+		}
+	}
+}
+
+func TestAnErrorHasTheReasonOfItsNode(t *testing.T) {
+	forgotten, fresh := fails("INDOUBT", "other words"), fails("ERR", "new")
+	forgotten.GetError().Reason, fresh.GetError().Reason = "REPLY_FORGOTTEN", "NEW"
+	c := newFake(t, forgotten, fresh, fails("ERR", "no such key"), fails("ERR", "other")).connect(t)
+	_, err := c.Do(t.Context(), "INCR", "n")
+	is(t, err, ErrInDoubt)
+	for _, reason := range []string{"NEW", "NO_SUCH_KEY", "ERR"} {
+		_, err := c.Do(t.Context(), "INCR", "n")
+		equal(t, hasReason(err, reason), true)
+	}
+}

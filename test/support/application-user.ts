@@ -16,11 +16,23 @@ export async function withUser(cluster: LocalCluster, work: () => Promise<unknow
   await setUser(cluster, 'default', '+@all')
 }
 
+/** Makes a user who may send 100 commands a second to each node. @returns the variables of its login */
+export async function loginWithQuota(cluster: LocalCluster, name: string): Promise<typeof LOGIN> {
+  const user = `slow-${name}`
+  await setUser(cluster, user, 'on', `>${LOGIN.SLOTCAST_PASSWORD}`, '~*', '+@all')
+  await changeAcl(cluster, 'QUOTA', user, 'commands', '100')
+  return { ...LOGIN, SLOTCAST_USER: user }
+}
+
+function setUser(cluster: LocalCluster, ...words: string[]): Promise<void> {
+  return changeAcl(cluster, 'SETUSER', ...words)
+}
+
 /** Asks each node, since a node answers once it has the change itself. */
-async function setUser(cluster: LocalCluster, ...words: string[]): Promise<void> {
+async function changeAcl(cluster: LocalCluster, ...words: string[]): Promise<void> {
   for (const { number } of cluster.nodes) {
     const connection = await Connection.open(cluster.respPort(number))
-    assert.equal(await connection.ask(['ACL', 'SETUSER', ...words], 10_000), 'OK')
+    assert.equal(await connection.ask(['ACL', ...words], 10_000), 'OK')
     connection.close()
   }
 }

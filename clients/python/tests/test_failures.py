@@ -27,7 +27,7 @@ async def test_an_append_in_doubt_is_repeated_with_the_same_mark() -> None:
     [
         ([INDOUBT, error("NOPERM no")], InDoubtError),
         ([StatusCode.UNAVAILABLE, StatusCode.UNAUTHENTICATED], InDoubtError),
-        ([error("INDOUBT the reply is no longer remembered")], InDoubtError),
+        ([error("INDOUBT the reply to this producer sequence is no longer remembered")], InDoubtError),
         ([None], InDoubtError),
         ([INDOUBT, error("WRONGTYPE no")], ReplyError),
         ([error("NOPERM no")], ReplyError),

@@ -23,7 +23,7 @@ async def test_an_old_cluster_gets_the_script_in_order(refusal: str) -> None:
         duplicate = {"reply": {"array": {"items": [{"bulk": b"1-0"}, {"integer": 1}]}}}
         node.outcomes = [error(refusal), duplicate, entry(b"2-0"), error(refusal)]
         assert await client.queue("q").add_many([NewJob(1, id="a"), NewJob(2)]) == [("1-0", True), ("2-0", False)]
-        assert b" ".join(node.calls[1].argv[2:]) == b"2 q {q}:id:a 86400000  * data 1 id a"
+        assert b" ".join(node.calls[1].argv[2:]) == b"2 q {q}:id:a 86400001  * data 1 id a"
         with pytest.raises(ReplyError, match="cluster version 11"):
             await client.queue("q").run(1)
 
@@ -126,3 +126,48 @@ async def test_a_call_leaves_a_hung_node_but_not_a_slow_one(
         node.topology_delay = topology_delay
         await client.queue("q").configure(paused=True)
     assert len(requests) == attempts
+
+
+async def test_a_new_call_repeats_the_starts_of_its_jobs() -> None:
+    starts: list[dict[str, float]] = []
+
+    async def work(frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+        starts.append(seen := {})
+        if len(starts) == 1:
+            jobs = [LeasedJob(token=token, queue="q", id=token, data=b"1") for token in ("free", "quick", "slow")]
+            for job in jobs[1:]:
+                job.timeout.FromSeconds(60)
+            yield JobServiceWorkResponse(jobs=jobs, ready=True).SerializeToString()
+        async for frame in frames:
+            request = JobServiceWorkRequest.FromString(frame)
+            seen.update((start.token, start.elapsed.ToMilliseconds()) for start in request.started)
+            if request.drain:
+                yield JobServiceWorkResponse(confirmed=["free", "quick", "slow"]).SerializeToString()
+            elif len(starts) == 1 and len(seen) == 2:
+                await asyncio.sleep(0.3)
+                return
+
+    async def handle(job: Any) -> None:
+        if job.id == "slow":
+            await soon(lambda: len(starts) == 2 and len(starts[1]) == 2)
+
+    async with fake_node(Work=grpc.stream_stream_rpc_method_handler(work)) as node, connect(node.address) as client:
+        worker = client.queue("q").work(handle, concurrency=3)
+        await soon(lambda: len(starts) == 2 and len(starts[1]) == 2)
+        await worker.close(0)
+    assert starts[1].keys() == {"quick", "slow"}
+    assert starts[1]["quick"] == starts[0]["quick"]
+    assert starts[1]["slow"] >= starts[0]["slow"] + 299
+
+
+async def test_an_error_has_the_reason_of_its_node() -> None:
+    async with fake_node() as node, connect(node.address) as client:
+        reworded = {"error": {"code": "INDOUBT", "text": "INDOUBT other words", "reason": "REPLY_FORGOTTEN"}}
+        node.outcomes = [reworded, {"error": {"code": "ERR", "text": "ERR new", "reason": "NEW"}}]
+        node.outcomes += [error("ERR no such key"), error("ERR other")]
+        with pytest.raises(InDoubtError):
+            await client.command("INCR", "n")
+        for reason in ("NEW", "NO_SUCH_KEY", "ERR"):
+            with pytest.raises(ReplyError) as refusal:
+                await client.command("INCR", "n")
+            assert refusal.value.reason == reason

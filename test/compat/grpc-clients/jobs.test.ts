@@ -6,16 +6,28 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
-import { LOGIN, withUser } from '../../support/application-user.ts'
+import { LOGIN, loginWithQuota, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults, plainJobs } from './job-faults.ts'
+import { ID_CASES } from './job-id-cases.ts'
+import { QUOTA_CASES } from './job-order-cases.ts'
 import { PARTITION_CASES } from './job-partition-cases.ts'
 import { JobProgram } from './job-program.ts'
+import { SERVICE_CASES } from './job-service-cases.ts'
 import { STATE_CASES } from './job-state-cases.ts'
 import { trackedJobs } from './job-tracking.ts'
+import { BLOCKING_CASES, WORKER_CASES } from './job-worker-cases.ts'
 import { chosenLanguages } from './languages.ts'
 
+/** The cases of one round run at the same time. */
+const ROUNDS = [
+  CASES,
+  STATE_CASES,
+  PARTITION_CASES,
+  { ...ID_CASES, ...SERVICE_CASES, ...WORKER_CASES },
+  BLOCKING_CASES,
+]
 const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
@@ -33,30 +45,36 @@ test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
       const tls = { ca: await readFile(CERTIFICATES.ca) }
       const admin = await connect(addresses, { tls, username, password, connectMs: 10_000 })
       const started = []
-      const start = async ([name, command]) => {
-        const program = await JobProgram.start(name, [...command, addresses])
+      const start = async ([name, command], login = {}) => {
+        const program = await JobProgram.start(name, [...command, addresses], login)
         started.push(program)
         return program
       }
       try {
         // A dozen programs that start at once would take the CPU from the nodes.
-        const all = await Promise.all(commands.map(start))
+        const all = await Promise.all(commands.map(each => start(each)))
         const spares = [
-          await Promise.all(commands.map(start)),
-          await Promise.all(commands.map(start)),
+          await Promise.all(commands.map(each => start(each))),
+          await Promise.all(commands.map(each => start(each))),
         ]
         const own = all.map((_, i) => spares.map(round => round[i]))
-        for (const [round, cases] of [CASES, STATE_CASES, PARTITION_CASES].entries()) {
+        const runAll = (cases, round, programs) => {
           const runs = Object.entries(cases).flatMap(([title, run], number) =>
-            all.map((program, i) =>
+            programs.map((program, i) =>
               t.test(`${program.name}: ${title}`, () => {
                 const queue = `${program.name}-${round}-${number}`
                 return run({ program, all, admin, queue, another: () => own[i].pop() })
               }),
             ),
           )
-          await Promise.all(runs)
+          return Promise.all(runs)
         }
+        for (const [round, cases] of ROUNDS.entries()) await runAll(cases, round, all)
+        const limited = await Promise.all(
+          commands.map(async command => start(command, await loginWithQuota(cluster, command[0]))),
+        )
+        await runAll(QUOTA_CASES, 'quota', limited)
+        for (const program of limited) program.signal('SIGTERM')
         await t.test('jobs, states and waits outlast failing nodes and a slot move', () =>
           outlastFaults(cluster, admin, all, [plainJobs, trackedJobs]),
         )
