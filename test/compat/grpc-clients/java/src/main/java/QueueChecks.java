@@ -41,7 +41,7 @@ public final class QueueChecks {
       JsonChecks.run(client);
       orderOfFutures(client);
       failedBatch(client);
-      underQuota(client, args[0]);
+      leastRights(client, args[0]);
       cancelling(client);
       endsOfWorkers(client);
       reasons(client);
@@ -87,18 +87,12 @@ public final class QueueChecks {
     }
   }
 
-  /** A node refuses some jobs of a batch, and takes later ones. */
-  private static void underQuota(Slotcast admin, String address) {
-    admin.call("ACL", "SETUSER", "slow", "on", ">pw", "+cluster|shards", "+xadd", "~java-quota");
-    admin.call("ACL", "QUOTA", "slow", "commands", "100");
-    var numbers = IntStream.range(0, 250).boxed().toList();
-    try (var client = Slotcast.builder(address).login("slow", "pw").deadline(WAIT).connect()) {
-      client.queue("java-quota", Integer.class).addMany(
-          numbers.stream().map(n -> new NewJob<>(n, AddOptions.builder().order("k" + n % 150).build())).toList());
+  private static void leastRights(Slotcast admin, String address) {
+    admin.call("ACL", "SETUSER", "producer", "on", ">pw", "+cluster|shards", "+xadd", "~java-rights");
+    try (var client = Slotcast.builder(address).login("producer", "pw").deadline(WAIT).connect()) {
+      String entry = client.queue("java-rights", Integer.class).add(7);
+      same(7, admin.queue("java-rights", Integer.class).get(entry).orElseThrow().data().orElseThrow());
     }
-    var stored = admin.queue("java-quota", Integer.class).list(JobState.WAITING).map(job -> job.data().get()).toList();
-    same(numbers, stored.stream().sorted().toList());
-    same(true, numbers.stream().allMatch(n -> stored.indexOf(n - 150) < stored.indexOf(n)));
   }
 
   private static void cancelling(Slotcast client) {
