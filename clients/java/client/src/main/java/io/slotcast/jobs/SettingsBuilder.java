@@ -47,7 +47,7 @@ public abstract class SettingsBuilder<B> {
     return self();
   }
 
-  /** The time limit of jobs without their own; zero: none, which is the default. */
+  /** The time limit of jobs without their own, from a handler's start; zero: none. A worker's is only its group's. */
   public B timeout(Duration timeout) {
     settings.setTimeout(Values.wire(timeout));
     return self();
