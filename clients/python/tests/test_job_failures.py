@@ -132,7 +132,8 @@ async def test_a_new_call_repeats_the_starts_of_its_jobs() -> None:
     starts: list[dict[str, float]] = []
 
     async def work(frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
-        starts.append(seen := {})
+        seen: dict[str, float] = {}
+        starts.append(seen)
         if len(starts) == 1:
             jobs = [LeasedJob(token=token, queue="q", id=token, data=b"1") for token in ("free", "quick", "slow")]
             for job in jobs[1:]:
