@@ -54,6 +54,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   private volatile @Nullable String cancellation;
   /** The {@link System#nanoTime} at which the handler began. Only jobs with a time limit have it. */
   private volatile @Nullable Long startedAt;
+  /** The time at which it ended. A later call repeats the start, and must not count the time since. */
+  private volatile @Nullable Long endedAt;
 
   // These fields are guarded by `job`, which no user can lock.
   /** The threads that run the handler now. A cancellation interrupts them. */
@@ -164,10 +166,11 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     if (future != null) host.spawn(() -> future.cancel(true));
   }
 
-  /** Tells how long ago the handler began. Empty if it has not, or if the job has no time limit. */
+  /** Tells how long the handler has run. Empty if it has not begun, or if the job has no time limit. */
   Optional<JobStart> start() {
+    long until = Objects.requireNonNullElseGet(endedAt, System::nanoTime);
     return Optional.ofNullable(startedAt).map(at -> JobStart.newBuilder()
-        .setToken(job.getToken()).setElapsed(Values.wire(Duration.ofNanos(System.nanoTime() - at))).build());
+        .setToken(job.getToken()).setElapsed(Values.wire(Duration.ofNanos(Math.max(0, until - at)))).build());
   }
 
   JobOutcome released(Duration delay) {
@@ -190,6 +193,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
       result = handle();
     } catch (Throwable e) {
       return isCancelled() ? released(Duration.ZERO) : outcomeOf(e);
+    } finally {
+      endedAt = System.nanoTime();
     }
     // A cancelled handler may have returned with its work undone.
     return isCancelled() ? released(Duration.ZERO) : done(result);

@@ -92,8 +92,7 @@ final class Batch {
     for (int i = 0; i < open.size(); i++) {
       var outcome = response.getJobs(i);
       if (!outcome.hasError()) {
-        String id = Values.text(open.get(i).job.getId()).orElse(null);
-        open.get(i).added = new AddedJob(outcome.getEntry(), outcome.getDuplicate(), id);
+        open.get(i).added = KnownJob.added(outcome.getEntry(), outcome.getDuplicate(), open.get(i).job.getId());
         router.learn(queue.getQueue(), outcome.getEntry().contains("@"));
       } else if (open.get(i).added == null) {
         refused.put(open.get(i), Errors.of(outcome.getError()));

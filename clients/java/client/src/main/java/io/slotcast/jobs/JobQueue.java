@@ -134,7 +134,7 @@ public final class JobQueue<T> {
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
     var wait = new Wait<R>(resultType, nanos);
-    return wait.after(jobs.adder.add(request.build(), job.build()).thenApply(AddedJob::id));
+    return wait.after(jobs.adder.add(request.build(), job.build()).thenApply(added -> job.getId()));
   }
 
   /**

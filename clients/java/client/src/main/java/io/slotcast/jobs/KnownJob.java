@@ -2,8 +2,10 @@
 
 package io.slotcast.jobs;
 
+import com.google.common.collect.MapMaker;
 import io.slotcast.internal.Errors;
 import java.time.Instant;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.regex.Matcher;
@@ -21,9 +23,17 @@ import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
  */
 record KnownJob(String entry, @Nullable String id, Instant addedBy) {
   private static final Pattern TIME = Pattern.compile("\\d{1,18}");
+  /** The ids of added jobs, by identity. A third component of the record would break the patterns that match it. */
+  private static final Map<AddedJob, String> IDS = new MapMaker().weakKeys().makeMap();
+
+  static AddedJob added(String entry, boolean duplicate, String id) {
+    var job = new AddedJob(entry, duplicate);
+    if (!id.isEmpty()) IDS.put(job, id);
+    return job;
+  }
 
   static KnownJob of(AddedJob job) {
-    return new KnownJob(job.entryId(), job.id(), timeOf(job.entryId()));
+    return new KnownJob(job.entryId(), IDS.get(job), timeOf(job.entryId()));
   }
 
   static KnownJob of(JobStatus<?> job) {
