@@ -46,6 +46,10 @@ export class SimWorker {
   /** How its calls have ended. */
   readonly endings: string[] = []
   onJob = _job => {}
+  /** Sees each frame before its jobs begin. */
+  onFrame = (_frame: NodeFrame) => {}
+  /** Hears how a call has ended after which the worker opens no other. */
+  onEnd = (_how: string) => {}
   answersPings = true
   isReady = false
   readonly #cluster: Cluster
@@ -80,7 +84,11 @@ export class SimWorker {
       scheduler.after(WIRE_US, 0, 'frame', () => this.#call === call && work())
     const client = {
       isFull: false,
-      send: frame => arrive(() => this.#receive(frame)),
+      send: frame =>
+        arrive(() => {
+          this.onFrame(frame)
+          this.#receive(frame)
+        }),
       end: error => arrive(() => this.#ended(error?.text ?? 'OK')),
     }
     const held = [...this.running.keys(), ...this.unconfirmed.keys()]
@@ -132,7 +140,10 @@ export class SimWorker {
   #ended(how: string): void {
     this.endings.push(how)
     if (/^(CLUSTERDOWN|NOAUTH|LOADING|TRYAGAIN)/.test(how)) this.#expect(REOPEN_US)
-    else this.die()
+    else {
+      this.die()
+      this.onEnd(how)
+    }
   }
 
   #receive({ confirmed, cancelled, jobs, pingMs, ready, warnings, partitions }: NodeFrame): void {

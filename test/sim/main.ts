@@ -7,6 +7,7 @@
 //   --operator                every seed has an operator, who changes the cluster (operator.ts)
 //   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
 //   --extents                 every seed has streams with tiny extents
+//   --queues                  the seeds are those of the model of the queue API (queue-model/run.ts)
 //   --workers N               processes for --seeds and --planted
 //   --stop                    ends at the first failure
 //
@@ -30,6 +31,7 @@ const { values } = parseArgs({
     trace: { type: 'boolean', default: false },
     operator: { type: 'boolean', default: false },
     extents: { type: 'boolean', default: false },
+    queues: { type: 'boolean', default: false },
     'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
   },
@@ -48,6 +50,7 @@ const flags = [
   ...(values.plant === undefined ? [] : ['--plant', values.plant]),
   ...(values.operator ? ['--operator'] : []),
   ...(values.extents ? ['--extents'] : []),
+  ...(values.queues ? ['--queues'] : []),
   ...(noSlots === undefined ? [] : ['--no-slots', noSlots]),
 ]
 
@@ -74,6 +77,11 @@ async function main(): Promise<number> {
   return await runOne(Number(values.seed ?? 1))
 }
 
+/** The product is loaded late, so that a bug can be planted first. */
+function importRun() {
+  return values.queues ? import('./queue-model/run.ts') : import('./run.ts')
+}
+
 function rangeOf(text: string): [number, number] {
   const [first, last] = text.split('..').map(Number)
   if (first === undefined || last === undefined || !(last >= first))
@@ -82,7 +90,7 @@ function rangeOf(text: string): [number, number] {
 }
 
 async function runOne(seed: number): Promise<number> {
-  const { runSeed } = await import('./run.ts')
+  const { runSeed } = await importRun()
   const { formatTrace } = await import('./scheduler.ts')
   const started = process.cpuUsage()
   const result = runSeed(
@@ -112,7 +120,7 @@ function print(report: Report, withScenario: boolean): void {
 
 /** One worker's part of the seeds: every `of`th from `index` on, a line of JSON each. */
 async function runPart(first: number, last: number, part: string): Promise<number> {
-  const { runSeed } = await import('./run.ts')
+  const { runSeed } = await importRun()
   const [index = 0, of = 1] = part.split('/').map(Number)
   for (let seed = first + index; seed <= last; seed += of) {
     const started = process.cpuUsage()

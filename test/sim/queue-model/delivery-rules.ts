@@ -1,0 +1,182 @@
+// The rules on which jobs run in which group, and in which order (docs/jobs.md and docs/partitions.md).
+
+import {
+  CLOCK_MS,
+  certainChangesOf,
+  changesOf,
+  mayBeAdded,
+  mayBeDeleted,
+  mayBeDeletedWithQueue,
+  mayBeLost,
+  mayPass,
+  precedes,
+  revivalsOf,
+} from './fates.ts'
+import {
+  type Attempt,
+  attemptsIn,
+  compareEntries,
+  FRAME_MS,
+  type Job,
+  overlaps,
+  parseEntry,
+  type QueueHistory,
+  type Span,
+  type Violation,
+  WORKERS,
+} from './history.ts'
+import { keepsEntries } from './settings-rules.ts'
+
+/** A group must finish the job in an attempt that ends after `since`. */
+export type Debt = { readonly job: Job; readonly group: string; readonly since: number }
+
+/** The spans in which a further group was certainly created, if it did not exist, and was never deleted afterwards. */
+function creationsOf(queue: QueueHistory, group: string): Span[] {
+  const calls = queue.callsOf('configure').filter(call => call.settings?.groups?.includes(group))
+  const joins = queue.workers.filter(worker => worker.group === group).map(worker => worker.join)
+  return [...calls, ...joins, ...queue.seeksOf(group)].filter(
+    each => each.isAcked && queue.deletionsOf(group).every(call => call.end < each.begin),
+  )
+}
+
+/** A new group begins at the oldest entry, and an entry stays at least until `workers` has had it. */
+function isKeptFor(queue: QueueHistory, job: Job, creation: Span): boolean {
+  if (creation.end < job.add.begin) return true
+  if (keepsEntries(queue, { begin: job.add.begin, end: creation.end })) return true
+  const first = attemptsIn(job, WORKERS)[0]?.begin ?? Infinity
+  // Attempts that no worker has heard of may have made it a dead letter.
+  const span = { begin: job.add.begin, end: creation.end }
+  const isUnsure =
+    queue.timeline.isDisturbed(span) || queue.seeksOf(WORKERS).some(seek => seek.begin <= span.end)
+  return first > creation.end + FRAME_MS && !isUnsure
+}
+
+/** What the groups have yet to do, by the promises of the manual. */
+export function debtsOf(queue: QueueHistory, groups: readonly string[]): Debt[] {
+  const jobs = queue.jobs.filter(job => job.fate === 'added' && !mayBeDeleted(queue, job, Infinity))
+  return groups.flatMap(group => {
+    const creations = creationsOf(queue, group)
+    const seeks = queue.seeksOf(group)
+    return jobs.flatMap(job => {
+      if (group !== WORKERS && !creations.some(each => isKeptFor(queue, job, each))) return []
+      const passedAt = Math.max(-1, ...seeks.filter(s => mayPass(queue, s, job)).map(s => s.end))
+      const replays = seeks.filter(
+        seek =>
+          seek.isAcked &&
+          seek.begin > Math.max(passedAt, job.add.end) &&
+          queue.deletionsOf(group).every(call => call.end < seek.begin) &&
+          job.delayMs === 0 &&
+          keepsEntries(queue, { begin: job.add.begin, end: seek.end }),
+      )
+      if (passedAt >= 0 && replays.length === 0) return []
+      const since = replays.at(-1)?.begin ?? 0
+      const isPaid = attemptsIn(job, group).some(
+        ({ outcome, confirmedAt }) => outcome === 'done' && confirmedAt >= since,
+      )
+      return isPaid ? [] : [{ job, group, since }]
+    })
+  })
+}
+
+/** @returns why the attempt should not have begun */
+function faultOfStart(queue: QueueHistory, attempt: Attempt): string | null {
+  const { timeline } = queue
+  const { job, worker, begin, entry } = attempt
+  const way = { begin: begin - FRAME_MS, end: begin }
+  if (!mayBeAdded(job) && job.add.tries === 1) return `its add was answered as ${job.fate}`
+  const isEarly = timeline.wall(begin) < timeline.wall(job.add.begin) + job.delayMs - CLOCK_MS
+  if (isEarly && !changesOf(queue, job, 'retry').some(call => call.begin <= begin))
+    return 'it is not due'
+  // A repeated add may meet another stream than its first try.
+  if (job.add.tries > 1 && queue.mayChangeShape(job.add)) return null
+  const earlier = attemptsIn(job, worker.group).filter(each => each.begin < begin)
+  const entries = new Set([entry, ...earlier.map(each => each.entry)])
+  if (entries.size > 1 && !revivalsOf(queue, job, worker.group).some(call => call.begin <= begin))
+    return `it has the entries ${[...entries].join(' and ')}`
+  if (timeline.hasFault(way)) return null
+  const isReplayed = queue.seeksOf(worker.group).some(seek => seek.begin <= begin)
+  const removals = worker.group === WORKERS && !isReplayed ? ['remove', 'cancel'] : ['cancel']
+  const deletions = queue.callsOf('delete').filter(call => call.isAcked && call.begin > job.add.end)
+  const ends = [...deletions, ...certainChangesOf(queue, job, ...removals)]
+  const end = ends.find(call => call.end < way.begin)
+  if (end !== undefined) return `it was deleted by ${end.method}`
+  const isFinished = (each: Attempt): boolean =>
+    each.outcome === 'done' &&
+    each.confirmedAt < way.begin &&
+    !mayBeLost(queue, each, each.confirmedAt)
+  const isReset = isReplayed || queue.deletionsOf(worker.group).some(call => call.begin <= begin)
+  return !isReset && earlier.some(isFinished) ? 'it is done' : null
+}
+
+/** @param earlier the attempts of the same group and `order` that began before, oldest first */
+function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[]): string | null {
+  const { worker, begin, entry } = attempt
+  const beside = earlier.find(each => each.end > begin && !mayBeLost(queue, each, begin))
+  if (beside !== undefined) return `job ${beside.job.number} still runs in ${beside.worker.name}`
+  const last = earlier.at(-1)
+  if (last === undefined) return null
+  const fault = queue.timeline.faults.find(each => overlaps(each, { ...last, end: last.begin }))
+  const since = { begin: (fault?.begin ?? last.begin) - FRAME_MS, end: begin }
+  const deletions = queue.deletionsOf(worker.group)
+  if (deletions.some(call => overlaps(call, since))) return null
+  const seeks = queue.seeksOf(worker.group)
+  if (compareEntries(entry, last.entry) < 0)
+    return seeks.some(seek => overlaps(seek, since))
+      ? null
+      : `job ${last.job.number} began before it`
+  // A replay leaves out no entry. A disturbance can make one a dead letter that no worker has heard of.
+  if (queue.timeline.isDisturbed(since)) return null
+  const skipped = earlier.find(other => {
+    const isBetween =
+      compareEntries(last.entry, other.entry) < 0 && compareEntries(other.entry, entry) < 0
+    if (!isBetween) return false
+    const span = { begin: other.begin - FRAME_MS, end: begin }
+    return (
+      !mayBeDeleted(queue, other.job, begin) &&
+      !deletions.some(call => overlaps(call, span)) &&
+      !seeks.some(seek => overlaps(seek, span) && (seek.time ?? 0) > parseEntry(other.entry).ms)
+    )
+  })
+  return skipped === undefined ? null : `the replay has left out job ${skipped.job.number}`
+}
+
+/** Jobs of one `order` get rising entries in one partition. */
+function* checkArrivals(queue: QueueHistory): Generator<Violation> {
+  const jobs = queue.jobs.filter(job => job.fate === 'added' && job.order !== '' && !job.delayMs)
+  for (const job of jobs) {
+    const first = jobs.find(
+      each =>
+        each.order === job.order &&
+        precedes(each, job) &&
+        (compareEntries(each.entry, job.entry) >= 0 ||
+          parseEntry(each.entry).partition !== parseEntry(job.entry).partition) &&
+        !mayBeDeletedWithQueue(queue, each, job.add.end) &&
+        !queue.mayChangeShape({ begin: each.add.begin, end: job.add.end }),
+    )
+    if (first === undefined) continue
+    const text = `job ${job.number} got ${job.entry} after job ${first.number} got ${first.entry}`
+    yield { at: job.add.end, rule: 'jobs arrive in the order of their adds', text }
+  }
+}
+
+export function* checkDeliveries(queue: QueueHistory): Generator<Violation> {
+  yield* checkArrivals(queue)
+  const lanes = new Map<string, Attempt[]>()
+  for (const attempt of queue.attempts) {
+    const { job, worker, begin: at } = attempt
+    const subject = `job ${job.number} began in ${worker.group}`
+    const unwanted = faultOfStart(queue, attempt)
+    if (unwanted !== null)
+      yield { at, rule: 'only jobs that wait are run', text: `${subject}, but ${unwanted}` }
+    // A frame that a fault has held back tells of a lease that may have ended long ago.
+    const isStale = queue.timeline.thaws.some(thaw => overlaps(thaw, { begin: at, end: at }))
+    if (job.order === '' || isStale) continue
+    const lane = lanes.get(`${worker.group} ${job.order}`) ?? []
+    const disorder = faultOfOrder(queue, attempt, lane)
+    if (disorder !== null) {
+      const rule = 'the jobs of a key run one at a time, in their order'
+      yield { at, rule, text: `${subject}, but ${disorder}` }
+    }
+    lanes.set(`${worker.group} ${job.order}`, [...lane, attempt])
+  }
+}

@@ -1,0 +1,205 @@
+// What services and workers did to their queues, and what they were told. The rules judge only this record.
+//
+// All times are milliseconds of the simulation. Those named `wall` are readings of the cluster's clocks, which jump.
+
+import { EPOCH_MS } from '../host.ts'
+import type { Scheduler } from '../scheduler.ts'
+
+export const DAY_MS = 86_400_000
+/** A job that was leased just before a call may reach its worker this long after the call's answer. */
+export const FRAME_MS = 50
+export const WORKERS = 'workers'
+
+/** `end` is Infinity while it lasts. */
+export type Span = { readonly begin: number; end: number }
+
+export type Settings = {
+  leaseMs?: number
+  maxDeliveries?: number
+  backoffMs?: readonly [number, number]
+  rate?: readonly [number, number]
+  keepFinished?: number
+  timeoutMs?: number
+  paused?: boolean
+  retentionMs?: number
+  groups?: readonly string[]
+}
+
+export type Request = {
+  /** The job whose `id` or entry names the subject of the call. */
+  readonly job?: Job
+  /** Whether the call names the job by its `id`. Otherwise it uses the entry that the add has returned. */
+  readonly byId?: boolean
+  readonly group?: string
+  readonly time?: number
+  readonly partitions?: number
+  readonly settings?: Settings
+}
+
+/** A call takes effect within its span, if at all. The span of a call in doubt lasts until the cluster is calm again. */
+export type Call = Span &
+  Request & {
+    /** A method of JobService, `deleteGroup`, `XADD`, `XINFO` or `DEL`. */
+    readonly method: string
+    tries: number
+    /** Its last try has succeeded, so it has taken effect. */
+    isAcked: boolean
+    result: unknown
+    error: { readonly text: string; readonly reason: string } | null
+  }
+
+export type Job = {
+  /** The job's data, which no other job has. */
+  readonly number: number
+  readonly id: string
+  readonly order: string
+  readonly delayMs: number
+  readonly timeoutMs: number | undefined
+  /** Undefined: the default. */
+  readonly rememberMs: number | undefined
+  readonly add: Call
+  fate: 'added' | 'duplicate' | 'refused' | 'in doubt'
+  /** What the add has returned. */
+  entry: string
+  readonly attempts: Attempt[]
+}
+
+/** The span is the life of the worker's process. */
+export type Worker = Span & {
+  readonly name: string
+  readonly group: string
+  readonly settings: Settings
+  readonly partitions: number | undefined
+  /** It applies its settings within this span. */
+  readonly join: Span & { isAcked: boolean }
+  /** It has drained, and the node has ended its call. */
+  hasClosed: boolean
+  drainsAt: number
+  /** The error that has ended it for good. */
+  error: string | null
+}
+
+/** The span is the run of the handler. */
+export type Attempt = Span & {
+  readonly job: Job
+  readonly worker: Worker
+  readonly entry: string
+  outcome: 'done' | 'failed' | 'rejected' | 'released' | null
+  confirmedAt: number
+  cancelled: { readonly reason: string; readonly at: number } | null
+}
+
+export type Violation = { readonly at: number; readonly rule: string; readonly text: string }
+
+export function overlaps(a: Span, b: Span): boolean {
+  return a.begin <= b.end && b.begin <= a.end
+}
+
+/** What happens to the whole cluster. */
+export class Timeline {
+  /** Each lasts from a fault until the cluster is calm again. */
+  readonly faults: Span[] = []
+  /** After a pause or a partition, old messages arrive within these spans. */
+  readonly thaws: Span[] = []
+  readonly jumps: (Span & { readonly ms: number })[] = []
+  readonly lines: { readonly at: number; readonly queue: string; readonly text: string }[] = []
+  readonly #scheduler: Scheduler
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler
+  }
+
+  get now(): number {
+    return this.#scheduler.now / 1000
+  }
+
+  get isCalm(): boolean {
+    return this.faults.at(-1)?.end !== Infinity
+  }
+
+  wall(at: number): number {
+    return this.jumps.reduce((sum, { begin, ms }) => sum + (begin <= at ? ms : 0), EPOCH_MS + at)
+  }
+
+  hasFault(span: Span): boolean {
+    return this.faults.some(fault => overlaps(fault, span))
+  }
+
+  /** A fault or a jump of the clocks may end any lease. */
+  isDisturbed(span: Span): boolean {
+    return this.hasFault(span) || this.jumps.some(jump => overlaps(jump, span))
+  }
+
+  /** @param queue empty if the line concerns all queues */
+  tell(queue: string, text: string): void {
+    this.lines.push({ at: this.now, queue, text })
+    this.#scheduler.tell(0, `${queue} ${text}`)
+  }
+}
+
+export class QueueHistory {
+  readonly name: string
+  readonly timeline: Timeline
+  readonly calls: Call[] = []
+  readonly jobs: Job[] = []
+  readonly workers: Worker[] = []
+  /** In the order in which they began. */
+  readonly attempts: Attempt[] = []
+
+  constructor(name: string, timeline: Timeline) {
+    this.name = name
+    this.timeline = timeline
+  }
+
+  callsOf(...methods: readonly string[]): Call[] {
+    return this.calls.filter(call => methods.includes(call.method))
+  }
+
+  /** The calls that delete the group, alone or with its queue. */
+  deletionsOf(group: string): Call[] {
+    return this.callsOf('delete', 'deleteGroup').filter(call => (call.group ?? group) === group)
+  }
+
+  seeksOf(group: string): Call[] {
+    return this.callsOf('seek').filter(call => call.group === group)
+  }
+
+  /** Whether the queue may have been deleted, have lost its list or have got partitions within the span. */
+  mayChangeShape(span: Span): boolean {
+    if (this.callsOf('delete', 'DEL').some(call => overlaps(call, span))) return true
+    if (this.isPartitioned(span)) return false
+    const joins = this.workers.filter(each => each.partitions !== undefined).map(each => each.join)
+    const calls = this.calls.filter(call => call.partitions !== undefined)
+    return [...joins, ...calls].some(each => overlaps(each, span))
+  }
+
+  /** Whether the queue certainly has partitions throughout the span. */
+  isPartitioned(span: Span): boolean {
+    return this.callsOf('configure', 'locate').some(
+      ({ partitions, isAcked, begin, end }) =>
+        partitions !== undefined &&
+        isAcked &&
+        end < span.begin &&
+        !this.callsOf('delete').some(call => overlaps(call, { begin, end: span.end })),
+    )
+  }
+
+  tell(text: string): void {
+    this.timeline.tell(this.name, text)
+  }
+}
+
+export function attemptsIn(job: Job, group: string): Attempt[] {
+  return job.attempts.filter(attempt => attempt.worker.group === group)
+}
+
+/** The parts of an entry such as `later:1700000000000-0@3`. */
+export function parseEntry(entry: string): { ms: number; sequence: number; partition: string } {
+  const [, ms, sequence, partition = ''] = /(\d+)-(\d+)(?:@(\d+))?$/.exec(entry) ?? []
+  return { ms: Number(ms), sequence: Number(sequence), partition }
+}
+
+export function compareEntries(a: string, b: string): number {
+  const [first, second] = [parseEntry(a), parseEntry(b)]
+  return first.ms - second.ms || first.sequence - second.sequence
+}

@@ -1,0 +1,267 @@
+// One seed of the queue model: services act, the cluster fails over, days pass, and then the rules judge the history.
+//
+//   rounds   random steps, in some rounds under a fault; between rounds the clocks may jump
+//   audit    every job is looked up
+//   drain    workers that never fail serve all groups, and dead letters are redriven, until no job is owed
+//   sweep    ids and records expire, the queues are deleted, and no key may be left
+
+import { keySettings } from '../../../src/machine/keys/key-settings.ts'
+import { Cluster } from '../cluster.ts'
+import { cut, kill, pause } from '../pop-faults.ts'
+import { Prng } from '../prng.ts'
+import { RedisClient } from '../redis-client.ts'
+import type { RunOptions, RunResult } from '../run.ts'
+import { PLAIN_KNOBS, Scenario } from '../scenario.ts'
+import { Scheduler } from '../scheduler.ts'
+import { Caller } from './caller.ts'
+import { checkDeliveries, type Debt, debtsOf } from './delivery-rules.ts'
+import { DAY_MS, QueueHistory, Timeline, type Violation } from './history.ts'
+import { checkLookups } from './lookup-rules.ts'
+import { DELAY_MS_MAX, GROUPS, Services } from './services.ts'
+import { checkSettings } from './settings-rules.ts'
+
+const FAULTS = { kill, pause, cut }
+const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
+/** Nodes need this long to agree on the new time, and to do the work that has become due. */
+const JUMP_MS = 200
+/** After a fault, held messages arrive and workers find their way back within this time. */
+const THAW_MS = 500
+const DRAIN_ROUNDS_MAX = 40
+/** A run with fewer acknowledged jobs proves nothing, and goes on for further rounds. */
+const JOBS_MIN = 15
+const ROUNDS_MAX = 12
+
+class Broken extends Error {
+  readonly queue: string
+  readonly at: number
+
+  constructor(queue: string, { at, rule, text }: Violation) {
+    super(`${rule}: in ${queue} at ${at.toFixed(1)} ms, ${text}`)
+    this.queue = queue
+    this.at = at
+  }
+}
+
+export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
+  keySettings.recentMax = (seed % 3) * 4
+  const prng = new Prng(`queues ${seed}`)
+  const scheduler = new Scheduler()
+  scheduler.onTrace = onTrace ?? null
+  const timeline = new Timeline(scheduler)
+  const queues = ['q', 'r'].slice(0, prng.pick([1, 1, 2])).map(q => new QueueHistory(q, timeline))
+  const shards = prng.pick([1, 2, 2, 3])
+  const knobs = {
+    ...PLAIN_KNOBS,
+    shards,
+    raft: { ...PLAIN_KNOBS.raft, tickMs: 100, heartbeatTicks: 1, electionTicks: 6 },
+    storage: { ...PLAIN_KNOBS.storage, ...(prng.chance(0.3) && { snapshotLogBytes: 4_000 }) },
+  }
+  let failure: Error | null = null
+  try {
+    const cluster = new Cluster(scheduler, prng.fork('cluster'), knobs)
+    new QueueRun(new Scenario(`queues ${seed}`, cluster), prng, timeline, queues).play()
+  } catch (error) {
+    failure = error as Error
+  }
+  const calls = queues.flatMap(queue => queue.calls)
+  return {
+    seed,
+    failure: failure instanceof Broken ? failure.message : (failure?.stack ?? null),
+    knobs: `3 nodes, ${shards} shards`,
+    scenario: failure === null ? [] : storyOf(timeline, failure),
+    digest: scheduler.digest,
+    events: scheduler.executed,
+    virtualMs: timeline.now,
+    operations: calls.length,
+    succeeded: calls.filter(call => call.isAcked).length,
+    counts: countsOf(timeline, queues),
+  }
+}
+
+/** The history of the queue that has broken a rule, up to that moment. */
+function storyOf({ lines }: Timeline, failure: Error): string[] {
+  const concerns = (queue: string, at: number): boolean =>
+    !(failure instanceof Broken) || ([failure.queue, ''].includes(queue) && at <= failure.at)
+  return lines
+    .filter(({ queue, at }) => concerns(queue, at))
+    .map(({ at, queue, text }) => `${at.toFixed(1).padStart(9)} ${queue || '-'} ${text}`)
+}
+
+function countsOf(timeline: Timeline, queues: readonly QueueHistory[]): Map<string, number> {
+  const counts = new Map([
+    ['faults', timeline.faults.length],
+    ['clock jumps', timeline.jumps.length],
+  ])
+  const count = (what: string) => counts.set(what, (counts.get(what) ?? 0) + 1)
+  for (const { calls, jobs, attempts } of queues) {
+    for (const { method, isAcked, result } of calls) if (isAcked && result !== false) count(method)
+    for (const { fate } of jobs) count(`jobs ${fate}`)
+    for (const { outcome, cancelled } of attempts)
+      count(`attempts ${cancelled?.reason ?? outcome ?? 'crashed'}`)
+  }
+  return counts
+}
+
+class QueueRun {
+  readonly #scenario: Scenario
+  readonly #prng: Prng
+  readonly #timeline: Timeline
+  readonly #caller: Caller
+  readonly #services: Services[]
+
+  constructor(scenario: Scenario, prng: Prng, timeline: Timeline, queues: QueueHistory[]) {
+    const { cluster } = scenario
+    this.#scenario = scenario
+    this.#prng = prng
+    this.#timeline = timeline
+    this.#caller = new Caller(cluster, timeline, prng.fork('caller'))
+    this.#services = queues.map(q => new Services(cluster, this.#caller, prng.fork(q.name), q))
+  }
+
+  play(): void {
+    const prng = this.#prng
+    for (const services of this.#services) services.setUp()
+    this.#awaitAnswers()
+    const rounds = prng.between(3, 5)
+    for (let round = 0; round < rounds || this.#addedCount < JOBS_MIN; round += 1) {
+      if (round === ROUNDS_MAX) throw new Error(`only ${this.#addedCount} jobs were added`)
+      if (prng.chance(0.25)) this.#actUnderFault()
+      else this.#act(prng.between(10, 30), prng.pick([3, 20, 50]))
+      if (prng.chance(0.4)) this.#jump(prng.pick(JUMPS_MS))
+    }
+    this.#audit()
+    const debts = this.#drain()
+    this.#judge(debts)
+    this.#sweep()
+  }
+
+  get #addedCount(): number {
+    return this.#services.flatMap(({ queue }) => queue.jobs).filter(j => j.fate === 'added').length
+  }
+
+  #act(steps: number, meanMs: number): void {
+    for (let i = 0; i < steps; i += 1) {
+      this.#prng.pick(this.#services).step()
+      this.#scenario.pass(0.01 + this.#prng.exponential(meanMs))
+    }
+  }
+
+  #awaitAnswers(): void {
+    this.#scenario.until('all calls are answered', () => this.#caller.open.length === 0, 60_000)
+    this.#scenario.pass(0.01)
+  }
+
+  #actUnderFault(): void {
+    const [scenario, timeline, prng] = [this.#scenario, this.#timeline, this.#prng]
+    const name = prng.pick(['kill', 'kill', 'pause', 'cut'] as const)
+    const { queue } = prng.pick(this.#services)
+    const node = prng.chance(0.7) ? scenario.leader(queue.name) : this.#caller.anyNode()
+    const span = { begin: timeline.now, end: Infinity }
+    timeline.faults.push(span)
+    this.#act(prng.between(1, 5), 1)
+    timeline.tell('', `fault: ${name} n${node}`)
+    const heal = FAULTS[name](scenario, node)
+    this.#act(prng.between(8, 20), prng.pick([30, 100]))
+    timeline.tell('', `n${node} is back`)
+    if (name !== 'kill') timeline.thaws.push({ begin: timeline.now, end: timeline.now + THAW_MS })
+    heal()
+    scenario.until('all nodes are ready', () => scenario.cluster.machines.every(m => m.isReady))
+    scenario.pass(THAW_MS)
+    this.#awaitAnswers()
+    scenario.pass(THAW_MS)
+    span.end = timeline.now
+    this.#caller.endDoubts()
+    timeline.tell('', 'the cluster is calm')
+    scenario.pass(0.01)
+  }
+
+  /** No call is under way, since a shard forgets its producers when days pass. Handlers and waits go on. */
+  #jump(ms: number): void {
+    const timeline = this.#timeline
+    this.#awaitAnswers()
+    timeline.tell('', `the clocks jump by ${ms} ms`)
+    timeline.jumps.push({ begin: timeline.now, end: timeline.now + JUMP_MS, ms })
+    for (const { clock } of this.#scenario.cluster.machines) clock.offset += ms
+    this.#scenario.pass(JUMP_MS + 0.01)
+  }
+
+  #audit(): void {
+    for (const services of this.#services) {
+      services.call('describe')
+      for (const job of services.queue.jobs.filter(({ fate }) => fate === 'added'))
+        services.onJob('get', job, job.id !== '' && this.#prng.chance(0.7))
+    }
+    this.#awaitAnswers()
+  }
+
+  /** The last workers know only the queue's name. @returns the debts that they could not pay, by queue */
+  #drain(): Debt[][] {
+    this.#timeline.tell('', 'the drain begins')
+    for (const services of this.#services) {
+      for (const process of services.running) process.exit('is killed')
+      if (services.queue.calls.some(({ settings }) => settings?.paused))
+        services.call('configure', { settings: { paused: false } })
+    }
+    this.#jump(DELAY_MS_MAX)
+    for (const services of this.#services)
+      for (const group of this.#prng.shuffle(GROUPS)) {
+        services.start({ group, settings: {}, concurrency: 20, durations: [0, 1], failing: 0 })
+        this.#scenario.pass(this.#prng.pick([1, 30]))
+      }
+    for (let round = 1; ; round += 1) {
+      for (const services of this.#services)
+        for (const group of GROUPS) services.call('redrive', { group })
+      // Backoffs, and the leases of crashed workers, last up to a minute.
+      if (round % 3 === 0) this.#jump(60_000)
+      else this.#scenario.pass(200)
+      this.#awaitAnswers()
+      const debts = this.#services.map(({ queue }) => debtsOf(queue, GROUPS))
+      if (debts.flat().length === 0 || round === DRAIN_ROUNDS_MAX) return debts
+    }
+  }
+
+  #judge(debts: readonly Debt[][]): void {
+    const rule = 'every acknowledged job runs in every group'
+    const at = this.#timeline.now
+    for (const [i, { queue }] of this.#services.entries()) {
+      const lost = (debts[i] ?? []).map(({ job, group, since }) => {
+        const text = `job ${job.number} was never done in ${group}${since > 0 ? ' after a seek' : ''}`
+        return { at, rule, text }
+      })
+      const broken = [...checkDeliveries(queue), ...checkLookups(queue), ...checkSettings(queue)]
+      const [first] = [...broken, ...lost].sort((a, b) => a.at - b.at)
+      if (first !== undefined) throw new Broken(queue.name, first)
+    }
+  }
+
+  #sweep(): void {
+    // Jobs that no rule has asked for may still be under way.
+    const isQuiet = ({ queue }: Services): boolean =>
+      queue.attempts.every(({ end }) => end < this.#timeline.now - 100)
+    const expires = this.#prng.chance(0.5)
+    if (expires) {
+      this.#jump(120_000)
+      for (const services of this.#services) services.call('redrive', { group: GROUPS[0] })
+      this.#scenario.pass(200)
+      this.#scenario.until('the workers are idle', () => this.#services.every(isQuiet))
+    }
+    for (const { running } of this.#services) for (const process of running) process.exit('ends')
+    if (expires) {
+      this.#jump(DELAY_MS_MAX + 2 * DAY_MS)
+      this.#expectNoKeys(/:(id|job):/, 'the ids and records of finished jobs expire')
+    }
+    for (const services of this.#services) services.call('delete')
+    this.#awaitAnswers()
+    this.#expectNoKeys(/./, 'a deleted queue leaves no key')
+  }
+
+  #expectNoKeys(pattern: RegExp, rule: string): void {
+    const scenario = this.#scenario
+    const ask = (node: number) => new RedisClient(scenario, node).ask('KEYS *') as string[]
+    const keys = scenario.cluster.nodes.flatMap(ask).filter(key => pattern.test(key))
+    const [key] = keys
+    if (key === undefined) return
+    const queue = key.replace('{', '').charAt(0)
+    throw new Broken(queue, { at: this.#timeline.now, rule, text: `these are left: ${keys}` })
+  }
+}

@@ -1,0 +1,369 @@
+// The services that share one queue. Each step is one random call, or the start or end of a worker.
+//
+// A seed leaves out some kinds of steps and makes others frequent, so that each run is narrow and all together are wide.
+
+import { crc32 } from 'node:zlib'
+import { isError } from '../../../src/machine/command.ts'
+import type { Cluster } from '../cluster.ts'
+import { listOf, type Plain, Refused } from '../plain.ts'
+import type { Prng } from '../prng.ts'
+import type { Caller } from './caller.ts'
+import {
+  type Call,
+  DAY_MS,
+  type Job,
+  type QueueHistory,
+  type Request,
+  type Settings,
+  WORKERS,
+} from './history.ts'
+import { type WorkerPlan, WorkerProcess } from './worker-process.ts'
+
+export const GROUPS = [WORKERS, 'search', 'audit']
+export const DELAY_MS_MAX = 3 * DAY_MS
+/** What a library sends if its user has given no time to remember an id. */
+const REMEMBER_DEFAULT = DAY_MS + 1
+const WORKERS_MAX = 5
+
+/** Each step, the share of the seeds that have it, and its weight in those. */
+const STEP_TABLE = [
+  ['add', 1, 8],
+  ['addByCommand', 0.7, 5],
+  ['startWorker', 1, 4],
+  ['closeWorker', 0.7, 1],
+  ['crashWorker', 0.5, 1],
+  ['reconnectWorker', 0.5, 1],
+  ['configure', 0.8, 2],
+  ['describe', 1, 3],
+  ['get', 1, 4],
+  ['wait', 0.6, 1],
+  ['retry', 0.6, 2],
+  ['remove', 0.6, 1.5],
+  ['cancel', 0.4, 1],
+  ['redrive', 0.5, 1],
+  ['seek', 0.5, 2],
+  ['deleteGroup', 0.25, 0.5],
+  ['delete', 0.25, 0.4],
+  ['deleteList', 0.5, 0.7],
+] as const
+
+type Step = (typeof STEP_TABLE)[number][0]
+type Added = { readonly entry: string; readonly duplicate: boolean }
+
+/** A service keeps its options, and what it has learnt about the queue. */
+type Producer = {
+  readonly rememberMs: number | undefined
+  readonly partitions: number | undefined
+  /** The keys of the partitions, as a library remembers them. Null: it has not asked yet. */
+  keys: readonly string[] | null
+}
+
+export class Services {
+  readonly queue: QueueHistory
+  readonly #cluster: Cluster
+  readonly #caller: Caller
+  readonly #prng: Prng
+  readonly #weights: (readonly [Step, number])[]
+  /** The count that services state. Undefined: the queue stays plain. */
+  readonly #partitions: number | undefined
+  readonly #producers: Producer[]
+  readonly #orders: readonly string[]
+  /** How likely a worker or `configure` gives each option. */
+  readonly #giving: number
+  readonly #processes: WorkerProcess[] = []
+
+  constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
+    this.queue = queue
+    this.#cluster = cluster
+    this.#caller = caller
+    this.#prng = prng
+    this.#weights = STEP_TABLE.filter(([, share]) => prng.chance(share)).map(
+      ([step, , weight]) => [step, weight * prng.pick([0.5, 1, 2])] as const,
+    )
+    this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
+    this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
+    this.#giving = prng.pick([0.15, 0.35, 0.6])
+    this.#producers = [undefined, undefined, prng.pick([400, 3_600_000, 2 * DAY_MS])].map(
+      rememberMs => ({ rememberMs, partitions: this.#statedPartitions(), keys: null }),
+    )
+  }
+
+  get running(): WorkerProcess[] {
+    return this.#processes.filter(process => process.isRunning)
+  }
+
+  /** Some queues are set up before their first use. The others are made by whoever comes first. */
+  setUp(): void {
+    const prng = this.#prng
+    const partitions = prng.chance(0.6) ? this.#partitions : undefined
+    const history = prng.pick([{}, {}, { keepFinished: -1 }, { retentionMs: 60 * DAY_MS }])
+    if (partitions === undefined && prng.chance(0.5)) return
+    const groups = GROUPS.slice(1, prng.between(1, 3))
+    this.call('configure', { partitions, settings: { ...history, groups } })
+  }
+
+  step(): void {
+    let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
+    for (const [step, weight] of this.#weights) {
+      left -= weight
+      if (left > 0) continue
+      this.#steps[step]()
+      return
+    }
+  }
+
+  readonly #steps: Record<Step, () => void> = {
+    add: () => this.#add(),
+    addByCommand: () => this.#addByCommand(this.#prng.pick(this.#producers)),
+    startWorker: () => this.running.length < WORKERS_MAX && this.start(this.#drawWorker()),
+    closeWorker: () => this.#anyOf(this.running)?.close(),
+    crashWorker: () => this.#anyOf(this.running)?.exit('crashes'),
+    reconnectWorker: () => this.#anyOf(this.running)?.reconnect(),
+    configure: () => this.#configure(),
+    describe: () => this.#describe(this.#prng.pick([WORKERS, ...GROUPS])),
+    get: () => this.#onAnyJob('get'),
+    wait: () => this.#onAnyJob('wait'),
+    retry: () => this.#onAnyJob('retry', job => job.attempts.at(-1)?.outcome !== 'done'),
+    remove: () => this.#onAnyJob('remove'),
+    cancel: () => this.#onAnyJob('cancel', job => job.delayMs > 0),
+    redrive: () => this.call('redrive', { group: this.#prng.pick(GROUPS) }),
+    seek: () => this.#seek(),
+    deleteGroup: () => this.call('deleteGroup', { group: this.#prng.pick(GROUPS.slice(1)) }),
+    // DEL must meet the list, since it would delete the jobs of a plain queue.
+    delete: () => this.#isOver('DEL') && this.call('delete'),
+    deleteList: () => this.#deleteList(),
+  }
+
+  call(method: string, request: Request = {}): Call {
+    const call = this.#caller.begin(this.queue, method, request)
+    this.#caller.send(this.queue, call, `${method} ${JSON.stringify(request)}`)
+    return call
+  }
+
+  start(plan: WorkerPlan): void {
+    const prng = this.#prng.fork(`worker${this.#processes.length}`)
+    this.#processes.push(new WorkerProcess(this.#cluster, this.#caller, prng, this.queue, plan))
+  }
+
+  /** Libraries pass any text as the `id`, and a listed job by its entry. */
+  onJob(method: string, job: Job, byId: boolean): void {
+    const name = byId ? job.id : job.entry
+    const by = byId || method === 'wait' || this.#prng.chance(0.5) ? 'id' : 'entry'
+    const wire =
+      method === 'wait' ? { id: name, timeoutMs: this.#prng.pick([20, 1_000]) } : { by, name }
+    const call = this.#caller.begin(this.queue, method, { job, byId })
+    this.#caller.send(this.queue, call, `${method} ${by} ${name}`, { wire })
+  }
+
+  #anyOf<T>(items: readonly T[]): T | undefined {
+    return items.length === 0 ? undefined : this.#prng.pick(items)
+  }
+
+  #isOver(method: string): boolean {
+    return this.queue.callsOf(method).every(call => call.end !== Infinity)
+  }
+
+  #statedPartitions(): number | undefined {
+    return this.#prng.chance(0.3) ? this.#partitions : undefined
+  }
+
+  #onAnyJob(method: string, suits = (_job: Job) => true): void {
+    const jobs = this.queue.jobs.filter(job => job.entry !== '' && suits(job))
+    const job = this.#anyOf(this.#prng.chance(0.5) ? jobs.slice(-6) : jobs)
+    if (job !== undefined) this.onJob(method, job, job.id !== '' && this.#prng.chance(0.6))
+  }
+
+  #drawJob(add: Call, rememberMs: number | undefined): Job {
+    const prng = this.#prng
+    const { jobs } = this.queue
+    const number = jobs.length + 1
+    // An id always has the same order, since it is unique only within a partition.
+    const same = prng.chance(0.25) ? this.#anyOf(jobs.filter(job => job.id !== '')) : undefined
+    const job: Job = {
+      number,
+      id: same?.id ?? (prng.chance(0.6) ? `id${number}` : ''),
+      order: same?.order ?? prng.pick(this.#orders),
+      delayMs: prng.chance(0.25) ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX]) : 0,
+      timeoutMs: prng.chance(0.05) ? 250 : undefined,
+      rememberMs,
+      add,
+      fate: 'in doubt',
+      entry: '',
+      attempts: [],
+    }
+    jobs.push(job)
+    return job
+  }
+
+  #add(): void {
+    const { queue } = this
+    const { rememberMs, partitions } = this.#prng.pick(this.#producers)
+    const call = this.#caller.begin(queue, 'add', { partitions })
+    const jobs = Array.from({ length: this.#prng.pick([1, 1, 2, 5]) }, () =>
+      this.#drawJob(call, rememberMs),
+    )
+    const id = `${queue.name}${queue.calls.length}`
+    const producer = this.#prng.chance(0.7) ? { id, epoch: 1, sequence: 1 } : undefined
+    const wireJobs = jobs.map(({ number, id, order, delayMs, timeoutMs }) => {
+      const data = Buffer.from(`${number}`)
+      return { data, id, order, delayMs: delayMs || undefined, timeoutMs }
+    })
+    const options = JSON.stringify({ rememberMs, partitions })
+    this.#caller.send(queue, call, `add ${jobs.map(showJob).join('; ')} ${options}`, {
+      wire: { jobs: wireJobs, rememberMs, producer },
+      ...(producer && { isIncomplete: (added: Added[]) => added.some(isError) }),
+      done: () => {
+        for (const [i, added] of ((call.result ?? []) as Added[]).entries()) {
+          if (!isError(added)) settle(jobs[i] as Job, added)
+          else if (call.tries === 1 && !added.text.startsWith('INDOUBT'))
+            settle(jobs[i] as Job, null)
+          else if (call.end !== Infinity)
+            this.#caller.endInDoubt(Object.assign(call, { end: Infinity }))
+        }
+      },
+    })
+  }
+
+  /** Adds as the libraries do. They look at the list again only if a partition is missing, or the name is no stream. */
+  #addByCommand(producer: Producer): void {
+    const { keys, rememberMs } = producer
+    if (keys === null) {
+      this.#locate(producer, undefined)
+      return
+    }
+    const call = this.#caller.begin(this.queue, 'XADD', {})
+    const job = this.#drawJob(call, rememberMs)
+    const { number, id, order, delayMs, timeoutMs } = job
+    const index = (order || id ? crc32(order || id) : number) % keys.length
+    const key = keys[index]
+    const fields = Object.entries({ data: number, id, order, 'timeout-ms': timeoutMs })
+    const args = [
+      ...(key === undefined ? ['XADD', this.queue.name] : ['XADD', key, 'NOMKSTREAM']),
+      ...(id === '' ? [] : ['JOB', rememberMs ?? REMEMBER_DEFAULT]),
+      ...(delayMs === 0 ? [] : ['DELAY', delayMs]),
+      '*',
+      ...fields.filter(([, value]) => value).flat(),
+    ]
+    this.#caller.command(this.queue, call, args.map(String), reply => {
+      if (reply === undefined) return
+      if (reply === null || reply instanceof Refused) {
+        if (call.tries === 1) settle(job, null)
+        this.#locate(producer, reply === null ? key : undefined)
+        return
+      }
+      const [entry, isDuplicate] =
+        id === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
+      const suffix = key === undefined ? '' : `@${index}`
+      settle(job, { entry: `${entry}${suffix}`, duplicate: isDuplicate === 1 })
+    })
+  }
+
+  #locate(producer: Producer, missing: string | undefined): void {
+    const { partitions } = producer
+    const call = this.#caller.begin(this.queue, 'locate', { partitions })
+    this.#caller.send(this.queue, call, `locate ${JSON.stringify({ partitions, missing })}`, {
+      wire: { missing },
+      done: () => {
+        producer.keys = (call.result as string[] | undefined) ?? null
+      },
+    })
+  }
+
+  #drawSettings(): Settings {
+    const prng = this.#prng
+    const choices = {
+      leaseMs: [800, 2_000, 10_000],
+      maxDeliveries: [0, 2, 3, 20],
+      backoffMs: [
+        [0, 0],
+        [50, 200],
+        [400, 400],
+      ],
+      keepFinished: [-1, -1, 0, 3],
+      timeoutMs: [120, 350, 5_000],
+      ...(this.#partitions === undefined && {
+        rate: [
+          [50, 1_000],
+          [20, 100],
+        ],
+      }),
+    }
+    const given = Object.entries(choices).filter(() => prng.chance(this.#giving))
+    return Object.fromEntries(given.map(([name, values]) => [name, prng.pick<unknown>(values)]))
+  }
+
+  #drawWorker(): WorkerPlan {
+    const prng = this.#prng
+    return {
+      group: prng.pick([WORKERS, WORKERS, WORKERS, 'search', 'search', 'audit']),
+      settings: this.#drawSettings(),
+      partitions: this.#statedPartitions(),
+      concurrency: prng.pick([1, 3, 8]),
+      durations: prng.pick([
+        [0, 5],
+        [0, 20, 200],
+        [5, 80, 700],
+      ]),
+      failing: prng.pick([0, 0.2, 0.5]),
+    }
+  }
+
+  #configure(): void {
+    const prng = this.#prng
+    const settings = prng.chance(0.5) ? this.#drawSettings() : {}
+    if (prng.chance(0.4)) settings.groups = [prng.pick(GROUPS.slice(1))]
+    if (prng.chance(0.3)) settings.paused = prng.chance(0.4)
+    if (prng.chance(0.15)) settings.retentionMs = prng.pick([3_600_000, 60 * DAY_MS])
+    this.call('configure', {
+      partitions: prng.chance(0.5) ? this.#partitions : undefined,
+      settings,
+    })
+  }
+
+  /** `describe` tells only of `workers`, so a further group is asked for by a command. */
+  #describe(group: string): void {
+    const key = this.#anyOf(this.#producers.flatMap(({ keys }) => keys ?? [])) ?? this.queue.name
+    if (group === WORKERS) {
+      this.call('describe')
+      return
+    }
+    const call = this.#caller.begin(this.queue, 'XINFO', { group })
+    this.#caller.command(this.queue, call, ['XINFO', 'SETTINGS', key, group], reply => {
+      const items = listOf(reply)
+      const field = (name: string): Plain | undefined => items[items.indexOf(name) + 1]
+      // A group without a lease has not been set up yet.
+      if (!call.isAcked || !field('lease')) return
+      call.result = { settings: { leaseMs: field('lease'), maxDeliveries: field('maxdeliveries') } }
+    })
+  }
+
+  #seek(): void {
+    const { timeline, jobs } = this.queue
+    const at = this.#prng.pick([
+      null,
+      null,
+      null,
+      this.#anyOf(jobs)?.add.begin ?? null,
+      timeline.now,
+    ])
+    const group = this.#prng.pick([...GROUPS, 'search', 'search', 'audit'])
+    this.call('seek', { group, time: at === null ? 0 : Math.floor(timeline.wall(at)) })
+  }
+
+  #deleteList(): void {
+    const { queue } = this
+    if (!queue.isPartitioned({ begin: queue.timeline.now, end: Infinity })) return
+    this.#caller.command(queue, this.#caller.begin(queue, 'DEL', {}), ['DEL', queue.name], () => {})
+  }
+}
+
+/** @param added null if the add was refused */
+function settle(job: Job, added: Added | null): void {
+  job.fate = added === null ? 'refused' : added.duplicate ? 'duplicate' : 'added'
+  job.entry = added?.entry ?? ''
+}
+
+function showJob({ number, id, order, delayMs, timeoutMs }: Job): string {
+  const options = Object.entries({ id, order, delayMs, timeoutMs }).filter(([, value]) => value)
+  return [`job ${number}`, ...options.map(option => option.join('='))].join(' ')
+}

@@ -1,0 +1,196 @@
+// Which settings a queue may have at a time, and the rules on options, pauses and time limits (docs/jobs.md, "Settings").
+
+import {
+  type Attempt,
+  FRAME_MS,
+  overlaps,
+  type QueueHistory,
+  type Settings,
+  type Span,
+  type Violation,
+  WORKERS,
+  type Worker,
+} from './history.ts'
+
+const DEFAULTS = { leaseMs: 30_000, maxDeliveries: 5, backoffMs: [1_000, 60_000], rate: [0, 0] }
+type Option = keyof typeof DEFAULTS
+/** The value of `keepFinished` after a retention has replaced it. */
+const BY_AGE = 'by age'
+/** A worker that has crashed may count as running for this long. */
+const MISSED_AFTER_MS = 60_000
+/** A handler gets its signal at most this long after its time limit. */
+const SIGNAL_MS = 300
+
+/** A write that is not acknowledged may never happen. */
+type Write = Span & { readonly value: unknown; readonly isAcked: boolean }
+
+/** The values that a setting may have at some moment of the span: all that were not certainly replaced before it. */
+function valuesIn(span: Span, initial: unknown, writes: readonly Write[]): unknown[] {
+  const before = writes.filter(write => write.isAcked && write.end < span.begin)
+  const replacedAt = Math.max(-1, ...before.map(write => write.begin))
+  return [{ begin: -1, end: -1, value: initial }, ...writes]
+    .filter(write => write.begin <= span.end && write.end >= replacedAt)
+    .map(write => write.value)
+}
+
+function writeOf({ begin, end, isAcked }: Span & { isAcked: boolean }, value: unknown): Write {
+  return { begin, end, isAcked, value }
+}
+
+function configured(queue: QueueHistory, name: keyof Settings): Write[] {
+  return queue
+    .callsOf('configure')
+    .filter(call => call.settings?.[name] !== undefined)
+    .map(call => writeOf(call, call.settings?.[name]))
+}
+
+/** A deletion restores the default. */
+function deleted(queue: QueueHistory, group: string, value: unknown): Write[] {
+  return queue.deletionsOf(group).map(call => writeOf(call, value))
+}
+
+/** A running worker joins again at some time after its group was deleted, or its queue has got partitions. */
+function rejoins(queue: QueueHistory, worker: Worker): boolean {
+  const isDeleted = queue.deletionsOf(worker.group).some(call => overlaps(call, worker))
+  return isDeleted || queue.mayChangeShape(worker)
+}
+
+function joinsOf(queue: QueueHistory, worker: Worker, value: unknown): Write[] {
+  const again = { begin: worker.begin, end: worker.end + FRAME_MS, isAcked: false, value }
+  return [writeOf(worker.join, value), ...(rejoins(queue, worker) ? [again] : [])]
+}
+
+function given(queue: QueueHistory, workers: readonly Worker[], name: keyof Settings): Write[] {
+  return workers
+    .filter(worker => worker.settings[name] !== undefined)
+    .flatMap(worker => joinsOf(queue, worker, worker.settings[name]))
+}
+
+function workersOf(queue: QueueHistory, group: string): Worker[] {
+  return queue.workers.filter(worker => worker.group === group)
+}
+
+/** A worker resets an option that it omits, unless a worker that gave it runs or `configure` has set it. */
+function omitted(queue: QueueHistory, worker: Worker, name: Option): Write[] {
+  const { timeline } = queue
+  const givers = workersOf(queue, worker.group).filter(each => each.settings[name] !== undefined)
+  const pins = worker.group === WORKERS ? configured(queue, name) : []
+  const lasts = (from: Span, span: Span): boolean =>
+    from.end < span.begin &&
+    !queue.deletionsOf(worker.group).some(call => overlaps(call, { ...from, end: span.end }))
+  const runs = (giver: Worker, span: Span): boolean =>
+    giver.join.isAcked &&
+    lasts(giver.join, span) &&
+    Math.min(giver.end, giver.drainsAt) > span.end &&
+    !rejoins(queue, giver) &&
+    !timeline.isDisturbed(span)
+  const mayRun = (giver: Worker, span: Span): boolean => {
+    const isGone = giver.hasClosed && !timeline.hasFault(giver)
+    return overlaps(span, { ...giver, end: giver.end + (isGone ? FRAME_MS : MISSED_AFTER_MS) })
+  }
+  return joinsOf(queue, worker, DEFAULTS[name]).flatMap(write => {
+    if (givers.some(giver => runs(giver, write))) return []
+    if (pins.some(pin => pin.isAcked && lasts(pin, write))) return []
+    const mayStay = givers.some(each => mayRun(each, write)) || pins.some(p => p.begin <= write.end)
+    return [{ ...write, isAcked: write.isAcked && !mayStay }]
+  })
+}
+
+function optionIn(queue: QueueHistory, group: string, name: Option, span: Span): unknown[] {
+  const workers = workersOf(queue, group)
+  return valuesIn(span, DEFAULTS[name], [
+    ...(group === WORKERS ? configured(queue, name) : []),
+    ...deleted(queue, group, DEFAULTS[name]),
+    ...given(queue, workers, name),
+    ...workers.flatMap(each =>
+      each.settings[name] === undefined ? omitted(queue, each, name) : [],
+    ),
+  ])
+}
+
+/** A `keepFinished` that was given changes only when it is given again, or a retention replaces it. */
+function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
+  const retentions = queue
+    .callsOf('configure')
+    .filter(({ settings }) => settings?.retentionMs && settings.keepFinished === undefined)
+  return valuesIn(span, 0, [
+    ...configured(queue, 'keepFinished'),
+    ...retentions.map(call => writeOf(call, BY_AGE)),
+    ...deleted(queue, WORKERS, 0),
+    ...given(queue, queue.workers, 'keepFinished'),
+  ])
+}
+
+/** Whether an entry that was added at the begin of the span is certainly kept at its end, even if it is finished. */
+export function keepsEntries(queue: QueueHistory, span: Span): boolean {
+  const age = queue.timeline.wall(span.end) - queue.timeline.wall(span.begin)
+  const retentions = valuesIn(span, 0, configured(queue, 'retentionMs')) as number[]
+  return (
+    keepFinishedIn(queue, span).every(value => value === -1 || value === BY_AGE) &&
+    retentions.every(ms => ms === 0 || ms > age + 1_000)
+  )
+}
+
+function pausedIn(queue: QueueHistory, span: Span): unknown[] {
+  return valuesIn(span, false, [...configured(queue, 'paused'), ...deleted(queue, WORKERS, false)])
+}
+
+/** A group's own time limit goes before the queue's. Infinity stands for none. */
+function groupLimitsIn(queue: QueueHistory, group: string, span: Span): number[] {
+  const fallbacks = configured(queue, 'timeoutMs')
+  const own = valuesIn(span, null, [
+    ...given(queue, workersOf(queue, group), 'timeoutMs'),
+    ...deleted(queue, group, null),
+    ...(group === WORKERS ? fallbacks.map(write => ({ ...write, value: null })) : []),
+  ])
+  const fallback = valuesIn(span, 0, [...fallbacks, ...deleted(queue, WORKERS, 0)])
+  return own.flatMap(ms => (ms === null ? fallback : [ms])).map(ms => (ms as number) || Infinity)
+}
+
+/** The time limits that the attempt may have. */
+export function limitsOf(queue: QueueHistory, { job, worker, begin, end }: Attempt): number[] {
+  if (job.timeoutMs !== undefined) return [job.timeoutMs]
+  // In a fault, a job can be on its way for long.
+  const fault = queue.timeline.faults.find(each => overlaps(each, { begin, end: begin }))
+  return groupLimitsIn(queue, worker.group, { begin: (fault?.begin ?? begin) - FRAME_MS, end })
+}
+
+function* checkAttempt(queue: QueueHistory, attempt: Attempt): Generator<Violation> {
+  const { job, worker, begin, end, cancelled } = attempt
+  const way = { begin: begin - FRAME_MS, end: begin }
+  const subject = `job ${job.number} in ${worker.group}`
+  const limits = limitsOf(queue, attempt)
+  const isCalm = !queue.timeline.isDisturbed({ ...way, end })
+  if (cancelled?.reason === 'timeout') {
+    const least = Math.min(...limits)
+    const ms = Math.round(cancelled.at - begin)
+    if (isCalm ? ms < least - FRAME_MS : least === Infinity) {
+      const text = `${subject} timed out after ${ms} ms, but its limit is ${least}`
+      yield { at: cancelled.at, rule: "a job times out only by its own group's limit", text }
+    }
+  } else if (cancelled === null && isCalm && end - begin > Math.max(...limits) + SIGNAL_MS) {
+    const text = `${subject} ran for ${Math.round(end - begin)} ms, but its limit is ${limits}`
+    yield { at: end, rule: 'a handler gets its signal at its time limit', text }
+  }
+  if (worker.group === WORKERS && isCalm && !pausedIn(queue, way).includes(false))
+    yield { at: begin, rule: 'a paused queue gives no jobs', text: `${subject} began` }
+}
+
+export function* checkSettings(queue: QueueHistory): Generator<Violation> {
+  for (const attempt of queue.attempts) yield* checkAttempt(queue, attempt)
+  for (const call of queue.callsOf('describe', 'XINFO')) {
+    const { settings } = (call.result ?? {}) as { settings?: Settings | null }
+    if (!call.isAcked || !settings || queue.mayChangeShape(call)) continue
+    const { group = WORKERS } = call
+    const expected: [keyof Settings, unknown[]][] = (Object.keys(DEFAULTS) as Option[]).map(
+      name => [name, optionIn(queue, group, name, call)],
+    )
+    expected.push(['paused', pausedIn(queue, call)], ['keepFinished', keepFinishedIn(queue, call)])
+    for (const [name, values] of expected) {
+      if (settings[name] === undefined || values.includes(BY_AGE)) continue
+      if (values.some(value => `${value}` === `${settings[name]}`)) continue
+      const text = `${name} of ${group} is ${settings[name]}, not ${[...new Set(values)].join(' or ')}`
+      yield { at: call.end, rule: 'settings change only as the manual says', text }
+    }
+  }
+}
