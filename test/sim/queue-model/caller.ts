@@ -73,7 +73,7 @@ export class Caller {
       result: undefined,
       error: null,
     }
-    queue.calls.push(call)
+    queue.record(call)
     return call
   }
 

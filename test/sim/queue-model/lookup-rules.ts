@@ -130,7 +130,8 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
   // The group may not exist.
   if (method === 'XINFO' || method === 'redrive') return true
-  if (job !== undefined && !byId) {
+  if (method === 'seek') return !queue.isCreated(call)
+if (job !== undefined && !byId) {
     if (error?.reason === NEEDS_ID) return true
     // An entry of a plain queue means nothing in a partitioned one, nor the reverse.
     const isOver = mayBeDeleted(queue, job, call.end) || mayBeDone(queue, job, call.end)

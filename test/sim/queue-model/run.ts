@@ -22,8 +22,8 @@ import { checkSettings } from './settings-rules.ts'
 
 const FAULTS = { kill, pause, cut }
 const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
-/** Nodes need this long to agree on the new time, and to do the work that has become due. */
-const JUMP_MS = 200
+/** Once they agree on the new time, nodes do the work that has become due within this time. */
+const JUMP_MS = 100
 /** After a fault, held messages arrive and workers find their way back within this time. */
 const THAW_MS = 500
 const DRAIN_ROUNDS_MAX = 40
@@ -180,9 +180,21 @@ class QueueRun {
     const timeline = this.#timeline
     this.#awaitAnswers()
     timeline.tell('', `the clocks jump by ${ms} ms`)
-    timeline.jumps.push({ begin: timeline.now, end: timeline.now + JUMP_MS, ms })
+    const jump = { begin: timeline.now, end: Infinity, ms }
+timeline.jumps.push(jump)
     for (const { clock } of this.#scenario.cluster.machines) clock.offset += ms
-    this.#scenario.pass(JUMP_MS + 0.01)
+    for (const node of this.#scenario.cluster.nodes) {
+const client = new RedisClient(this.#scenario, node)
+const lag = (): number => {
+const [seconds, micros] = client.ask('TIME') as string[]
+return timeline.wall(timeline.now) - Number(seconds) * 1000 - Number(micros) / 1000
+}
+while (lag() > 5) this.#scenario.pass(50)
+client.leave()
+}
+this.#scenario.pass(JUMP_MS)
+jump.end = timeline.now
+this.#scenario.pass(0.01)
   }
 
   #audit(): void {
@@ -205,7 +217,7 @@ class QueueRun {
     this.#jump(DELAY_MS_MAX)
     for (const services of this.#services)
       for (const group of this.#prng.shuffle(GROUPS)) {
-        services.start({ group, settings: {}, concurrency: 20, durations: [0, 1], failing: 0 })
+        services.start({ group, settings: {}, concurrency: 20, durations: [0, 1], failing: 0, lags: null })
         this.#scenario.pass(this.#prng.pick([1, 30]))
       }
     for (let round = 1; ; round += 1) {

@@ -113,12 +113,12 @@ function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
   const retentions = queue
     .callsOf('configure')
     .filter(({ settings }) => settings?.retentionMs && settings.keepFinished === undefined)
-  return valuesIn(span, 0, [
-    ...configured(queue, 'keepFinished'),
+  const values = valuesIn(span, null, [ ...configured(queue, 'keepFinished'),
     ...retentions.map(call => writeOf(call, BY_AGE)),
-    ...deleted(queue, WORKERS, 0),
-    ...given(queue, queue.workers, 'keepFinished'),
-  ])
+    ...deleted(queue, WORKERS, null), ...given(queue, queue.workers, 'keepFinished'), ])
+// It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
+const isWorked = workersOf(queue, WORKERS).some(({ join }) => queue.outlasts(join, span))
+return values.flatMap(value => (value !== null ? [value] : isWorked ? [0] : [0, -1]))
 }
 
 /** Whether an entry that was added at the begin of the span is certainly kept at its end, even if it is finished. */
@@ -156,20 +156,20 @@ export function limitsOf(queue: QueueHistory, { job, worker, begin, end }: Attem
 }
 
 function* checkAttempt(queue: QueueHistory, attempt: Attempt): Generator<Violation> {
-  const { job, worker, begin, end, cancelled } = attempt
+  const { job, worker, begin, startsAt, end, cancelled } = attempt
   const way = { begin: begin - FRAME_MS, end: begin }
   const subject = `job ${job.number} in ${worker.group}`
   const limits = limitsOf(queue, attempt)
   const isCalm = !queue.timeline.isDisturbed({ ...way, end })
   if (cancelled?.reason === 'timeout') {
     const least = Math.min(...limits)
-    const ms = Math.round(cancelled.at - begin)
+    const ms = Math.round(cancelled.at - startsAt)
     if (isCalm ? ms < least - FRAME_MS : least === Infinity) {
       const text = `${subject} timed out after ${ms} ms, but its limit is ${least}`
       yield { at: cancelled.at, rule: "a job times out only by its own group's limit", text }
     }
-  } else if (cancelled === null && isCalm && end - begin > Math.max(...limits) + SIGNAL_MS) {
-    const text = `${subject} ran for ${Math.round(end - begin)} ms, but its limit is ${limits}`
+  } else if (cancelled === null && isCalm && end - startsAt > Math.max(...limits) + SIGNAL_MS) {
+    const text = `${subject} ran for ${Math.round(end - startsAt)} ms, but its limit is ${limits}`
     yield { at: end, rule: 'a handler gets its signal at its time limit', text }
   }
   if (worker.group === WORKERS && isCalm && !pausedIn(queue, way).includes(false))

@@ -18,6 +18,8 @@ export type WorkerPlan = {
   readonly durations: readonly number[]
   /** The share of its attempts that do not end as done. */
   readonly failing: number
+/** How long a job may wait for its handler, in ms. Null: as in release 0.4, the worker reports no starts. */
+readonly lags: readonly number[] | null
 }
 
 export class WorkerProcess {
@@ -46,10 +48,12 @@ export class WorkerProcess {
     const ending = { drainsAt: Infinity, hasClosed: false, error: null }
     this.record = { ...life, ...ending, name, group, settings, partitions, join }
     queue.workers.push(this.record)
-    const open = { queues: [queue.name], group, worker: name, concurrency, settings }
+    const reportsStarts = plan.lags !== null
+const open = { queues: [queue.name], group, worker: name, concurrency, settings, reportsStarts }
     queue.tell(`${name} starts in ${group} with ${JSON.stringify({ ...settings, partitions })}`)
     this.#worker = new SimWorker(cluster, { ...open, partitions: [partitions ?? 0] }, () => {
       this.#node = caller.anyNode()
+cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
       return this.#node
     })
     this.#worker.onJob = leased => this.#begin(leased)
@@ -74,8 +78,16 @@ export class WorkerProcess {
     if (!this.isRunning) return
     this.#queue.tell(`${this.record.name} opens a new call`)
     this.#worker.reopen()
-    if (this.#isDraining) this.#worker.send({ drain: true })
-  }
+    }
+
+/** A new call knows nothing of what the last one was told. */
+#repeatFrames(): void {
+for (const [token, { startsAt }] of this.#attempts) {
+const leased = this.#worker.running.get(token)
+if (leased?.timeoutMs && startsAt <= this.#now) this.#worker.start(leased, Math.floor(this.#now - startsAt))
+}
+if (this.#isDraining) this.#worker.send({ drain: true })
+}
 
   close(): void {
     this.#queue.tell(`${this.record.name} drains`)
@@ -129,7 +141,8 @@ export class WorkerProcess {
     const job = this.#queue.jobs.find(each => `${each.number}` === String(leased.data))
     if (job === undefined) throw new Error(`nobody has added the job ${leased.data}`)
     const { entry, token, delivery } = leased
-    const span = { begin: this.#now, end: Infinity }
+    const lag = this.#prng.pick(this.#plan.lags ?? [0])
+const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
     const facts = { job, worker: this.record, entry, outcome: null, cancelled: null }
     const attempt: Attempt = { ...span, ...facts, confirmedAt: Infinity }
     this.#queue.attempts.push(attempt)
@@ -138,7 +151,9 @@ export class WorkerProcess {
     const { name, group } = this.record
     this.#queue.tell(`${name} (${group}) begins job ${job.number}, ${entry}, delivery ${delivery}`)
     const ms = this.#isDraining ? 0 : this.#prng.pick(this.#plan.durations)
-    this.#cluster.scheduler.after(ms * 1000, 0, 'handler', () => {
+    const { scheduler } = this.#cluster
+if (leased.timeoutMs) scheduler.after(lag * 1000, 0, 'start', () => this.#worker.start(leased))
+scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
       if (!this.isRunning) return
       const outcome = attempt.cancelled === null ? this.#drawOutcome() : RELEASED
       attempt.end = this.#now
