@@ -1,5 +1,5 @@
 // Producers, waiters and workers of JobService at random nodes. No job may be lost or added twice, every wait must end,
-// and no state may contradict what the handlers did.
+// and no state may contradict what the handlers did. A further group, with other options, must get its jobs too.
 
 import { isError } from '../../src/machine/command.ts'
 import type { Cluster } from './cluster.ts'
@@ -15,6 +15,13 @@ const ENDS_WITHIN = 180 * SECOND
 /** Longer than any jump of the clocks. */
 const REMEMBER_MS = 1_000 * 86_400_000
 const SETTINGS = { leaseMs: 600, maxDeliveries: 3, backoffMs: [10, 100] } as const
+
+const FURTHER_SETTINGS = {
+  leaseMs: 900,
+  maxDeliveries: 0,
+  backoffMs: [0, 50],
+  timeoutMs: 200,
+} as const
 
 export class JobServiceLoad {
   readonly #cluster: Cluster
@@ -43,20 +50,29 @@ export class JobServiceLoad {
   start(): void {
     for (const place of [0, 1]) this.#startWorker(place)
     this.#produce()
-    const request = { queue: PARTITIONED, partitions: this.#prng.between(1, 6), settings: {} }
+    const settings = { groups: ['search'] }
+    const request = { queue: PARTITIONED, partitions: this.#prng.between(1, 6), settings }
     this.#ask('configure', request, () => {
       this.#queues.push(PARTITIONED)
-      for (const place of [2, 3]) this.#startWorker(place)
+      for (const place of [2, 3, 4]) this.#startWorker(place)
       return true
     })
   }
 
   #startWorker(place: number): void {
+    const isFurther = place === 4
     const open = {
-      queues: [['urgent', 'mail'], ['mail'], [PARTITIONED], [PARTITIONED, 'urgent']][place],
+      queues: [
+        ['urgent', 'mail'],
+        ['mail'],
+        [PARTITIONED],
+        [PARTITIONED, 'urgent'],
+        [PARTITIONED, 'mail'],
+      ][place],
+      group: isFurther ? 'search' : '',
       worker: `w${++this.#names}`,
       concurrency: 3,
-      settings: SETTINGS,
+      settings: isFurther ? FURTHER_SETTINGS : SETTINGS,
     }
     const worker = new SimWorker(this.#cluster, open, this.#anyNode)
     this.#workers[place]?.die()
@@ -64,6 +80,11 @@ export class JobServiceLoad {
     worker.onJob = leased => {
       const job = this.#jobs.get(String(leased.data))
       job.entries.add(leased.entry)
+      if (isFurther) {
+        job.isIndexed = true
+        worker.finish(leased, done())
+        return
+      }
       worker.send({ progress: [{ token: leased.token, value: Buffer.from('1') }] })
       const us = this.#prng.pick([0, 0, 1_000, 30_000, this.#isStopped ? 0 : 900_000])
       this.#after(us, () => worker.finish(leased, this.#outcomeOf(job, leased)))
@@ -162,7 +183,9 @@ export class JobServiceLoad {
     // What was stamped before the clocks went back may be an hour late, and a jump makes shards forget producers.
     const clocksJump = knobs.faults.has('clock-jump')
     const jobs = [...this.#jobs.values()]
-    const isOpen = job => job.isAdded && !job.hasEnded && (job.id !== '' || job.results.size === 0)
+    const isUnfinished = job => !job.hasEnded && (job.id !== '' || job.results.size === 0)
+    const isOpen = job =>
+      job.isAdded && (isUnfinished(job) || (job.queue === PARTITIONED && !job.isIndexed))
     const deadline = scheduler.now + (clocksJump ? 5 * SECOND : ENDS_WITHIN)
     for (const queue of this.#queues) this.#findDead(queue)
     while (jobs.some(isOpen) && scheduler.now < deadline)

@@ -90,7 +90,8 @@ export class Caller {
       const hasFailed = outcome === undefined || isError(outcome)
       queue.tell(`  ${label} -> ${show(outcome)}`)
       const isOver = !(hasFailed || isIncomplete?.(outcome as never))
-      if (!isOver && repeats && this.#timeline.hasFault(call) && tries < 20) {
+      const isUseless = isError(outcome) && clientErrorOf(outcome.text).retry === 'useless'
+      if (!isOver && !isUseless && repeats && this.#timeline.hasFault(call) && tries < 20) {
         this.#open.set(call, { node: 0, lost() {} })
         const again = (): void => this.send(queue, call, label, sending)
         this.#cluster.scheduler.after(REPEAT_AFTER_US, 0, 'repeat', again)

@@ -85,8 +85,8 @@ export type Attempt = Span & {
   readonly worker: Worker
   readonly entry: string
   /** The job may wait in the worker until its handler starts. */
-readonly startsAt: number
-outcome: 'done' | 'failed' | 'rejected' | 'released' | null
+  readonly startsAt: number
+  outcome: 'done' | 'failed' | 'rejected' | 'released' | null
   confirmedAt: number
   cancelled: { readonly reason: string; readonly at: number } | null
 }
@@ -147,7 +147,7 @@ export class QueueHistory {
   readonly workers: Worker[] = []
   /** In the order in which they began. */
   readonly attempts: Attempt[] = []
-readonly #callsByMethod = new Map<string, readonly Call[]>()
+  readonly #callsByMethod = new Map<string, readonly Call[]>()
 
   constructor(name: string, timeline: Timeline) {
     this.name = name
@@ -155,14 +155,14 @@ readonly #callsByMethod = new Map<string, readonly Call[]>()
   }
 
   record(call: Call): void {
-this.calls.push(call)
-this.#callsByMethod.set(call.method, [...this.callsOf(call.method), call])
-}
+    this.calls.push(call)
+    this.#callsByMethod.set(call.method, [...this.callsOf(call.method), call])
+  }
 
-callsOf(...methods: readonly string[]): readonly Call[] {
-if (methods.length > 1) return methods.flatMap(method => this.callsOf(method))
-return this.#callsByMethod.get(methods[0] as string) ?? []
-}
+  callsOf(...methods: readonly string[]): readonly Call[] {
+    if (methods.length > 1) return methods.flatMap(method => this.callsOf(method))
+    return this.#callsByMethod.get(methods[0] as string) ?? []
+  }
 
   /** The calls that delete the group, alone or with its queue. */
   deletionsOf(group: string): Call[] {
@@ -183,18 +183,18 @@ return this.#callsByMethod.get(methods[0] as string) ?? []
   }
 
   /** Whether a call or a worker has certainly created the queue before the span, and it exists throughout. */
-isCreated(span: Span): boolean {
-const creations = [...this.callsOf('configure'), ...this.workers.map(worker => worker.join)]
-return creations.some(each => this.outlasts(each, span))
-}
+  isCreated(span: Span): boolean {
+    const creations = [...this.callsOf('configure'), ...this.workers.map(worker => worker.join)]
+    return creations.some(each => this.outlasts(each, span))
+  }
 
-/** Whether the step was done before the span, and the queue was certainly not deleted between its begin and the span's end. */
-outlasts({ isAcked, begin, end }: Span & { isAcked: boolean }, span: Span): boolean {
-const isDeleted = this.callsOf('delete').some(call => overlaps(call, { begin, end: span.end }))
-return isAcked && end < span.begin && !isDeleted
-}
+  /** Whether the step was done before the span, and the queue was certainly not deleted between its begin and the span's end. */
+  outlasts({ isAcked, begin, end }: Span & { isAcked: boolean }, span: Span): boolean {
+    const isDeleted = this.callsOf('delete').some(call => overlaps(call, { begin, end: span.end }))
+    return isAcked && end < span.begin && !isDeleted
+  }
 
-/** Whether the queue certainly has partitions throughout the span. */
+  /** Whether the queue certainly has partitions throughout the span. */
   isPartitioned(span: Span): boolean {
     return this.callsOf('configure', 'locate').some(
       call => call.partitions !== undefined && this.outlasts(call, span),

@@ -131,7 +131,7 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   // The group may not exist.
   if (method === 'XINFO' || method === 'redrive') return true
   if (method === 'seek') return !queue.isCreated(call)
-if (job !== undefined && !byId) {
+  if (job !== undefined && !byId) {
     if (error?.reason === NEEDS_ID) return true
     // An entry of a plain queue means nothing in a partitioned one, nor the reverse.
     const isOver = mayBeDeleted(queue, job, call.end) || mayBeDone(queue, job, call.end)

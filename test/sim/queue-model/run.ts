@@ -181,20 +181,20 @@ class QueueRun {
     this.#awaitAnswers()
     timeline.tell('', `the clocks jump by ${ms} ms`)
     const jump = { begin: timeline.now, end: Infinity, ms }
-timeline.jumps.push(jump)
+    timeline.jumps.push(jump)
     for (const { clock } of this.#scenario.cluster.machines) clock.offset += ms
     for (const node of this.#scenario.cluster.nodes) {
-const client = new RedisClient(this.#scenario, node)
-const lag = (): number => {
-const [seconds, micros] = client.ask('TIME') as string[]
-return timeline.wall(timeline.now) - Number(seconds) * 1000 - Number(micros) / 1000
-}
-while (lag() > 5) this.#scenario.pass(50)
-client.leave()
-}
-this.#scenario.pass(JUMP_MS)
-jump.end = timeline.now
-this.#scenario.pass(0.01)
+      const client = new RedisClient(this.#scenario, node)
+      const lag = (): number => {
+        const [seconds, micros] = client.ask('TIME') as string[]
+        return timeline.wall(timeline.now) - Number(seconds) * 1000 - Number(micros) / 1000
+      }
+      while (lag() > 5) this.#scenario.pass(50)
+      client.leave()
+    }
+    this.#scenario.pass(JUMP_MS)
+    jump.end = timeline.now
+    this.#scenario.pass(0.01)
   }
 
   #audit(): void {
@@ -217,7 +217,14 @@ this.#scenario.pass(0.01)
     this.#jump(DELAY_MS_MAX)
     for (const services of this.#services)
       for (const group of this.#prng.shuffle(GROUPS)) {
-        services.start({ group, settings: {}, concurrency: 20, durations: [0, 1], failing: 0, lags: null })
+        services.start({
+          group,
+          settings: {},
+          concurrency: 20,
+          durations: [0, 1],
+          failing: 0,
+          lags: null,
+        })
         this.#scenario.pass(this.#prng.pick([1, 30]))
       }
     for (let round = 1; ; round += 1) {

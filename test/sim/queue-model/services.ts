@@ -305,7 +305,7 @@ export class Services {
         [5, 80, 700],
       ]),
       failing: prng.pick([0, 0.2, 0.5]),
-lags: prng.pick([null, [0], [0, 0, 150]]),
+      lags: prng.pick([null, [0], [0, 0, 150]]),
     }
   }
 

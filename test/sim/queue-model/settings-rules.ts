@@ -113,12 +113,15 @@ function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
   const retentions = queue
     .callsOf('configure')
     .filter(({ settings }) => settings?.retentionMs && settings.keepFinished === undefined)
-  const values = valuesIn(span, null, [ ...configured(queue, 'keepFinished'),
+  const values = valuesIn(span, null, [
+    ...configured(queue, 'keepFinished'),
     ...retentions.map(call => writeOf(call, BY_AGE)),
-    ...deleted(queue, WORKERS, null), ...given(queue, queue.workers, 'keepFinished'), ])
-// It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
-const isWorked = workersOf(queue, WORKERS).some(({ join }) => queue.outlasts(join, span))
-return values.flatMap(value => (value !== null ? [value] : isWorked ? [0] : [0, -1]))
+    ...deleted(queue, WORKERS, null),
+    ...given(queue, queue.workers, 'keepFinished'),
+  ])
+  // It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
+  const isWorked = workersOf(queue, WORKERS).some(({ join }) => queue.outlasts(join, span))
+  return values.flatMap(value => (value !== null ? [value] : isWorked ? [0] : [0, -1]))
 }
 
 /** Whether an entry that was added at the begin of the span is certainly kept at its end, even if it is finished. */

@@ -18,8 +18,8 @@ export type WorkerPlan = {
   readonly durations: readonly number[]
   /** The share of its attempts that do not end as done. */
   readonly failing: number
-/** How long a job may wait for its handler, in ms. Null: as in release 0.4, the worker reports no starts. */
-readonly lags: readonly number[] | null
+  /** How long a job may wait for its handler, in ms. Null: as in release 0.4, the worker reports no starts. */
+  readonly lags: readonly number[] | null
 }
 
 export class WorkerProcess {
@@ -49,11 +49,11 @@ export class WorkerProcess {
     this.record = { ...life, ...ending, name, group, settings, partitions, join }
     queue.workers.push(this.record)
     const reportsStarts = plan.lags !== null
-const open = { queues: [queue.name], group, worker: name, concurrency, settings, reportsStarts }
+    const open = { queues: [queue.name], group, worker: name, concurrency, settings, reportsStarts }
     queue.tell(`${name} starts in ${group} with ${JSON.stringify({ ...settings, partitions })}`)
     this.#worker = new SimWorker(cluster, { ...open, partitions: [partitions ?? 0] }, () => {
       this.#node = caller.anyNode()
-cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
+      cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
       return this.#node
     })
     this.#worker.onJob = leased => this.#begin(leased)
@@ -78,16 +78,17 @@ cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
     if (!this.isRunning) return
     this.#queue.tell(`${this.record.name} opens a new call`)
     this.#worker.reopen()
-    }
+  }
 
-/** A new call knows nothing of what the last one was told. */
-#repeatFrames(): void {
-for (const [token, { startsAt }] of this.#attempts) {
-const leased = this.#worker.running.get(token)
-if (leased?.timeoutMs && startsAt <= this.#now) this.#worker.start(leased, Math.floor(this.#now - startsAt))
-}
-if (this.#isDraining) this.#worker.send({ drain: true })
-}
+  /** A new call knows nothing of what the last one was told. */
+  #repeatFrames(): void {
+    for (const [token, { startsAt }] of this.#attempts) {
+      const leased = this.#worker.running.get(token)
+      if (leased?.timeoutMs && startsAt <= this.#now)
+        this.#worker.start(leased, Math.floor(this.#now - startsAt))
+    }
+    if (this.#isDraining) this.#worker.send({ drain: true })
+  }
 
   close(): void {
     this.#queue.tell(`${this.record.name} drains`)
@@ -142,7 +143,7 @@ if (this.#isDraining) this.#worker.send({ drain: true })
     if (job === undefined) throw new Error(`nobody has added the job ${leased.data}`)
     const { entry, token, delivery } = leased
     const lag = this.#prng.pick(this.#plan.lags ?? [0])
-const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
+    const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
     const facts = { job, worker: this.record, entry, outcome: null, cancelled: null }
     const attempt: Attempt = { ...span, ...facts, confirmedAt: Infinity }
     this.#queue.attempts.push(attempt)
@@ -152,8 +153,8 @@ const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
     this.#queue.tell(`${name} (${group}) begins job ${job.number}, ${entry}, delivery ${delivery}`)
     const ms = this.#isDraining ? 0 : this.#prng.pick(this.#plan.durations)
     const { scheduler } = this.#cluster
-if (leased.timeoutMs) scheduler.after(lag * 1000, 0, 'start', () => this.#worker.start(leased))
-scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
+    if (leased.timeoutMs) scheduler.after(lag * 1000, 0, 'start', () => this.#worker.start(leased))
+    scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
       if (!this.isRunning) return
       const outcome = attempt.cancelled === null ? this.#drawOutcome() : RELEASED
       attempt.end = this.#now

@@ -1,5 +1,6 @@
 // Queues of the TypeScript client, with delays, IDs, ordered jobs and handlers that fail. Each job must be stored once,
-// and done at least once. Each wait must end with what the handler did. A partitioned queue must keep the order of each key.
+// and done at least once. Each wait must end with what the handler did. A partitioned queue must keep the order of each key,
+// also in a further group whose worker has other options.
 
 import assert from 'node:assert/strict'
 import { partitionKeysOf } from '../../../../src/base/partitions.ts'
@@ -17,6 +18,16 @@ const WORK = {
   leaseMs: 3_000,
   maxDeliveries: 0,
   backoffMs: [100, 500],
+  onFailure() {},
+} as const
+
+const FURTHER_WORK = {
+  group: 'search',
+  concurrency: 2,
+  leaseMs: 2_000,
+  maxDeliveries: 0,
+  backoffMs: [50, 200],
+  timeoutMs: 5_000,
   onFailure() {},
 } as const
 
@@ -57,8 +68,9 @@ function startQueue(stage: Stage, producer: Client, consumer: Client, name: stri
   }
 }
 
-function startPartitioned(stage: Stage, producer: Client, consumer: Client, name: string) {
+async function startPartitioned(stage: Stage, producer: Client, consumer: Client, name: string) {
   const queue = producer.queue<number>(name, { partitions: PARTITIONS })
+  await queue.configure({ groups: [FURTHER_WORK.group] })
   /** As in `startQueue`. */
   const open = new Map<number, number>()
   const early: number[] = []
@@ -71,13 +83,22 @@ function startPartitioned(stage: Stage, producer: Client, consumer: Client, name
       open.delete(data)
     }, WORK)
   void stage.watch(`the worker of ${name}`, worker.done)
+  const unindexed = new Set<number>()
+  const indexer = consumer.queue<number>(name).work(({ data }) => {
+    if (unindexed.has(data - ORDER_KEYS)) early.push(data)
+    unindexed.delete(data)
+  }, FURTHER_WORK)
+  void stage.watch(`the further worker of ${name}`, indexer.done)
   const checkOrder = (): void => assert.deepEqual(early, [], `jobs of ${name} ran out of order`)
   stage.repeat(`adding to ${name}`, { restMs: 400, limitMs: WRITE_MS }, async () => {
     checkOrder()
     // The last jobs have the keys of the first.
     const batch = Array.from({ length: ORDER_KEYS + 3 }, (_, i) => added + i)
     added += batch.length
-    for (const job of batch) open.set(job, performance.now())
+    for (const job of batch) {
+      open.set(job, performance.now())
+      unindexed.add(job)
+    }
     const [job, since] = open.entries().next().value ?? assert.fail()
     assert.ok(performance.now() - since < PATIENCE_MS, `job ${job} was never done`)
     await Promise.all(batch.map(each => queue.add(each, { order: `${each % ORDER_KEYS}` })))
@@ -90,10 +111,10 @@ function startPartitioned(stage: Stage, producer: Client, consumer: Client, name
       return total
     }
     await stage.until(
-      async () => open.size === 0 && (await sum('length')) === 0,
+      async () => open.size + unindexed.size === 0 && (await sum('length')) === 0,
       `all jobs of ${name} are done`,
     )
-    await worker.close()
+    await Promise.all([worker.close(), indexer.close()])
     checkOrder()
     assert.equal(await sum('entries-added'), added, `${name} stored other than ${added} jobs`)
     return `${added} in the partitions of ${name}`
@@ -138,6 +159,6 @@ export const jobs: Workload = async (stage, { fixed, moving }, random) => {
   )
   checks.push(startWaits(stage, producer, consumer, `${moving}results`))
   // With this name the list and the first partition are in the slot that moves.
-  checks.push(startPartitioned(stage, producer, consumer, moving.slice(1, -1)))
+  checks.push(await startPartitioned(stage, producer, consumer, moving.slice(1, -1)))
   return async () => (await Promise.all(checks.map(check => check()))).join('; ')
 }

@@ -1,0 +1,31 @@
+// A fixed set of seeds of the model of the queue API, which must always pass.
+//
+// More seeds: `npm run sim -- --queues --seeds 1..2000`.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { IS_FULL } from '../support/full.ts'
+import { runSeed } from './queue-model/run.ts'
+
+const SEEDS = IS_FULL ? 150 : 36
+
+/** Things that must have happened in the set, or it proves nothing of them. */
+const MUST_HAPPEN = [
+  ...['faults', 'clock jumps', 'add', 'XADD', 'configure', 'describe', 'get', 'wait', 'retry'],
+  ...['remove', 'cancel', 'redrive', 'seek', 'deleteGroup', 'delete', 'DEL', 'jobs duplicate'],
+  ...['done', 'failed', 'rejected', 'released', 'timeout', 'crashed'].map(how => `attempts ${how}`),
+]
+
+test('services that share queues lose, hide and reorder no job', async t => {
+  const happened = new Set<string>()
+  for (let seed = 1; seed <= SEEDS; seed += 1)
+    await t.test(`seed ${seed}`, () => {
+      const { failure, scenario, counts } = runSeed(seed)
+      assert.equal(failure, null, `${scenario.slice(-40).join('\n')}\nseed ${seed}: ${failure}`)
+      for (const [what, count] of counts) if (count > 0) happened.add(what)
+    })
+  assert.deepEqual(
+    MUST_HAPPEN.filter(what => !happened.has(what)),
+    [],
+  )
+})
