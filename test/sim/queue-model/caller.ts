@@ -98,7 +98,8 @@ export class Caller {
         return
       }
       if (isError(outcome)) call.error = errorOf(outcome.text)
-      this.#end(call, hasFailed ? undefined : outcome, isOver)
+      const isPartial = Array.isArray(outcome) && outcome.some(isError)
+this.#end(call, hasFailed ? undefined : outcome, !hasFailed && !isPartial)
       done?.(call)
     }
     queue.tell(`${label} at n${node}`)

@@ -151,7 +151,7 @@ function* checkArrivals(queue: QueueHistory): Generator<Violation> {
         (compareEntries(each.entry, job.entry) >= 0 ||
           parseEntry(each.entry).partition !== parseEntry(job.entry).partition) &&
         !mayBeDeletedWithQueue(queue, each, job.add.end) &&
-        !queue.mayChangeShape({ begin: each.add.begin, end: job.add.end }),
+        !queue.mayGetPartitions({ begin: each.add.begin, end: job.add.end }),
     )
     if (first === undefined) continue
     const text = `job ${job.number} got ${job.entry} after job ${first.number} got ${first.entry}`

@@ -173,13 +173,17 @@ export class QueueHistory {
     return this.callsOf('seek').filter(call => call.group === group)
   }
 
-  /** Whether the queue may have been deleted, have lost its list or have got partitions within the span. */
+  /** Whether the queue may be deleted, lose its list or get partitions within the span. */
   mayChangeShape(span: Span): boolean {
-    if (this.callsOf('delete', 'DEL').some(call => overlaps(call, span))) return true
-    if (this.isPartitioned(span)) return false
-    const joins = this.workers.filter(each => each.partitions !== undefined).map(each => each.join)
-    const calls = this.calls.filter(call => call.partitions !== undefined)
-    return [...joins, ...calls].some(each => overlaps(each, span))
+    const isDeleted = this.callsOf('delete', 'DEL').some(call => overlaps(call, span))
+    return isDeleted || this.mayGetPartitions(span)
+  }
+
+  mayGetPartitions(span: Span): boolean {
+    const asks = (step: Span, { partitions, error }: Call | Worker): boolean =>
+      partitions !== undefined && overlaps(step, span) && (error === null || this.timeline.hasFault(step))
+    const isAsked = this.calls.some(call => asks(call, call)) || this.workers.some(each => asks(each.join, each))
+    return isAsked && !this.isPartitioned(span)
   }
 
   /** Whether a call or a worker has certainly created the queue before the span, and it exists throughout. */

@@ -18,7 +18,7 @@ import {
   type Call,
   DAY_MS,
   type Job,
-  type QueueHistory,
+  type QueueHistory, type Span, overlaps,
   type Violation,
   WORKERS,
 } from './history.ts'
@@ -43,7 +43,7 @@ function holdsId(queue: QueueHistory, first: Job, { add }: Job): boolean {
     queue.timeline.wall(add.end) < rememberedUntil(queue, first).least - CLOCK_MS &&
     !mayBeDeletedWithQueue(queue, first, add.end) &&
     !changesOf(queue, first, 'remove').some(call => call.begin <= add.end) &&
-    !queue.mayChangeShape({ begin: first.add.begin, end: add.end })
+    !queue.mayGetPartitions({ begin: first.add.begin, end: add.end })
   )
 }
 
@@ -81,7 +81,7 @@ function isRecorded(queue: QueueHistory, job: Job, call: Call): boolean {
   return (
     call.byId === true &&
     age < (job.rememberMs ?? DAY_MS) - CLOCK_MS &&
-    !queue.mayChangeShape({ begin: job.add.begin, end: call.end })
+    !queue.mayGetPartitions({ begin: job.add.begin, end: call.end })
   )
 }
 
@@ -124,10 +124,17 @@ function* checkLookup(queue: QueueHistory, call: Call): Generator<Violation> {
   yield { at: call.end, rule: 'a job is found, in its state, until it is done or deleted', text }
 }
 
+/** A plain queue can get partitions unless it has entries or delayed jobs. */
+function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
+const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
+return mayHaveJobs && !queue.isPartitioned(span)
+}
+
 /** Whether the manual gives a cause for the call's error. */
 function mayFail(queue: QueueHistory, call: Call): boolean {
   const { job, byId, method, partitions, error } = call
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
+if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
   if (method === 'XINFO' || method === 'redrive') return true
   if (method === 'seek') return !queue.isCreated(call)
@@ -145,9 +152,10 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
 
 export function* checkLookups(queue: QueueHistory): Generator<Violation> {
   for (const job of queue.jobs) yield* checkDuplicate(queue, job)
-  for (const { error, name, begin, end } of queue.workers)
-    if (error !== null && !queue.mayChangeShape({ begin, end }))
-      yield { at: end, rule: 'a worker ends only on a permanent error', text: `${name}: ${error}` }
+  for (const { error, name, partitions, join, end } of queue.workers) {
+const isRefused = partitions !== undefined && (mayRefusePartitions(queue, join) || queue.callsOf('delete').some(call => overlaps(call, join)))
+if (error !== null && !isRefused) yield { at: end, rule: 'a worker ends only on a permanent error', text: `${name}: ${error}` }
+}
   for (const call of queue.calls) {
     yield* checkLookup(queue, call)
     if (call.error !== null && !mayFail(queue, call)) {

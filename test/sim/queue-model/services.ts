@@ -3,6 +3,7 @@
 // A seed leaves out some kinds of steps and makes others frequent, so that each run is narrow and all together are wide.
 
 import { crc32 } from 'node:zlib'
+import { clientErrorOf } from '../../../src/base/errors.ts'
 import { isError } from '../../../src/machine/command.ts'
 import type { Cluster } from '../cluster.ts'
 import { listOf, type Plain, Refused } from '../plain.ts'
@@ -71,6 +72,8 @@ export class Services {
   /** How likely a worker or `configure` gives each option. */
   readonly #giving: number
   readonly #processes: WorkerProcess[] = []
+/** So many steps pass before the first add, so that workers meet an empty queue. */
+#stepsWithoutJobs: number
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
     this.queue = queue
@@ -82,7 +85,8 @@ export class Services {
     )
     this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
-    this.#giving = prng.pick([0.15, 0.35, 0.6])
+    this.#stepsWithoutJobs = prng.pick([0, 0, 15])
+this.#giving = prng.pick([0.15, 0.35, 0.6])
     this.#producers = [undefined, undefined, prng.pick([400, 3_600_000, 2 * DAY_MS])].map(
       rememberMs => ({ rememberMs, partitions: this.#statedPartitions(), keys: null }),
     )
@@ -103,7 +107,8 @@ export class Services {
   }
 
   step(): void {
-    let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
+this.#stepsWithoutJobs -= 1
+let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
     for (const [step, weight] of this.#weights) {
       left -= weight
       if (left > 0) continue
@@ -113,7 +118,7 @@ export class Services {
   }
 
   readonly #steps: Record<Step, () => void> = {
-    add: () => this.#add(),
+    add: () => this.#stepsWithoutJobs < 0 && this.#add(),
     addByCommand: () => this.#addByCommand(this.#prng.pick(this.#producers)),
     startWorker: () => this.running.length < WORKERS_MAX && this.start(this.#drawWorker()),
     closeWorker: () => this.#anyOf(this.running)?.close(),
@@ -213,12 +218,12 @@ export class Services {
       wire: { jobs: wireJobs, rememberMs, producer },
       ...(producer && { isIncomplete: (added: Added[]) => added.some(isError) }),
       done: () => {
-        for (const [i, added] of ((call.result ?? []) as Added[]).entries()) {
-          if (!isError(added)) settle(jobs[i] as Job, added)
-          else if (call.tries === 1 && !added.text.startsWith('INDOUBT'))
-            settle(jobs[i] as Job, null)
-          else if (call.end !== Infinity)
-            this.#caller.endInDoubt(Object.assign(call, { end: Infinity }))
+        const outcomes = (call.result ?? jobs.map(() => call.error)) as (Added | Call['error'])[]
+for (const [i, outcome] of outcomes.entries()) {
+const job = jobs[i] as Job
+if (outcome === null) continue
+          if ('entry' in outcome) settle(job, outcome)
+else if (call.tries === 1 && clientErrorOf(outcome.text).retry !== 'unknown') settle(job, null)
         }
       },
     })
@@ -231,7 +236,8 @@ export class Services {
       this.#locate(producer, undefined)
       return
     }
-    const call = this.#caller.begin(this.queue, 'XADD', {})
+    if (this.#stepsWithoutJobs >= 0) return
+const call = this.#caller.begin(this.queue, 'XADD', {})
     const job = this.#drawJob(call, rememberMs)
     const { number, id, order, delayMs, timeoutMs } = job
     const index = (order || id ? crc32(order || id) : number) % keys.length
