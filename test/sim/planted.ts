@@ -12,6 +12,7 @@ import { extentBugs } from './planted-extents.ts'
 import { loadBugs } from './planted-load.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
+import { queueBugs } from './planted-queues.ts'
 import { scriptBugs } from './planted-scripts.ts'
 import { sickBugs } from './planted-sick.ts'
 import { userBugs } from './planted-users.ts'
@@ -557,6 +558,7 @@ export const PLANTED: readonly Planted[] = [
   ...moveBugs,
   ...memberBugs,
   ...deliveryBugs,
+  ...queueBugs,
   ...scriptBugs,
   ...loadBugs,
   ...extentBugs,

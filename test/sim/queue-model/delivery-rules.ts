@@ -30,15 +30,6 @@ import { keepsEntries } from './settings-rules.ts'
 /** A group must finish the job in an attempt that ends after `since`. */
 export type Debt = { readonly job: Job; readonly group: string; readonly since: number }
 
-/** The spans in which a further group was certainly created, if it did not exist, and was never deleted afterwards. */
-function creationsOf(queue: QueueHistory, group: string): Span[] {
-  const calls = queue.callsOf('configure').filter(call => call.settings?.groups?.includes(group))
-  const joins = queue.workers.filter(worker => worker.group === group).map(worker => worker.join)
-  return [...calls, ...joins, ...queue.seeksOf(group)].filter(
-    each => each.isAcked && queue.deletionsOf(group).every(call => call.end < each.begin),
-  )
-}
-
 /** A new group begins at the oldest entry, and an entry stays at least until `workers` has had it. */
 function isKeptFor(queue: QueueHistory, job: Job, creation: Span): boolean {
   if (creation.end < job.add.begin) return true
@@ -55,7 +46,7 @@ function isKeptFor(queue: QueueHistory, job: Job, creation: Span): boolean {
 export function debtsOf(queue: QueueHistory, groups: readonly string[]): Debt[] {
   const jobs = queue.jobs.filter(job => job.fate === 'added' && !mayBeDeleted(queue, job, Infinity))
   return groups.flatMap(group => {
-    const creations = creationsOf(queue, group)
+    const creations = queue.creationsOf(group).filter(each => queue.deletionsOf(group).every(call => call.end < each.begin))
     const seeks = queue.seeksOf(group)
     return jobs.flatMap(job => {
       if (group !== WORKERS && !creations.some(each => isKeptFor(queue, job, each))) return []

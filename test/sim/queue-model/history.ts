@@ -169,7 +169,14 @@ export class QueueHistory {
     return this.callsOf('delete', 'deleteGroup').filter(call => (call.group ?? group) === group)
   }
 
-  seeksOf(group: string): Call[] {
+  /** The spans in which a further group was certainly created, unless it existed. */
+creationsOf(group: string): Span[] {
+const calls = this.callsOf('configure').filter(call => call.settings?.groups?.includes(group))
+const joins = this.workers.filter(worker => worker.group === group).map(worker => worker.join)
+return [...calls, ...joins, ...this.seeksOf(group)].filter(each => each.isAcked)
+}
+
+seeksOf(group: string): Call[] {
     return this.callsOf('seek').filter(call => call.group === group)
   }
 

@@ -124,6 +124,20 @@ function* checkLookup(queue: QueueHistory, call: Call): Generator<Violation> {
   yield { at: call.end, rule: 'a job is found, in its state, until it is done or deleted', text }
 }
 
+/** @returns what a call on a group has overlooked */
+function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
+const { method, group = WORKERS, result, tries } = call
+if (tries > 1) return null
+if (method === 'redrive' && group === WORKERS && result === 0) {
+const dead = queue.jobs.find(job => job.attempts.length > 0 && stateOf(queue, job, call) === 'dead')
+return dead === undefined ? null : `redrive has left job ${dead.number} dead`
+}
+if (method !== 'deleteGroup' || result !== false || queue.timeline.hasFault(call)) return null
+const others = queue.deletionsOf(group).filter(each => each !== call)
+const isThere = queue.creationsOf(group).some(({ begin, end }) => end < call.begin && !others.some(each => overlaps(each, { begin, end: call.end })))
+return isThere ? `deleteGroup has not found ${group}` : null
+}
+
 /** A plain queue can get partitions unless it has entries or delayed jobs. */
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
 const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
@@ -136,7 +150,7 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
 if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
-  if (method === 'XINFO' || method === 'redrive') return true
+  if (method === 'XINFO') return true
   if (method === 'seek') return !queue.isCreated(call)
   if (job !== undefined && !byId) {
     if (error?.reason === NEEDS_ID) return true
@@ -158,6 +172,8 @@ if (error !== null && !isRefused) yield { at: end, rule: 'a worker ends only on 
 }
   for (const call of queue.calls) {
     yield* checkLookup(queue, call)
+const overlooked = faultOfGroupCall(queue, call)
+if (overlooked !== null) yield { at: call.end, rule: 'a call reaches all of its queue', text: overlooked }
     if (call.error !== null && !mayFail(queue, call)) {
       const text = `${call.method} has failed: ${call.error.text}`
       yield { at: call.end, rule: 'a valid call to a calm cluster succeeds', text }

@@ -50,9 +50,9 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
   const timeline = new Timeline(scheduler)
   const queues = ['q', 'r'].slice(0, prng.pick([1, 1, 2])).map(q => new QueueHistory(q, timeline))
   const shards = prng.pick([1, 2, 2, 3])
-  const knobs = {
-    ...PLAIN_KNOBS,
-    shards,
+  // One node costs a third, and meets the same calls. Only three have faults.
+const nodes = prng.chance(0.45) ? 1 : 3
+const knobs = { ...PLAIN_KNOBS, nodes, replicas: nodes, shards,
     raft: { ...PLAIN_KNOBS.raft, tickMs: 100, heartbeatTicks: 1, electionTicks: 6 },
     storage: { ...PLAIN_KNOBS.storage, ...(prng.chance(0.3) && { snapshotLogBytes: 4_000 }) },
   }
@@ -67,7 +67,7 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
   return {
     seed,
     failure: failure instanceof Broken ? failure.message : (failure?.stack ?? null),
-    knobs: `3 nodes, ${shards} shards`,
+    knobs: `${nodes} nodes, ${shards} shards`,
     scenario: failure === null ? [] : storyOf(timeline, failure),
     digest: scheduler.digest,
     events: scheduler.executed,
@@ -125,7 +125,7 @@ class QueueRun {
     const rounds = prng.between(3, 5)
     for (let round = 0; round < rounds || this.#addedCount < JOBS_MIN; round += 1) {
       if (round === ROUNDS_MAX) throw new Error(`only ${this.#addedCount} jobs were added`)
-      if (prng.chance(0.25)) this.#actUnderFault()
+      if (prng.chance(0.3) && this.#scenario.cluster.nodes.length > 1) this.#actUnderFault()
       else this.#act(prng.between(10, 30), prng.pick([3, 20, 50]))
       if (prng.chance(0.4)) this.#jump(prng.pick(JUMPS_MS))
     }
@@ -227,14 +227,16 @@ class QueueRun {
         })
         this.#scenario.pass(this.#prng.pick([1, 30]))
       }
-    for (let round = 1; ; round += 1) {
-      for (const services of this.#services)
-        for (const group of GROUPS) services.call('redrive', { group })
+    let debts: Debt[][] = []
+for (let round = 1; ; round += 1) {
+for (const [i, services] of this.#services.entries())
+for (const group of GROUPS)
+if (debts[i]?.some(debt => debt.group === group) ?? true) services.call('redrive', { group })
       // Backoffs, and the leases of crashed workers, last up to a minute.
       if (round % 3 === 0) this.#jump(60_000)
       else this.#scenario.pass(200)
       this.#awaitAnswers()
-      const debts = this.#services.map(({ queue }) => debtsOf(queue, GROUPS))
+      debts = this.#services.map(({ queue }) => debtsOf(queue, GROUPS))
       if (debts.flat().length === 0 || round === DRAIN_ROUNDS_MAX) return debts
     }
   }
