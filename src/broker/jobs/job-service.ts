@@ -197,7 +197,7 @@ export class JobService {
   ): Cancel {
     const [group, count] = [request.group || WORKERS, request.count || REDRIVE_JOBS_DEFAULT]
     const fault = groupFault(group) ?? rangeFault('the count', count, 1, limits.deliveryTasksMax)
-    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+    return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
       redrive(commands, layout, group, count, end),
     )
   }
@@ -208,7 +208,7 @@ export class JobService {
       groupFault(group) ??
       rangeFault('the time in Unix ms', time, 0, TIME_MAX) ??
       levelFault(this.#level, PARTITIONS_LEVEL)
-    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+    return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
       seek(commands, layout, group, time, end),
     )
   }
@@ -223,7 +223,7 @@ export class JobService {
       group === undefined
         ? deleteQueue(commands, layout, end)
         : deleteGroup(commands, layout, group, end)
-    if (partitions === undefined) return this.#onLayout(caller, request, fault, done, attempt)
+    if (partitions === undefined) return this.#onAskedLayout(caller, request, fault, done, attempt)
     return this.#call(caller, request, fault, done, (commands, end) =>
       new Locator(commands, queue).read(found => {
         if (found === null || isError(found)) end(found ?? false)
@@ -242,6 +242,19 @@ export class JobService {
   ): Cancel {
     return this.#call(caller, request, fault, done, (commands, end) =>
       new Locator(commands, request.queue).using(attempt.bind(null, commands), end),
+    )
+  }
+
+  /** The commands of groups get no WRONGTYPE from partitions that have lost their list, so the node asks first. */
+  #onAskedLayout<T>(
+    caller: JobCaller,
+    request: OfQueue,
+    fault: ErrorReply | null,
+    done: Done<T>,
+    attempt: (commands: JobCommands, layout: Layout, end: Done<T>) => void,
+  ): Cancel {
+    return this.#call(caller, request, fault, done, (commands, end) =>
+      new Locator(commands, request.queue).using(attempt.bind(null, commands), end, true),
     )
   }
 

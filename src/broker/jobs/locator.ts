@@ -101,7 +101,7 @@ export class Locator {
   /**
    * Runs `attempt` on the queue's layout. A plain queue needs no further command, and so no further right.
    *
-   * @param asksFirst `attempt` cannot be repeated after WRONGTYPE
+   * @param asksFirst `attempt` cannot be repeated after WRONGTYPE, or may not get it
    */
   using<T>(
     attempt: (layout: Layout, done: Done<T>) => void,

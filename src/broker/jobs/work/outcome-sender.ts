@@ -2,7 +2,7 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import { isQueueMissing, type Word } from '../commands.ts'
+import { isQueueMissing, isWrongType, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import type { QueueLink } from './link.ts'
@@ -91,8 +91,15 @@ export class OutcomeSender {
     )
   }
 
-  /** The worker must go on draining a node that has no memory for a dead letter. */
+  /**
+   * The worker must go on draining a node that has no memory for a dead letter. It must also outlast a job whose plain
+   * queue has given way to a list of partitions.
+   */
   #drops(error: ErrorReply, { entry }: Attempt): boolean {
+    if (isWrongType(error)) {
+      this.#link.warn(`the outcome of job ${entry} is dropped: ${error.text}`)
+      return true
+    }
     if (!error.text.startsWith('OOM')) return isQueueMissing(error)
     this.#link.warn(`job ${entry} fails only when its lease ends: ${error.text}`)
     return true

@@ -1,7 +1,7 @@
 // Renews the leases of a worker's jobs in one queue, and stores their progress.
 
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
-import { isQueueMissing, reasonOf, type Word } from '../commands.ts'
+import { isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
 import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason } from './attempt.ts'
 import type { QueueLink } from './link.ts'
@@ -54,7 +54,8 @@ export class Renewals {
     if (!isUpgraded) words.push('JUSTID', 'OWNED')
     this.#isBusy = true
     commands.run(words, reply => {
-      if (reply.kind === 'error' && reasonOf(reply) !== 'NOGROUP') return this.#retry(sent, reply)
+      const fails = reply.kind === 'error' && reasonOf(reply) !== 'NOGROUP' && !isWrongType(reply)
+      if (fails) return this.#retry(sent, reply)
       forgetProgress(sent)
       this.#take([...sent.keys()], reply, isUpgraded)
     })
@@ -69,7 +70,7 @@ export class Renewals {
     this.#link.host.commands.after(delay ?? 0, () => this.#goOn())
   }
 
-  /** After NOGROUP, all attempts are lost. */
+  /** All attempts are lost if their group is gone, or their stream has given way to a list of partitions. */
   #take(sent: readonly Attempt[], reply: Reply, isUpgraded: boolean): void {
     const link = this.#link
     const items = itemsOf(reply)
