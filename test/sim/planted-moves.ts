@@ -149,8 +149,8 @@ export const moveBugs: readonly Planted[] = [
       },
       {
         file: 'src/machine/keys/keyspace.ts',
-        from: "this.shared.isAsSource || this.states.of(slot) === 'owned'",
-        to: "this.states.of(slot) !== 'fenced'",
+        from: "!this.shared.isAsSource && this.states.of(stored.slot) !== 'owned'",
+        to: "this.states.of(stored.slot) === 'fenced'",
       },
     ],
     caughtBy: { tests: 'test/unit/machine/moves/slot-moves.test.ts' },

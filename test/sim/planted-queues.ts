@@ -10,7 +10,11 @@ export const queueBugs: readonly Planted[] = [
     name: 'further-group-comes-first',
     what: 'the worker of a further group does not create `workers`, so its acks delete the jobs',
     edits: [
-      { file: DEFINITION, from: 'if (join.group !== WORKERS && !stream.groups.has(WORKERS))', to: 'if (false)' },
+      {
+        file: DEFINITION,
+        from: 'if (join.group !== WORKERS && !stream.groups.has(WORKERS))',
+        to: 'if (false)',
+      },
     ],
     caughtBy: MODEL,
   },
@@ -31,7 +35,11 @@ export const queueBugs: readonly Planted[] = [
     name: 'worker-forgets-history',
     what: 'a worker without `keepFinished` resets the one that was given',
     edits: [
-      { file: DEFINITION, from: 'if (isPinned || (kept !== null && (held & bit) !== 0)) {', to: 'if (isPinned && !queue.wasGiven(bit)) {' },
+      {
+        file: DEFINITION,
+        from: 'if (isPinned || (kept !== null && (held & bit) !== 0)) {',
+        to: 'if (isPinned && !queue.wasGiven(bit)) {',
+      },
     ],
     caughtBy: MODEL,
   },
@@ -39,7 +47,11 @@ export const queueBugs: readonly Planted[] = [
     name: 'worker-resets-running-options',
     what: 'a worker resets the options that it omits, although a worker that gave them runs',
     edits: [
-      { file: DEFINITION, from: 'else if (this.#isWorked && (held & bit) !== 0) {', to: 'else if (false) {' },
+      {
+        file: DEFINITION,
+        from: 'else if (this.#isWorked && (held & bit) !== 0) {',
+        to: 'else if (false) {',
+      },
     ],
     caughtBy: MODEL,
   },
@@ -47,7 +59,11 @@ export const queueBugs: readonly Planted[] = [
     name: 'unfinished-job-loses-id',
     what: 'the record of a job expires while the job is unfinished or dead',
     edits: [
-      { file: 'src/machine/keys/keyspace.ts', from: 'return this.shared.keepsRecords && isUnfinishedRecord(record)', to: 'return false' },
+      {
+        file: 'src/machine/keys/keyspace.ts',
+        from: 'return this.shared.keepsRecords && isUnfinishedRecord(record)',
+        to: 'return false',
+      },
     ],
     caughtBy: MODEL,
   },
@@ -55,7 +71,33 @@ export const queueBugs: readonly Planted[] = [
     name: 'delayed-id-expires-early',
     what: 'the default time to remember an id counts from the add, and not from when the job is due',
     edits: [
-      { file: 'src/machine/stream/jobs/actions.ts', from: '(isDefault ? readyAt : now) + rememberMs', to: 'now + rememberMs' },
+      {
+        file: 'src/machine/stream/jobs/actions.ts',
+        from: '(isDefault ? readyAt : now) + rememberMs',
+        to: 'now + rememberMs',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'replay-begins-with-pending',
+    what: 'after a seek back, an entry that is under way is delivered at once, ahead of the earlier ones of its key',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/seeking.ts',
+        from: 'const state = at.level < SHARED_QUEUES_LEVEL ? null',
+        to: 'const state = at.level > 0 ? null',
+      },
+      {
+        file: 'src/machine/stream/delivery/seeking.ts',
+        from: 'if (at.level < SHARED_QUEUES_LEVEL || (group',
+        to: 'if (at.level > 0 || (group',
+      },
+      {
+        file: 'src/machine/stream/delivery/delivery-filter.ts',
+        from: 'if (isPending && this.#step.at.level >= SHARED_QUEUES_LEVEL &&',
+        to: 'if (false &&',
+      },
     ],
     caughtBy: MODEL,
   },
@@ -63,7 +105,11 @@ export const queueBugs: readonly Planted[] = [
     name: 'partitions-lose-their-name',
     what: 'after DEL of the list, workers make a plain queue, while producers go on adding to the partitions',
     edits: [
-      { file: 'src/machine/stream/jobs/partition-list.ts', from: 'if (!isUnused(state, queue) || !canHavePartitions(queue)) return 0', to: 'if (state !== null) return 0' },
+      {
+        file: 'src/machine/stream/jobs/partition-list.ts',
+        from: 'if (!isUnused(state, queue) || !canHavePartitions(queue)) return 0',
+        to: 'if (state !== null) return 0',
+      },
     ],
     caughtBy: MODEL,
   },

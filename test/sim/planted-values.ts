@@ -85,8 +85,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keys/commands/active-expire.ts',
-        from: 'state.expireDue(argv.latin1(i))',
-        to: 'state.delete(argv.latin1(i))',
+        from: 'state.expireDue(key, record => renewalOf(state, record, keys[i + 1] === key))',
+        to: 'state.delete(key)',
       },
     ],
     caughtBy: { tests: 'test/unit/machine/keys/commands/expire.test.ts' },

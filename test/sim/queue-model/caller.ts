@@ -89,9 +89,10 @@ export class Caller {
       if (call.tries !== tries || this.#open.get(call)?.node !== node) return
       const hasFailed = outcome === undefined || isError(outcome)
       queue.tell(`  ${label} -> ${show(outcome)}`)
-      const isOver = !(hasFailed || isIncomplete?.(outcome as never))
-      const isUseless = isError(outcome) && clientErrorOf(outcome.text).retry === 'useless'
-      if (!isOver && !isUseless && repeats && this.#timeline.hasFault(call) && tries < 20) {
+      const isOpen = hasFailed
+        ? outcome === undefined || mayPassLater(outcome)
+        : isIncomplete?.(outcome as never)
+      if (isOpen && repeats && this.#timeline.hasFault(call) && tries < 20) {
         this.#open.set(call, { node: 0, lost() {} })
         const again = (): void => this.send(queue, call, label, sending)
         this.#cluster.scheduler.after(REPEAT_AFTER_US, 0, 'repeat', again)
@@ -99,7 +100,7 @@ export class Caller {
       }
       if (isError(outcome)) call.error = errorOf(outcome.text)
       const isPartial = Array.isArray(outcome) && outcome.some(isError)
-this.#end(call, hasFailed ? undefined : outcome, !hasFailed && !isPartial)
+      this.#end(call, hasFailed ? undefined : outcome, !hasFailed && !isPartial)
       done?.(call)
     }
     queue.tell(`${label} at n${node}`)
@@ -134,6 +135,11 @@ this.#end(call, hasFailed ? undefined : outcome, !hasFailed && !isPartial)
     if (isCertain && call.tries === 1) call.end = this.#timeline.now
     else this.endInDoubt(call)
   }
+}
+
+/** Whether the outcome is an error that another try may not meet. */
+export function mayPassLater(outcome: unknown): boolean {
+  return isError(outcome) && clientErrorOf(outcome.text).retry !== 'useless'
 }
 
 function errorOf(text: string): Call['error'] {

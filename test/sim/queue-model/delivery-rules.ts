@@ -46,7 +46,9 @@ function isKeptFor(queue: QueueHistory, job: Job, creation: Span): boolean {
 export function debtsOf(queue: QueueHistory, groups: readonly string[]): Debt[] {
   const jobs = queue.jobs.filter(job => job.fate === 'added' && !mayBeDeleted(queue, job, Infinity))
   return groups.flatMap(group => {
-    const creations = queue.creationsOf(group).filter(each => queue.deletionsOf(group).every(call => call.end < each.begin))
+    const creations = queue
+      .creationsOf(group)
+      .filter(each => queue.deletionsOf(group).every(call => call.end < each.begin))
     const seeks = queue.seeksOf(group)
     return jobs.flatMap(job => {
       if (group !== WORKERS && !creations.some(each => isKeptFor(queue, job, each))) return []

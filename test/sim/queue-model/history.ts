@@ -75,6 +75,8 @@ export type Worker = Span & {
   /** It has drained, and the node has ended its call. */
   hasClosed: boolean
   drainsAt: number
+  /** When it has opened each of its calls. */
+  readonly openedAt: number[]
   /** The error that has ended it for good. */
   error: string | null
 }
@@ -170,13 +172,13 @@ export class QueueHistory {
   }
 
   /** The spans in which a further group was certainly created, unless it existed. */
-creationsOf(group: string): Span[] {
-const calls = this.callsOf('configure').filter(call => call.settings?.groups?.includes(group))
-const joins = this.workers.filter(worker => worker.group === group).map(worker => worker.join)
-return [...calls, ...joins, ...this.seeksOf(group)].filter(each => each.isAcked)
-}
+  creationsOf(group: string): Span[] {
+    const calls = this.callsOf('configure').filter(call => call.settings?.groups?.includes(group))
+    const joins = this.workers.filter(worker => worker.group === group).map(worker => worker.join)
+    return [...calls, ...joins, ...this.seeksOf(group)].filter(each => each.isAcked)
+  }
 
-seeksOf(group: string): Call[] {
+  seeksOf(group: string): Call[] {
     return this.callsOf('seek').filter(call => call.group === group)
   }
 
@@ -188,8 +190,11 @@ seeksOf(group: string): Call[] {
 
   mayGetPartitions(span: Span): boolean {
     const asks = (step: Span, { partitions, error }: Call | Worker): boolean =>
-      partitions !== undefined && overlaps(step, span) && (error === null || this.timeline.hasFault(step))
-    const isAsked = this.calls.some(call => asks(call, call)) || this.workers.some(each => asks(each.join, each))
+      partitions !== undefined &&
+      overlaps(step, span) &&
+      (error === null || this.timeline.hasFault(step))
+    const isAsked =
+      this.calls.some(call => asks(call, call)) || this.workers.some(each => asks(each.join, each))
     return isAsked && !this.isPartitioned(span)
   }
 

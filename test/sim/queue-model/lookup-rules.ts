@@ -18,7 +18,9 @@ import {
   type Call,
   DAY_MS,
   type Job,
-  type QueueHistory, type Span, overlaps,
+  overlaps,
+  type QueueHistory,
+  type Span,
   type Violation,
   WORKERS,
 } from './history.ts'
@@ -76,7 +78,7 @@ function* checkDuplicate(queue: QueueHistory, job: Job): Generator<Violation> {
 /** Whether the record of a job that is done is certainly still kept. */
 function isRecorded(queue: QueueHistory, job: Job, call: Call): boolean {
   const { timeline } = queue
-  const doneAt = attemptsIn(job, WORKERS).at(-1)?.end ?? 0
+  const doneAt = attemptsIn(job, WORKERS).findLast(({ end }) => end < call.begin)?.end ?? 0
   const age = timeline.wall(call.end) - timeline.wall(doneAt)
   return (
     call.byId === true &&
@@ -126,32 +128,43 @@ function* checkLookup(queue: QueueHistory, call: Call): Generator<Violation> {
 
 /** @returns what a call on a group has overlooked */
 function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
-const { method, group = WORKERS, result, tries } = call
-if (tries > 1) return null
-if (method === 'redrive' && group === WORKERS && result === 0) {
-const dead = queue.jobs.find(job => job.attempts.length > 0 && stateOf(queue, job, call) === 'dead')
-return dead === undefined ? null : `redrive has left job ${dead.number} dead`
-}
-if (method !== 'deleteGroup' || result !== false || queue.timeline.hasFault(call)) return null
-const others = queue.deletionsOf(group).filter(each => each !== call)
-const isThere = queue.creationsOf(group).some(({ begin, end }) => end < call.begin && !others.some(each => overlaps(each, { begin, end: call.end })))
-return isThere ? `deleteGroup has not found ${group}` : null
+  const { method, group = WORKERS, result, tries } = call
+  if (tries > 1) return null
+  if (method === 'redrive' && group === WORKERS && result === 0) {
+    const dead = queue.jobs.find(
+      job => job.attempts.length > 0 && stateOf(queue, job, call) === 'dead',
+    )
+    return dead === undefined ? null : `redrive has left job ${dead.number} dead`
+  }
+  if (method !== 'deleteGroup' || result !== false || queue.timeline.hasFault(call)) return null
+  const others = queue.deletionsOf(group).filter(each => each !== call)
+  const isThere = queue
+    .creationsOf(group)
+    .some(
+      ({ begin, end }) =>
+        end < call.begin && !others.some(each => overlaps(each, { begin, end: call.end })),
+    )
+  return isThere ? `deleteGroup has not found ${group}` : null
 }
 
 /** A plain queue can get partitions unless it has entries or delayed jobs. */
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
-const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
-return mayHaveJobs && !queue.isPartitioned(span)
+  const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
+  return mayHaveJobs && !queue.isPartitioned(span)
 }
 
 /** Whether the manual gives a cause for the call's error. */
 function mayFail(queue: QueueHistory, call: Call): boolean {
   const { job, byId, method, partitions, error } = call
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
-if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
+  if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
   if (method === 'XINFO') return true
-  if (method === 'seek') return !queue.isCreated(call)
+  if (method === 'seek')
+    return (
+      !queue.isCreated(call) ||
+      queue.deletionsOf(call.group ?? '').some(each => overlaps(each, call))
+    )
   if (job !== undefined && !byId) {
     if (error?.reason === NEEDS_ID) return true
     // An entry of a plain queue means nothing in a partitioned one, nor the reverse.
@@ -167,13 +180,18 @@ if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
 export function* checkLookups(queue: QueueHistory): Generator<Violation> {
   for (const job of queue.jobs) yield* checkDuplicate(queue, job)
   for (const { error, name, partitions, join, end } of queue.workers) {
-const isRefused = partitions !== undefined && (mayRefusePartitions(queue, join) || queue.callsOf('delete').some(call => overlaps(call, join)))
-if (error !== null && !isRefused) yield { at: end, rule: 'a worker ends only on a permanent error', text: `${name}: ${error}` }
-}
+    const isRefused =
+      partitions !== undefined &&
+      (mayRefusePartitions(queue, join) ||
+        queue.callsOf('delete').some(call => overlaps(call, join)))
+    if (error !== null && !isRefused)
+      yield { at: end, rule: 'a worker ends only on a permanent error', text: `${name}: ${error}` }
+  }
   for (const call of queue.calls) {
     yield* checkLookup(queue, call)
-const overlooked = faultOfGroupCall(queue, call)
-if (overlooked !== null) yield { at: call.end, rule: 'a call reaches all of its queue', text: overlooked }
+    const overlooked = faultOfGroupCall(queue, call)
+    if (overlooked !== null)
+      yield { at: call.end, rule: 'a call reaches all of its queue', text: overlooked }
     if (call.error !== null && !mayFail(queue, call)) {
       const text = `${call.method} has failed: ${call.error.text}`
       yield { at: call.end, rule: 'a valid call to a calm cluster succeeds', text }

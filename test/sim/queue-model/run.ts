@@ -51,8 +51,12 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
   const queues = ['q', 'r'].slice(0, prng.pick([1, 1, 2])).map(q => new QueueHistory(q, timeline))
   const shards = prng.pick([1, 2, 2, 3])
   // One node costs a third, and meets the same calls. Only three have faults.
-const nodes = prng.chance(0.45) ? 1 : 3
-const knobs = { ...PLAIN_KNOBS, nodes, replicas: nodes, shards,
+  const nodes = prng.chance(0.45) ? 1 : 3
+  const knobs = {
+    ...PLAIN_KNOBS,
+    nodes,
+    replicas: nodes,
+    shards,
     raft: { ...PLAIN_KNOBS.raft, tickMs: 100, heartbeatTicks: 1, electionTicks: 6 },
     storage: { ...PLAIN_KNOBS.storage, ...(prng.chance(0.3) && { snapshotLogBytes: 4_000 }) },
   }
@@ -228,10 +232,11 @@ class QueueRun {
         this.#scenario.pass(this.#prng.pick([1, 30]))
       }
     let debts: Debt[][] = []
-for (let round = 1; ; round += 1) {
-for (const [i, services] of this.#services.entries())
-for (const group of GROUPS)
-if (debts[i]?.some(debt => debt.group === group) ?? true) services.call('redrive', { group })
+    for (let round = 1; ; round += 1) {
+      for (const [i, services] of this.#services.entries())
+        for (const group of GROUPS)
+          if (debts[i]?.some(debt => debt.group === group) ?? true)
+            services.call('redrive', { group })
       // Backoffs, and the leases of crashed workers, last up to a minute.
       if (round % 3 === 0) this.#jump(60_000)
       else this.#scenario.pass(200)

@@ -4,11 +4,11 @@
 
 import { crc32 } from 'node:zlib'
 import { clientErrorOf } from '../../../src/base/errors.ts'
-import { isError } from '../../../src/machine/command.ts'
+
 import type { Cluster } from '../cluster.ts'
 import { listOf, type Plain, Refused } from '../plain.ts'
 import type { Prng } from '../prng.ts'
-import type { Caller } from './caller.ts'
+import { type Caller, mayPassLater } from './caller.ts'
 import {
   type Call,
   DAY_MS,
@@ -72,8 +72,8 @@ export class Services {
   /** How likely a worker or `configure` gives each option. */
   readonly #giving: number
   readonly #processes: WorkerProcess[] = []
-/** So many steps pass before the first add, so that workers meet an empty queue. */
-#stepsWithoutJobs: number
+  /** So many steps pass before the first add, so that workers meet an empty queue. */
+  #stepsWithoutJobs: number
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
     this.queue = queue
@@ -86,7 +86,7 @@ export class Services {
     this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
     this.#stepsWithoutJobs = prng.pick([0, 0, 15])
-this.#giving = prng.pick([0.15, 0.35, 0.6])
+    this.#giving = prng.pick([0.15, 0.35, 0.6])
     this.#producers = [undefined, undefined, prng.pick([400, 3_600_000, 2 * DAY_MS])].map(
       rememberMs => ({ rememberMs, partitions: this.#statedPartitions(), keys: null }),
     )
@@ -107,8 +107,8 @@ this.#giving = prng.pick([0.15, 0.35, 0.6])
   }
 
   step(): void {
-this.#stepsWithoutJobs -= 1
-let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
+    this.#stepsWithoutJobs -= 1
+    let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
     for (const [step, weight] of this.#weights) {
       left -= weight
       if (left > 0) continue
@@ -216,14 +216,15 @@ let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + 
     const options = JSON.stringify({ rememberMs, partitions })
     this.#caller.send(queue, call, `add ${jobs.map(showJob).join('; ')} ${options}`, {
       wire: { jobs: wireJobs, rememberMs, producer },
-      ...(producer && { isIncomplete: (added: Added[]) => added.some(isError) }),
+      ...(producer && { isIncomplete: (added: Added[]) => added.some(mayPassLater) }),
       done: () => {
         const outcomes = (call.result ?? jobs.map(() => call.error)) as (Added | Call['error'])[]
-for (const [i, outcome] of outcomes.entries()) {
-const job = jobs[i] as Job
-if (outcome === null) continue
+        for (const [i, outcome] of outcomes.entries()) {
+          const job = jobs[i] as Job
+          if (outcome === null) continue
           if ('entry' in outcome) settle(job, outcome)
-else if (call.tries === 1 && clientErrorOf(outcome.text).retry !== 'unknown') settle(job, null)
+          else if (call.tries === 1 && clientErrorOf(outcome.text).retry !== 'unknown')
+            settle(job, null)
         }
       },
     })
@@ -237,7 +238,7 @@ else if (call.tries === 1 && clientErrorOf(outcome.text).retry !== 'unknown') se
       return
     }
     if (this.#stepsWithoutJobs >= 0) return
-const call = this.#caller.begin(this.queue, 'XADD', {})
+    const call = this.#caller.begin(this.queue, 'XADD', {})
     const job = this.#drawJob(call, rememberMs)
     const { number, id, order, delayMs, timeoutMs } = job
     const index = (order || id ? crc32(order || id) : number) % keys.length

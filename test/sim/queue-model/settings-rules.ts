@@ -19,7 +19,9 @@ const BY_AGE = 'by age'
 /** A worker that has crashed may count as running for this long. */
 const MISSED_AFTER_MS = 60_000
 /** A handler gets its signal at most this long after its time limit. */
-const SIGNAL_MS = 300
+const SIGNAL_MS = 200
+/** No time limit ends this soon after the worker has opened a new call. */
+const GRACE_MS = 1_000
 
 /** A write that is not acknowledged may never happen. */
 type Write = Span & { readonly value: unknown; readonly isAcked: boolean }
@@ -158,6 +160,11 @@ export function limitsOf(queue: QueueHistory, { job, worker, begin, end }: Attem
   return groupLimitsIn(queue, worker.group, { begin: (fault?.begin ?? begin) - FRAME_MS, end })
 }
 
+function latestSignalOf({ worker, begin, startsAt, end }: Attempt, limits: number[]): number {
+  const graces = worker.openedAt.filter(at => at >= begin && at <= end).map(at => at + GRACE_MS)
+  return Math.max(startsAt + Math.max(...limits), ...graces) + SIGNAL_MS
+}
+
 function* checkAttempt(queue: QueueHistory, attempt: Attempt): Generator<Violation> {
   const { job, worker, begin, startsAt, end, cancelled } = attempt
   const way = { begin: begin - FRAME_MS, end: begin }
@@ -171,7 +178,7 @@ function* checkAttempt(queue: QueueHistory, attempt: Attempt): Generator<Violati
       const text = `${subject} timed out after ${ms} ms, but its limit is ${least}`
       yield { at: cancelled.at, rule: "a job times out only by its own group's limit", text }
     }
-  } else if (cancelled === null && isCalm && end - startsAt > Math.max(...limits) + SIGNAL_MS) {
+  } else if (cancelled === null && isCalm && end > latestSignalOf(attempt, limits)) {
     const text = `${subject} ran for ${Math.round(end - startsAt)} ms, but its limit is ${limits}`
     yield { at: end, rule: 'a handler gets its signal at its time limit', text }
   }

@@ -45,7 +45,7 @@ export class WorkerProcess {
     const name = `${queue.name}-w${queue.workers.length + 1}`
     const life = { begin: this.#now, end: Infinity }
     const join = { ...life, isAcked: false }
-    const ending = { drainsAt: Infinity, hasClosed: false, error: null }
+    const ending = { drainsAt: Infinity, hasClosed: false, error: null, openedAt: [] }
     this.record = { ...life, ...ending, name, group, settings, partitions, join }
     queue.workers.push(this.record)
     const reportsStarts = plan.lags !== null
@@ -53,6 +53,7 @@ export class WorkerProcess {
     queue.tell(`${name} starts in ${group} with ${JSON.stringify({ ...settings, partitions })}`)
     this.#worker = new SimWorker(cluster, { ...open, partitions: [partitions ?? 0] }, () => {
       this.#node = caller.anyNode()
+      this.record.openedAt.push(this.#now)
       cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
       return this.#node
     })
