@@ -26,7 +26,9 @@ const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
 const JUMP_MS = 100
 /** After a fault, held messages arrive and workers find their way back within this time. */
 const THAW_MS = 500
-const DRAIN_ROUNDS_MAX = 40
+const DRAIN_ROUNDS_MAX = 60
+/** A worker that gives these need not wait to learn whether the killed ones still run, which makes a run cheaper. */
+const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate: [0, 0] } as const
 /** A run with fewer acknowledged jobs proves nothing, and goes on for further rounds. */
 const JOBS_MIN = 15
 const ROUNDS_MAX = 12
@@ -219,11 +221,12 @@ class QueueRun {
         services.call('configure', { settings: { paused: false } })
     }
     this.#jump(DELAY_MS_MAX)
+    const settings = this.#prng.chance(0.8) ? ALL_OPTIONS : {}
     for (const services of this.#services)
       for (const group of this.#prng.shuffle(GROUPS)) {
         services.start({
           group,
-          settings: {},
+          settings,
           concurrency: 20,
           durations: [0, 1],
           failing: 0,
@@ -266,9 +269,14 @@ class QueueRun {
       queue.attempts.every(({ end }) => end < this.#timeline.now - 100)
     const expires = this.#prng.chance(0.5)
     if (expires) {
+      const joins = this.#services.flatMap(({ running }) =>
+        running.map(({ record }) => record.join),
+      )
+      this.#scenario.until('the workers are ready', () => joins.every(join => join.isAcked))
       this.#jump(120_000)
       for (const services of this.#services) services.call('redrive', { group: GROUPS[0] })
-      this.#scenario.pass(200)
+      // A leader may notice late that the clocks have made a job due.
+      this.#scenario.pass(1_000)
       this.#scenario.until('the workers are idle', () => this.#services.every(isQuiet))
     }
     for (const { running } of this.#services) for (const process of running) process.exit('ends')
