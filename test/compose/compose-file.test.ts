@@ -16,6 +16,7 @@ import { eventually, until } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
 import { assertNoExit } from './exits.ts'
 import { jobsIn, startApplications } from './job-applications.ts'
+import { missingLanguage, SharedTopics } from './shared-topics.ts'
 
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))
 
@@ -103,6 +104,13 @@ async function isReady(port: number): Promise<boolean> {
 
 async function allReady(): Promise<void> {
   for (const port of [7301, 7302, 7303]) await eventually(() => isReady(port))
+}
+
+/** @param index of the node, from 0 on */
+function awaitPrimary(index: number): Promise<void> {
+  const leads = async () =>
+    /myself.* connected \d/.test(`${await askAt(7001 + index, ['CLUSTER', 'NODES'])}`)
+  return until(leads, `node-${index + 1} is a primary`, 60_000, 100)
 }
 
 test('three nodes are ready, and healthy by their own check', patience, async () => {
@@ -215,9 +223,7 @@ test(
     await using applications = await startApplications('slotcast-test_default')
     await applications.flow('at first')
     for (const [i, node] of containersOf('node').entries()) {
-      const leads = async () =>
-        /myself.* connected \d/.test(`${await askAt(7001 + i, ['CLUSTER', 'NODES'])}`)
-      await until(leads, `${node} is a primary`, 60_000, 100)
+      await awaitPrimary(i)
       assertNoExit(containersOf('node'))
       await runDocker('kill', node)
       await applications.flow(`without ${node}`).finally(() => runDocker('start', node))
@@ -242,6 +248,23 @@ test(
     assertNoExit(containersOf('(producer|worker)'))
   },
 )
+
+test('services in three languages start in every order while a primary is killed', {
+  ...patience,
+  skip: skip || missingLanguage(),
+}, async t => {
+  await allReady()
+  using topics = new SharedTopics()
+  await topics.begin('127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103')
+  for (const [i, node] of containersOf('node').entries()) {
+    await awaitPrimary(i)
+    assertNoExit(containersOf('node'))
+    const killed = runDocker('kill', node)
+    await topics.start(i).finally(() => killed.then(() => runDocker('start', node)))
+    await allReady()
+  }
+  t.diagnostic(`${await topics.judge()} jobs`)
+})
 
 test('the profile `grow` adds two nodes, which lead clients to all data', patience, async () => {
   compose('--profile', 'grow', 'up', '-d')

@@ -7,7 +7,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { buildSync } from 'esbuild'
 import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import {
@@ -27,6 +26,7 @@ import { runIn } from './languages/go.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 import { chosenLanguages } from './languages.ts'
 import { Program } from './program.ts'
+import { bundledProgram } from './typescript-build.ts'
 
 const HERE = 'test/compat/grpc-clients'
 const ROOT = join(import.meta.dirname, '../../..')
@@ -38,20 +38,7 @@ type Programs = { readonly name: string; readonly contract: string[]; readonly j
 
 const BUILDERS = {
   typescript(root: string): Omit<Programs, 'name'> {
-    const build = (file: string): string[] => {
-      const outfile = join(root, '.tmp/programs', file)
-      buildSync({
-        entryPoints: [join(root, HERE, 'typescript', file)],
-        alias: { 'slotcast-client': join(root, 'src/client/index.ts') },
-        outfile,
-        bundle: true,
-        packages: 'external',
-        platform: 'node',
-        format: 'esm',
-      })
-      return [process.execPath, outfile]
-    }
-    return { contract: build('main.mjs'), jobs: build('jobs.mjs') }
+    return { contract: bundledProgram(root, 'main.mjs'), jobs: bundledProgram(root, 'jobs.mjs') }
   },
   python(root: string): Omit<Programs, 'name'> {
     python.build()
