@@ -38,3 +38,29 @@ for (const [method, request, expected] of [
     site.at = site.followers().find(node => node !== site.at)
     assert.equal(site.call(method, request), expected)
   })
+
+test('a DEL of the list during a configure leaves the partitions and their groups', () => {
+  const site = new Site('DEL while configuring')
+  for (let step = 0; step < 12; step += 1) {
+    const queue = `q${step}`
+    site.call('configure', { queue, partitions: 2, settings: {} })
+    const configured = site.begin('configure', { queue, settings: { groups: ['search'] } })
+    site.pass(step)
+    site.redis(`DEL ${queue}`)
+    assert.equal(configured(), null)
+    const { partitions, settings } = site.call('describe', { queue })
+    assert.deepEqual([partitions.length, settings?.groups], [2, ['search']], `after ${step} ms`)
+  }
+})
+
+test('removing a replayed job by its entry frees its id', () => {
+  const site = new Site('replayed id')
+  const [{ entry }] = site.put([{ id: 'a' }])
+  const worker = site.worker({ settings: { keepFinished: -1 } })
+  worker.finish(site.nth(worker, 1), done())
+  assert.equal(site.call('wait', { id: 'a' }).state, 'done')
+  site.call('configure', { settings: { paused: true } })
+  site.call('seek', { group: 'workers', time: 0 })
+  assert.equal(site.call('remove', { by: 'entry', name: entry }), true)
+  assert.deepEqual([site.on('get', 'a'), site.put([{ id: 'a' }])[0].duplicate], [null, false])
+})

@@ -70,9 +70,10 @@ function discardIfDeleted(commands: JobCommands, layout: Layout, done: () => voi
   if (!commands.sharesQueues || !layout.isListed) done()
   else
     new Locator(commands, layout.name).lookUp(now => {
+      // A deletion takes the stored settings too. If they are left, only the list has met a DEL.
       const isSame =
         now instanceof Layout &&
-        now.isListed &&
+        (now.isListed || now.settingsText !== '') &&
         now.partitions === layout.partitions &&
         !isDeleting(now)
       if (isSame || isError(now)) done()

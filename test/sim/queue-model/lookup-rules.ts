@@ -150,7 +150,9 @@ function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
 /** A plain queue can get partitions unless it has entries or delayed jobs. */
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
   const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
-  return mayHaveJobs && !queue.isPartitioned(span)
+  // A seek creates its group without settings at first, and such a group belongs to no queue.
+  const isSeeking = queue.callsOf('seek').some(call => overlaps(call, span))
+  return (mayHaveJobs || isSeeking) && !queue.isPartitioned(span)
 }
 
 /** Whether the manual gives a cause for the call's error. */

@@ -25,8 +25,9 @@ import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { remove } from '../delivery/target.ts'
 import type { Stream } from '../stream.ts'
+import { equalIds } from '../stream-id.ts'
 import { REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS, WORKERS } from './format.ts'
-import { type JobQueue, type JobSelector, locationText } from './job-queue.ts'
+import { type FoundJob, type JobQueue, type JobSelector, locationText } from './job-queue.ts'
 import { keyAt, readRecord, setText, writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, idKeyOf, type JobLocation, newRecord, recordKeyOf } from './record.ts'
@@ -137,11 +138,19 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   const job = queue.find(selector)
   // Other groups may still need the entry of a finished job.
   if (job?.fields && job.state !== 'done') removeEntry(queue, job, at)
-  const id = typeof selector === 'string' ? selector : job?.hasRecord ? job.id : ''
+  const ownsId = job !== null && (job.hasRecord || isReplayed(queue, job, at))
+  const id = typeof selector === 'string' ? selector : ownsId ? job.id : ''
   if (readRecord(state, key, id) === null) return job !== null
   for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
     if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
   return true
+}
+
+/** After a seek back, a job waits or runs again while its record still says that it is done. */
+function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyContext): boolean {
+  if (at.level < SHARED_QUEUES_LEVEL || job.location !== 'queue') return false
+  const record = readRecord(state, key, job.id)
+  return record?.location === 'done' && equalIds(record.entryId, job.entryId)
 }
 
 function removeEntry(queue: JobQueue, { location, entryId }: JobLocation, at: ApplyContext): void {
