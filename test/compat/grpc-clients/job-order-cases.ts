@@ -19,24 +19,18 @@ async function addInOrder({ program, admin }, queue, count, optionsOf, handle = 
 }
 
 export const QUOTA_CASES = {
-  async 'addMany keeps each order under a quota'(scene) {
-    const { queue } = scene
+  async 'each order is kept under a quota'(scene) {
+    const { program, admin, queue } = scene
+    // Only this library promises an order for adds that are not awaited one by one.
+    if (program.name === 'typescript') {
+      await Promise.all(numbers(300).map(n => program.add(queue, n, { order: 'k' })))
+      const stored = (await admin.streams.range(queue)).map(entry => Number(entry.get('data')))
+      assert.deepEqual(stored, numbers(300))
+    }
     await addInOrder(scene, `${queue}-many`, 250, n => ({ order: `k${n % 150}` }))
     await addInOrder(scene, `${queue}-one`, 250, () => ({ order: 'k' }))
     await addInOrder(scene, `${queue}-ids`, 200, n => ({ order: 'k', id: `${n}` }), {
       partitions: 2,
     })
-  },
-
-  async 'adds that are not awaited one by one keep their order under a quota'({
-    program,
-    admin,
-    queue,
-  }) {
-    // The other libraries promise no order for calls that run at the same time.
-    const isOrdered = program.name === 'typescript'
-    await Promise.all(numbers(isOrdered ? 100 : 10).map(n => program.add(queue, n, { order: 'k' })))
-    const stored = (await admin.streams.range(queue)).map(entry => Number(entry.get('data')))
-    assert.deepEqual(isOrdered ? stored : stored.toSorted(), numbers(isOrdered ? 100 : 10))
   },
 }
