@@ -7,7 +7,7 @@ import { ReplyError } from '../errors.ts'
 import { type JobStatus, statusOf } from './status.ts'
 
 /** An `id`, what `add` has returned, or a job from `addMany`, `list`, `get` or a handler. */
-export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<Omit<JobStatus, 'data'>>)
+export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<JobStatus>)
 
 export type Selector = { readonly by: { readonly $case: 'id' | 'entry'; readonly value: string } }
 
