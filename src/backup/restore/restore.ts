@@ -2,6 +2,7 @@
 
 import { Writer } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
+import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { counted, spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { MapReply } from '../../broker/admin/backup.ts'
@@ -16,6 +17,7 @@ import type { Value } from '../../machine/keys/value.ts'
 import { type IfExists, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
+import { forgetRepeats } from '../../machine/stream/delivery/seeking.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
@@ -411,7 +413,9 @@ class Restore {
     const kind = isCopy ? 'stream' : (`stored ${value.type}` as const)
     load.beginKey(key.database, name, kind, expiry, this.#ifExists(load, key))
     const part = this.#part
-    const cut = value instanceof Stream ? value.cut(this.#state.level) : value.cut()
+    const { level } = this.#state
+    if (value instanceof Stream && level < SHARED_QUEUES_LEVEL) forgetRepeats(value)
+    const cut = value instanceof Stream ? value.cut(level) : value.cut()
     cut.inline?.()
     for (let isLast = false; !isLast; ) {
       part.clear()

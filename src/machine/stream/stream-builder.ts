@@ -69,6 +69,10 @@ export class StreamBuilder implements Builder<Stream> {
     return this.#blockCount
   }
 
+  get #sharesQueues(): boolean {
+    return this.takesQueue || this.level >= SHARED_QUEUES_LEVEL
+  }
+
   /** Takes the blocks so far, which the stream will lack. No part may have named an extent. */
   takeBlocks(): Block[] {
     const blocks = this.runs.tail.blocks()
@@ -96,7 +100,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (part === PART_TRAIL && this.level >= SHARED_QUEUES_LEVEL) return this.#readTrail(reader)
     if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
-    const queue = QueueState.read(reader, this.#queue)
+    const queue = QueueState.read(reader, this.#queue, this.#sharesQueues)
     if (typeof queue === 'string') return queue
     this.#queue = queue
     return null
@@ -169,6 +173,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (before !== undefined && before[0] >= name) return 'groups are in the order of their names'
     this.#name = name
     this.#group = new GroupBuilder()
+    this.#group.mayRepeat = this.#sharesQueues
     return flaw
   }
 

@@ -49,7 +49,7 @@ type Head = {
 type Cuttable = Head & {
   readonly idempotence: { cut(): Cut } | null
   readonly delivery: { cut(): Cut } | null
-  readonly queue: { cut(): Cut } | null
+  readonly queue: { cut(level: Level): Cut } | null
   readonly trail: { cut(): Cut } | null
   readonly lineage: Lineage
   readonly groups: Groups
@@ -186,7 +186,7 @@ export class StreamCut implements Cut, GroupGuard {
 
   *#write(stream: Cuttable, level: Level): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded, lineage } = stream
-    const queue = level >= JOBS_LEVEL ? stream.queue?.cut() : undefined
+    const queue = level >= JOBS_LEVEL ? stream.queue?.cut(level) : undefined
     const trail = level >= SHARED_QUEUES_LEVEL ? stream.trail?.cut() : undefined
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()

@@ -1,7 +1,7 @@
 // DUMP and RESTORE: a value as bytes for a client, and back.
 
 import type { Argv } from '../../../base/argv.ts'
-import { SCRIPTING_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { ApplyContext, CommandFunctions, CommandSpec } from '../../command.ts'
 import { command, firstKey, redis8LevelCommand } from '../../commands/command-info.ts'
@@ -21,7 +21,6 @@ import {
 } from '../../replies/reply.ts'
 import { isUpgraded } from '../../stream/commands/delivery-options.ts'
 import { confineDeadLetters, noCompanion } from '../../stream/delivery/companions.ts'
-import { hasRepeatedEntries } from '../../stream/delivery/seeking.ts'
 import { Stream } from '../../stream/stream.ts'
 import { EVENT } from '../key-events.ts'
 import { isDeadAt } from '../key-record.ts'
@@ -113,7 +112,6 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   }
   if (value instanceof Stream && !value.isPlain) {
     if (!isUpgraded(at)) return badFormat
-    if (at.level < SHARED_QUEUES_LEVEL && hasRepeatedEntries(value)) return badFormat
     if (!confineDeadLetters(key, value)) return noCompanion
   }
   const expiry = ttl === 0 ? 0 : expiryAt(ttl, isAbsolute ? 'PXAT' : 'PX', at.now)

@@ -131,6 +131,12 @@ export class Lanes {
     this.#advance(this.#byId.word(HASH))
   }
 
+  forgetRepeats(): void {
+    const rows = this.#byId
+    for (rows.first(); rows.valid; rows.next())
+      if (this.#stateHere() === 'repeated') rows.setWord(STATE, STATES.indexOf('taken'))
+  }
+
   get hasRepeated(): boolean {
     const rows = this.#byId
     for (rows.first(); rows.valid; rows.next()) if (this.#stateHere() === 'repeated') return true
@@ -180,9 +186,11 @@ export class Lanes {
     id: StreamId,
     [hash = 0, number = 0]: readonly number[],
     isPending: boolean,
+    mayRepeat: boolean,
   ): string | null {
     const state = STATES[number]
-    if (state === undefined || isPendingState(state) !== isPending)
+    const isKnown = state !== undefined && (mayRepeat || state !== 'repeated')
+    if (!isKnown || isPendingState(state) !== isPending)
       return 'the taken entries of lanes are the pending ones'
     return this.add(id, hash, state) ? null : 'an entry is in one lane'
   }

@@ -125,21 +125,23 @@ function readHead(reader: Reader): Management | string {
 /**
  * Reads one part.
  *
- * @param before  the result for the part before; null: this is the first one
- * @param pending the group's pending entries
+ * @param before    the result for the part before; null: this is the first one
+ * @param pending   the group's pending entries
+ * @param mayRepeat lanes may have repeated entries, as they can from SHARED_QUEUES_LEVEL on
  * @returns what was read so far, or what is wrong
  */
 export function readManagement(
   reader: Reader,
   before: Management | null,
   pending: Rows,
+  mayRepeat: boolean,
 ): Management | string {
   const tag = reader.u8()
   if (before === null) return tag === HEAD ? readHead(reader) : 'the settings of a group come first'
   const { lanes, attempts } = before
   if (tag === LANES && lanes !== null) {
     const adopt = (id: StreamId, words: readonly number[]) =>
-      lanes.adopt(id, words, pending.seek(id))
+      lanes.adopt(id, words, pending.seek(id), mayRepeat)
     return readRows(reader, LANE_WORDS, adopt) ?? before
   }
   if (tag !== FAILING && tag !== FINISHED) return `part ${tag} of a group is unknown here`

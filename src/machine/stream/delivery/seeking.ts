@@ -19,9 +19,9 @@ export function isSuperseded({ at }: DeliveryStep, group: Group, id: StreamId): 
   return state === 'repeated' || (state === 'taken' && compareIds(id, group.lastId) > 0)
 }
 
-/** Whether the stream has state that earlier levels cannot read. */
-export function hasRepeatedEntries({ groups }: Stream): boolean {
-  return groups.managed.some(([, { management }]) => management?.lanes?.hasRepeated === true)
+/** Prepares a stream from a backup for a cluster of an earlier level. Its running entries then count as replayed. */
+export function forgetRepeats({ groups }: Stream): void {
+  for (const [, { management }] of groups.managed) management?.lanes?.forgetRepeats()
 }
 
 /** Sets the last delivered ID of `group`. */

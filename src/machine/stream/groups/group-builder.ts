@@ -20,6 +20,8 @@ export class GroupBuilder implements Builder<Group> {
   #rowsMissing = 0
   #nextRelease = 1
   #isManaged = false
+  /** See `readManagement`. */
+  mayRepeat = true
   #management: Management | null = null
   /** ID of the last row that was read; null: none. */
   #last: StreamId | null = null
@@ -40,7 +42,7 @@ export class GroupBuilder implements Builder<Group> {
   }
 
   #readManagement(reader: Reader, group: Group): string | null {
-    const management = readManagement(reader, this.#management, group.pending)
+    const management = readManagement(reader, this.#management, group.pending, this.mayRepeat)
     if (typeof management === 'string') return management
     this.#management = management
     return flawAtEnd(reader)

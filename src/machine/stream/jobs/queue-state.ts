@@ -6,6 +6,7 @@
 //   removed  := 3, rows                                              (from SHARED_QUEUES_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
+import { LEVELS, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
@@ -183,11 +184,12 @@ export class QueueState {
     return copy
   }
 
-  cut(): Cut {
-    return cutOf(this.#parts())
+  /** @param level of its reader, which gets no newer parts */
+  cut(level: Level = LEVELS.max): Cut {
+    return cutOf(this.#parts(level))
   }
 
-  *#parts(): SnapshotParts {
+  *#parts(level: Level): SnapshotParts {
     const removed = this.removed.cut()
     const head = [this.timeout, this.#pinned, this.doneCount]
     const rows = this.#renewals.cut()
@@ -196,6 +198,7 @@ export class QueueState {
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
     yield* partsOfRows(RENEWALS, rows)
+    if (level < SHARED_QUEUES_LEVEL) return
     yield* partsOfList(GROUPS, groups, (out, [name, { given, timeout }]) => {
       out.latin1(name)
       out.varint(given)
@@ -204,11 +207,17 @@ export class QueueState {
     yield* partsOfRows(REMOVED, removed)
   }
 
-  /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
-  static read(reader: Reader, before: QueueState | null): QueueState | string {
+  /**
+   * Reads one part.
+   *
+   * @param before   the result for the part before
+   * @param isShared the parts of SHARED_QUEUES_LEVEL are known
+   * @returns what was read so far, or what is wrong
+   */
+  static read(reader: Reader, before: QueueState | null, isShared = true): QueueState | string {
     const tag = reader.u8()
-    if (before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
-    if (before !== null && tag === REMOVED)
+    if (isShared && before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
+    if (isShared && before !== null && tag === REMOVED)
       return readRows(reader, ID_WORDS, id => before.#adoptRemoved(id)) ?? before
     if (tag !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
     if (before !== null)
