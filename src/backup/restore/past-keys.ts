@@ -16,6 +16,7 @@ import {
   laterKeyOf,
 } from '../../machine/stream/delivery/companions.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
+import { isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 
 /** The partitioned queue to which a key belongs. */
@@ -38,7 +39,7 @@ export type PastKey = {
 }
 
 export type KeyFilter = {
-  /** Keys that had expired by then are left out. */
+  /** Keys that had expired by then are left out, except the records of unfinished jobs. */
   readonly time: Ms
   /** Null: all keys. */
   readonly patterns: readonly Glob[] | null
@@ -78,7 +79,8 @@ export function* pastKeys(
     const database = keyspace.number
     const streams: PastKey[] = []
     for (const record of recordsIn(keyspace)) {
-      if (slots[record.slot] !== 1 || isDeadAt(record, time)) continue
+      if (slots[record.slot] !== 1) continue
+      if (isDeadAt(record, time) && !isUnfinishedRecord(record)) continue
       const parent = parents && (parents.get(record.key) ?? queueOf(keyspace, record.key, matches))
       const queue =
         partitionedOf(keyspace, record.key, record.value, matches) ??
