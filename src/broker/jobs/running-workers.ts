@@ -3,6 +3,8 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type Database, qualifiedKey } from '../../base/database.ts'
+import { slotOfKey } from '../../base/slot.ts'
+import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import { fail, OK, type Reply } from '../../machine/replies/reply.ts'
 import {
@@ -40,8 +42,13 @@ type Heard = Pick<Announcement, 'group' | 'state'> & {
   readonly heardAt: Ms
 }
 type StreamAnnouncers = { readonly announcers: Map<string, Heard>; heardAt: Ms; bytes: number }
-/** A new term, other slots or another level begin a new tenure, which lacks announcements. `since` is monotonic. */
-type Tenure = { readonly name: string; readonly since: Ms }
+/** A new term or another level begins a new tenure, which lacks announcements. So does a slot that has just arrived. */
+type Tenure = {
+  readonly name: string
+  ranges: Ranges
+  /** The slots that the shard had before its recent changes; none before the tenure. `until` is monotonic. */
+  earlier: readonly { readonly ranges: Ranges; readonly until: Ms }[]
+}
 
 export class RunningWorkers {
   readonly consuming = new Set<Consuming>()
@@ -115,16 +122,24 @@ export class RunningWorkers {
       if (call.reads(database, key, group)) held |= ALL_OPTIONS & ~OPTION_BITS.keepFinished
       if (call.reads(database, key, WORKERS)) held |= OPTION_BITS.keepFinished
     }
-    const isNew = now - this.#tenureOf(replica).since < NEW_TENURE_MS
+    const slot = slotOfKey(key)
+    const isNew = this.#tenureOf(replica).earlier.some(
+      ({ ranges }) => !ranges.some(({ first, last }) => first <= slot && slot <= last),
+    )
     return { held, doubtful: lost | (isNew ? ALL_OPTIONS & ~ended : 0) }
   }
 
   #tenureOf({ shard, term }: ReplicaPort): Tenure {
     const { level, shards } = this.#ports.directory.map()
-    const name = JSON.stringify([term, level, shards.get(shard)?.ranges])
+    const now = this.#ports.clock.monotonic()
+    const [name, ranges] = [`${term} ${level}`, shards.get(shard)?.ranges ?? []]
     const known = this.#tenures.get(shard)
-    if (known?.name === name) return known
-    const tenure = { name, since: this.#ports.clock.monotonic() }
+    const tenure: Tenure =
+      known?.name === name ? known : { name, ranges, earlier: [{ ranges: [], until: now }] }
+    tenure.earlier = tenure.earlier.filter(({ until }) => now - until < NEW_TENURE_MS)
+    if (JSON.stringify(tenure.ranges) !== JSON.stringify(ranges))
+      tenure.earlier = [...tenure.earlier, { ranges: tenure.ranges, until: now }]
+    tenure.ranges = ranges
     this.#tenures.set(shard, tenure)
     return tenure
   }
