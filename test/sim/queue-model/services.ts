@@ -25,6 +25,7 @@ export const DELAY_MS_MAX = 3 * DAY_MS
 /** What a library sends if its user has given no time to remember an id. */
 const REMEMBER_DEFAULT = DAY_MS + 1
 const WORKERS_MAX = 5
+const LATE_STEPS = 18
 
 /** Each step, the share of the seeds that have it, and its weight in those. */
 const STEP_TABLE = [
@@ -72,8 +73,9 @@ export class Services {
   /** How likely a worker or `configure` gives each option. */
   readonly #giving: number
   readonly #processes: WorkerProcess[] = []
-  /** So many steps pass before the first add, so that workers meet an empty queue. */
-  #stepsWithoutJobs: number
+  /** Which services are deployed late: the producers, so that workers meet an empty queue, or those that own it. */
+  readonly #late: 'producers' | 'owners' | null
+  #stepCount = 0
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
     this.queue = queue
@@ -85,7 +87,7 @@ export class Services {
     )
     this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
-    this.#stepsWithoutJobs = prng.pick([0, 0, 15])
+    this.#late = prng.pick([null, null, null, null, 'producers', 'producers', 'owners'] as const)
     this.#giving = prng.pick([0.15, 0.35, 0.6])
     this.#producers = [undefined, undefined, prng.pick([400, 3_600_000, 2 * DAY_MS])].map(
       rememberMs => ({ rememberMs, partitions: this.#statedPartitions(), keys: null }),
@@ -101,13 +103,13 @@ export class Services {
     const prng = this.#prng
     const partitions = prng.chance(0.6) ? this.#partitions : undefined
     const history = prng.pick([{}, {}, { keepFinished: -1 }, { retentionMs: 60 * DAY_MS }])
-    if (partitions === undefined && prng.chance(0.5)) return
+    if (this.#awaits('owners') || (partitions === undefined && prng.chance(0.5))) return
     const groups = GROUPS.slice(1, prng.between(1, 3))
     this.call('configure', { partitions, settings: { ...history, groups } })
   }
 
   step(): void {
-    this.#stepsWithoutJobs -= 1
+    this.#stepCount += 1
     let left = this.#prng.float() * this.#weights.reduce((sum, [, weight]) => sum + weight, 0)
     for (const [step, weight] of this.#weights) {
       left -= weight
@@ -118,13 +120,13 @@ export class Services {
   }
 
   readonly #steps: Record<Step, () => void> = {
-    add: () => this.#stepsWithoutJobs < 0 && this.#add(),
+    add: () => this.#awaits('producers') || this.#add(),
     addByCommand: () => this.#addByCommand(this.#prng.pick(this.#producers)),
     startWorker: () => this.running.length < WORKERS_MAX && this.start(this.#drawWorker()),
     closeWorker: () => this.#anyOf(this.running)?.close(),
     crashWorker: () => this.#anyOf(this.running)?.exit('crashes'),
     reconnectWorker: () => this.#anyOf(this.running)?.reconnect(),
-    configure: () => this.#configure(),
+    configure: () => this.#awaits('owners') || this.#configure(),
     describe: () => this.#describe(this.#prng.pick([WORKERS, ...GROUPS])),
     get: () => this.#onAnyJob('get'),
     wait: () => this.#onAnyJob('wait'),
@@ -162,6 +164,10 @@ export class Services {
 
   #anyOf<T>(items: readonly T[]): T | undefined {
     return items.length === 0 ? undefined : this.#prng.pick(items)
+  }
+
+  #awaits(services: 'producers' | 'owners'): boolean {
+    return this.#late === services && this.#stepCount <= LATE_STEPS
   }
 
   #isOver(method: string): boolean {
@@ -237,7 +243,7 @@ export class Services {
       this.#locate(producer, undefined)
       return
     }
-    if (this.#stepsWithoutJobs >= 0) return
+    if (this.#awaits('producers')) return
     const call = this.#caller.begin(this.queue, 'XADD', {})
     const job = this.#drawJob(call, rememberMs)
     const { number, id, order, delayMs, timeoutMs } = job
@@ -302,7 +308,9 @@ export class Services {
   #drawWorker(): WorkerPlan {
     const prng = this.#prng
     return {
-      group: prng.pick([WORKERS, WORKERS, WORKERS, 'search', 'search', 'audit']),
+      group: this.#awaits('owners')
+        ? 'search'
+        : prng.pick([WORKERS, WORKERS, WORKERS, 'search', 'search', 'audit']),
       settings: this.#drawSettings(),
       partitions: this.#statedPartitions(),
       concurrency: prng.pick([1, 3, 8]),
