@@ -55,7 +55,7 @@ type Action = 'RETRY' | 'REMOVE'
 /** `isIdFree`: the job's `id` is no longer remembered, so a newer job may have it. */
 type Found = { readonly index: number; readonly job: JobInfo; readonly isIdFree: boolean }
 
-/** Whether it is an entry with a time of this era, as a queue gives them out. A text such as `2027-1` is rather an `id`. */
+/** Whether it is an entry with a time of this era, as queues give them out. `2027-1` is rather an `id`. */
 function isIssuedEntry(text: string): boolean {
   return /^(?:later:|dead:)?\d{13}-\d+(?:@\d+)?$/.test(text)
 }
@@ -222,7 +222,7 @@ export class Lookups {
     )
   }
 
-  /** Follows a change by `id` that had no effect. A job may have that `id` all the same, if it is neither dead nor delayed. */
+  /** Follows a change by `id` that had no effect. A job that is neither dead nor delayed may still have that `id`. */
   #changeAsEntry(action: Action, job: JobName, done: Done<boolean>): void {
     this.#find(job, found => {
       // A user may have the right to change jobs, but not to look them up.

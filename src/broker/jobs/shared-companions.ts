@@ -1,4 +1,4 @@
-// Deletes the entries of one queue from a companion stream that also has those of another (machine/stream/jobs/ownership.ts).
+// Deletes one queue's entries from a companion stream that it shares with another (machine/stream/jobs/ownership.ts).
 
 import type { Reply } from '../../machine/replies/reply.ts'
 import { isEntryOf } from '../../machine/stream/jobs/ownership.ts'

@@ -4,7 +4,7 @@
 //   string := its bytes
 //   list   := varint count, word x count
 //   set    := varint count, word x count             (in any order)
-//   stream := ( u32 length, part ) x n               (stream-cut.ts; then a queue's settings, from SHARED_QUEUES_LEVEL on)
+//   stream := ( u32 length, part ) x n               (stream-cut.ts; from SHARED_QUEUES_LEVEL on with a queue's pins)
 //   word   := varint length, bytes
 //
 // Hashes and sorted sets have Redis' format instead (rdb/). From REDIS_8_LEVEL on so have all values, but for streams

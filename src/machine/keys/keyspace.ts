@@ -18,8 +18,8 @@
 // A key whose expiry has come is dead: `shared.begin` sets the time, and no lookup finds the key from then
 // on. While an entry is applied, the first lookup removes it. The leader proposes the removal of the
 // others (`due`, `expireDue`). Queries remove nothing. A hash whose fields have all expired is dead too. Of other
-// hashes `expireDue` removes the expired fields, a few at a time. The record of an unfinished job is the exception: only
-// `expireDue` removes it, once the job is gone (stream/jobs/record-expiry.ts).
+// hashes `expireDue` removes the expired fields, a few at a time. The record of an unfinished job is the exception:
+// only `expireDue` removes it, once the job is gone (stream/jobs/record-expiry.ts).
 //
 // Keys of slots that are imported or swept are hidden from counts and scans. Lookups do not check the slot.
 

@@ -2,6 +2,7 @@
 
 import { unreachable } from '../../base/assert.ts'
 import { varintBytes } from '../../base/bytes.ts'
+import { clientErrorOf } from '../../base/errors.ts'
 import { BYTES, VARINT } from '../../base/protobuf-reader.ts'
 import type { ProtobufWriter } from '../../base/protobuf-writer.ts'
 import { digitsOf, writeDigits } from '../../machine/list/element.ts'
@@ -120,6 +121,7 @@ function writeKind(frame: ProtobufWriter, reply: Reply): void {
       const at = frame.open(ERROR, reply.text.length)
       writeText(frame, 1, errorWord(reply.text))
       writeText(frame, 2, reply.text)
+      writeText(frame, 4, clientErrorOf(reply.text).reason)
       frame.close(at)
       break
     }

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { NOT_UPGRADED } from '../../../src/base/error-texts.ts'
 import { CLIENT_ERRORS, clientErrorOf, OperationalError } from '../../../src/base/errors.ts'
+import { olderBuild } from '../../../src/broker/forwarding/refusals.ts'
+import { staysPlain } from '../../../src/machine/stream/jobs/partition-list.ts'
 
 const SRC = join(import.meta.dirname, '../../../src')
 
@@ -35,10 +38,12 @@ test('every error in the code has a row for its first word', () => {
 test('every row for some errors of a word matches an error in the code', () => {
   const texts = errorTexts().map(({ text }) => text)
   const built = ["ERR unknown command '", "ERR unknown subcommand '"]
-  for (const { text } of CLIENT_ERRORS) {
+  // These texts are made with a variable or by a function.
+  texts.push(olderBuild('n2').text, NOT_UPGRADED.text(), staysPlain().text)
+  for (const { text, matches } of CLIENT_ERRORS) {
     if (text === undefined || built.includes(text)) continue
     assert.ok(
-      texts.some(found => found.startsWith(text)),
+      texts.some(found => matches?.test(found) ?? found.startsWith(text)),
       text,
     )
   }

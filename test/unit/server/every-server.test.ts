@@ -321,11 +321,13 @@ test('every command needs a login and its right', () => {
       `${facts.name}: ${text}`,
     )
     if (isOpen) continue
-    setUser('most', 'allkeys', 'allchannels', '+@all', `-${facts.name}`)
+    // A command that stands for others has their rights instead of its own.
+    const right = facts.standsFor === undefined ? facts.name : 'xgroup|cfgset'
+    setUser('most', 'allkeys', 'allchannels', '+@all', `-${right}`)
     const most = rig.client()
     most.ask('AUTH', 'most', 'most')
     const denied = most.ask(...words)
-    const expected = `NOPERM User most has no permissions to run the '${facts.name}' command`
+    const expected = `NOPERM User most has no permissions to run the '${right}' command`
     assert.ok('text' in denied && denied.text.endsWith(expected), facts.name)
     rig.broker.disconnect(most.session)
     rig.broker.disconnect(stranger.session)

@@ -37,7 +37,7 @@ export class LastAttempts {
   readonly #held: HeldJobs
   readonly #proceed: () => void
   #period: Period = { kind: 'open', tokens: [], nextMs: FIRST_CLOSED_MS }
-  /** The attempt that was noted last. A read misses it while another worker gives it back, and the wait goes on then. */
+  /** The attempt that was noted last. A read misses it while another worker gives it back, so the wait goes on. */
   #latest: AwaitedAttempt | null = null
 
   /** @param proceed is called when a time has come */

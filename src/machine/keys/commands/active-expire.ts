@@ -2,7 +2,7 @@
 //
 // It names keys, and removes those that have expired at the time of its entry. So a key whose expiry was
 // extended in the meantime stays. Each time that it names a hash, it removes some of its expired fields. It renews
-// the record of a job that still exists. Such a key is named twice in a row if the leader has not found the job on disk.
+// the record of a job that still exists. The leader names such a key twice if it has not found the job on disk.
 
 import type { Argv } from '../../../base/argv.ts'
 import { asIs, command } from '../../commands/command-info.ts'

@@ -45,7 +45,12 @@ export type NewJob = {
   readonly dueAt: Ms | null
 }
 
-/** XADD JOB. @param append adds the entry @returns the location of the first job with this `id`, and 1 for a duplicate */
+/**
+ * Runs XADD JOB.
+ *
+ * @param append adds the entry
+ * @returns the location of the first job with this `id`, and 1 for a duplicate
+ */
 export function addOnce(
   state: Keyspace,
   job: NewJob,
@@ -125,7 +130,7 @@ export function retryJob(
   return true
 }
 
-/** A job that runs early is due now. Its `id` must not stay taken longer than the record by which a removal frees it. */
+/** A job that runs early is due now. Its `id` must not outlast the record by which a removal frees it. */
 function rememberFromNow({ state, key, now }: JobQueue, id: string): void {
   const idKey = idKeyOf(key, id) as string
   const until = now + (readRecord(state, key, id)?.rememberMs ?? 0)

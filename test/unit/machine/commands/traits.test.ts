@@ -15,20 +15,21 @@ const EXPECTED: Readonly<Record<Trait, string>> = {
   combinesStrings: 'bitop pfcount pfmerge',
   copies: `bitop copy sort ${STORES}`,
   doesTasks: `xcfgset xclaim xgroup|cfgset xgroup|create xgroup|delconsumer xgroup|destroy xgroup|setid
-    xreadgroup xjob|remove xjob|retry`,
+    xreadgroup xjob|define xjob|join xjob|remove xjob|retry`,
   replyShowsWork: `hgetall hkeys hvals hrandfield lrange smembers srandmember xrange xrevrange xread xreadgroup
     xinfo|consumers xinfo|entry xinfo|groups xinfo|settings xinfo|stream`,
   writesInPlace: 'setbit setrange',
   isScan: 'hscan keys scan sscan zscan',
   addsObjects: `copy xreadgroup xclaim xautoclaim xgroup|cfgset xgroup|create xgroup|createconsumer
-    xgroup|delconsumer xgroup|destroy xgroup|redrive xgroup|setid`,
-  givesSettings: 'restore restore-asking xcfgset xgroup|cfgset',
+    xgroup|delconsumer xgroup|destroy xgroup|redrive xgroup|setid xjob|define xjob|join`,
+  givesSettings: 'restore restore-asking xcfgset xgroup|cfgset xjob|define xjob|join',
   stopsWhenFull: 'xrange xread xrevrange',
   makesHugeNumbers: 'append bitfield bitop restore restore-asking setbit setrange',
   isSlowWrite: `bitop copy pfmerge sort restore restore-asking slotcast.close slotcast.rewrite ${STORES}`,
   revealsData: 'xclaim xautoclaim',
   publishes: 'publish spublish',
-  givesUp: 'discard quit reset unwatch',
+  givesUp: 'discard quit reset unwatch xjob|running',
+  announcesWorkers: 'xjob|join xjob|running',
   needsSession: 'select unwatch wait waitaof watch',
   needsConnection: `asking auth hello quit readonly readwrite reset discard exec multi
     monitor psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe

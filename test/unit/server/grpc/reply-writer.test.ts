@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { clientErrorOf } from '../../../../src/base/errors.ts'
 import { ProtobufWriter } from '../../../../src/base/protobuf-writer.ts'
 import { ExecuteResponse } from '../../../../src/gen/slotcast/v1/command_service.ts'
 import type { Reply as Message } from '../../../../src/gen/slotcast/v1/reply.ts'
@@ -56,7 +57,11 @@ function kind(reply: Reply): Message['kind'] {
     }
     case 'error': {
       const { text } = reply
-      return { $case: 'error', value: { code: errorWord(text), text, retryDelay: undefined } }
+      const { reason } = clientErrorOf(text)
+      return {
+        $case: 'error',
+        value: { code: errorWord(text), text, retryDelay: undefined, reason },
+      }
     }
   }
 }

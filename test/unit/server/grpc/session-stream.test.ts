@@ -130,7 +130,7 @@ test('redirects and errors are answers, and do not end the session', async () =>
   assert.ok((down.value.retryDelay?.nanos ?? 0) > 0)
   assert.deepEqual(wrong, {
     $case: 'error',
-    value: { code: 'ERR', text: 'ERR é', retryDelay: undefined },
+    value: { code: 'ERR', text: 'ERR é', retryDelay: undefined, reason: 'ERR' },
   })
   assert.equal(call.failure, null)
 })
