@@ -6,6 +6,7 @@ import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
+import { Stream } from '../../machine/stream/stream.ts'
 import {
   type Done,
   isFailover,
@@ -48,7 +49,9 @@ export class Locator {
     const key = latin1Of(this.#name)
     const value = this.#commands.ports.localValue(key, database)
     const count = partitionCountOf(key, value)
-    if (count === 0) return value?.type === 'stream' ? new Layout(this.#name) : null
+    // A stream that has never had an entry may stand beside partitions that have lost their list.
+    const isPlain = value instanceof Stream && value.entriesAdded > 0
+    if (count === 0) return isPlain ? new Layout(this.#name) : null
     const settings = settingsIn(this.#commands.ports.localValue(settingsKeyOf(key), database))
     return this.#keep(count, Buffer.from(settings, 'latin1').toString())
   }
