@@ -180,6 +180,9 @@ test('a queue that holds a job in any state stays plain, and the error says why'
   assert.match(refusal('failed'), /failed has dead jobs/)
   site.onKey('log', 'XGROUP CREATE KEY readers 0 MKSTREAM')
   assert.match(refusal('log'), /log has the group readers/)
+  site.call('configure', { queue: 'held', settings: { groups: ['search'] } })
+  site.onKey('held', 'XGROUP CFGSET KEY search PAUSE -1')
+  assert.match(refusal('held'), /held has paused the group search/)
 })
 
 test('after DEL of the list, every acknowledged job reaches a worker', () => {
@@ -263,4 +266,43 @@ test('setting a queue up needs the rights of the commands that did it before, an
   site.worker({ settings: OWN })
   site.pass(20_000)
   assert.equal(site.worker().warnings.length, 3)
+})
+
+test('a worker that has moved to another node for its partitions holds no option once it has stopped', () => {
+  const site = new Services('relocated', 4)
+  const first = site.worker({ settings: OWN, relocates: true })
+  site.until('the worker is ready', () => first.isReady)
+  assert.match(first.endings[0], /^TRYAGAIN The queue has partitions/)
+  site.stop(first)
+  assert.deepEqual(site.worker().warnings, [])
+  site.expect(DEFAULTS)
+})
+
+test('a seek into the future skips only the jobs that exist', () => {
+  const site = new Services('future')
+  site.put(numbered(2))
+  assert.equal(site.call('seek', { group: 'workers', time: 4e12 }), null)
+  site.put([{ data: '7' }])
+  assert.equal(site.nth(site.worker(), 1).data.toString(), '7')
+})
+
+test('deleting a queue that was once plain frees the ids of that time', () => {
+  const site = new Services('former ids')
+  site.put([{ id: 'x' }])
+  const worker = site.eager()
+  site.nth(worker, 1)
+  site.stop(worker)
+  assert.equal(site.call('configure', { partitions: 2, settings: {} }), null)
+  assert.equal(site.call('delete'), true)
+  assert.equal(site.keyCount, 0)
+  assert.equal(site.put([{ id: 'x' }])[0].duplicate, false)
+})
+
+test('a worker that resumes on an empty stream finds the partitions that have lost their list', () => {
+  const site = new Services('resumes unlisted')
+  const worker = site.eager()
+  const [key] = partitionKeysOf('q', 1)
+  site.onKey(key, 'XADD KEY * data 1')
+  worker.reopen()
+  site.nth(worker, 1)
 })

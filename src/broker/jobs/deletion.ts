@@ -9,14 +9,15 @@ import { deleteOwnEntries } from './shared-companions.ts'
 /** A pass may miss keys that are added or moved meanwhile. Producers may refill a plain queue for ever. */
 const PASSES_MAX = 3
 
-/** @param done whether there was a key */
-function sweep(commands: JobCommands, key: string, done: Done<boolean>): void {
+/** @param done whether there was a key @param sparesQueue it stops if the stream `key` exists */
+function sweep(commands: JobCommands, key: string, done: Done<boolean>, sparesQueue = false): void {
   const page = (cursor: string, pass: number, hadKeys: boolean): void =>
     commands.persist(
       ['XJOB', 'KEYS', key, cursor],
       onSuccess(done, reply => {
         const [next, found, shared] = itemsOf(reply)
         const keys = itemsOf(found).map(bytesIn)
+        if (sparesQueue && keys[0]?.toString() === key) return done(false)
         const turnPage = (hadEntries: boolean): void => {
           const hasKeys = hadKeys || hadEntries || keys.length > 0
           if (textIn(next) !== '0') page(textIn(next), pass, hasKeys)
@@ -39,11 +40,15 @@ export function deleteQueue(commands: JobCommands, layout: Layout, done: Done<bo
       ['XJOB', 'DROP', name, step],
       onSuccess(done, reply => then(numberIn(reply))),
     )
+  // A queue that was once plain has left its ids, which would make the jobs of a new plain one duplicates. A user of
+  // partitions need not have the right to those keys, so an error does not count.
+  const sweepFormer = (): void =>
+    commands.sharesQueues ? sweep(commands, name, () => done(true), true) : done(true)
   const sweepAll = (partitions: number): void =>
     inAll<boolean>(
       new Layout(name, partitions),
       (key, end) => sweep(commands, key, end),
-      onSuccess(done, () => drop('END', () => done(true))),
+      onSuccess(done, () => drop('END', sweepFormer)),
     )
   // A shard that is down, or a missing right, should not leave half a queue. No job has an empty id.
   const rehearse = (key: string, end: Done<unknown>): void =>

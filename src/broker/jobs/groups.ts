@@ -54,7 +54,9 @@ export function seek(
   time: Ms,
   done: Done<null>,
 ): void {
-  const after = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
+  const before = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
+  // A position in the future would silently skip the jobs that are added until then.
+  const after = time > commands.ports.clock.now() ? '$' : before
   const each = (key: string, end: Done<unknown>): void =>
     commands.persist(['XGROUP', 'CREATE', key, group, after], reply => {
       if (isError(reply) && reasonOf(reply) === 'BUSYGROUP')

@@ -107,15 +107,21 @@ function shown(option: WorkerOption, { rate, backoffMs, ...numbers }: QueueSetti
   return numbers[option] === NO_LIMIT ? 'all' : String(numbers[option])
 }
 
+/** What clears each option. The others have no value that means "none". */
+const CLEARING: Partial<Record<WorkerOption, string>> = {
+  rate: 'a rate of none (null, None, Unlimited or 0, depending on the library)',
+  timeoutMs: 'a time limit of none (0, None or Unlimited, depending on the library)',
+  keepFinished: 'a keepFinished of 0 (in Go: KeepNone)',
+}
+
 function inheritanceWarnings(inherited: QueueSettings): string[] {
   return (Object.keys(OPTION_BITS) as WorkerOption[]).flatMap(option => {
     if (inherited[option] === undefined) return []
     const isReset = (GROUP_OPTIONS as readonly string[]).includes(option)
-    const giver = isReset ? 'a running worker' : 'an earlier worker'
-    const other = { rate: 'no rate', keepFinished: '0', timeoutMs: '0' }[option as string]
-    const cure = `give this worker ${other === undefined ? 'a value of its own' : other}`
-    const alone = isReset ? ', or start it when no worker that gives one is running' : ''
-    return `this worker inherits ${option} ${shown(option, inherited)} from ${giver}. To clear that, ${cure}${alone}`
+    const why = isReset ? 'a worker that gave this option is running' : 'an earlier worker gave it'
+    const cure = `give this worker ${CLEARING[option] ?? 'a value of its own'}`
+    const alone = isReset ? ', or start it when no such worker is running' : ''
+    return `this worker inherits ${option} ${shown(option, inherited)} because ${why}. To clear that, ${cure}${alone}`
   })
 }
 

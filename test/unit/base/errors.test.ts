@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { NOT_UPGRADED } from '../../../src/base/error-texts.ts'
 import { CLIENT_ERRORS, clientErrorOf, OperationalError } from '../../../src/base/errors.ts'
 import { olderBuild } from '../../../src/broker/forwarding/refusals.ts'
+import { replyTooLarge } from '../../../src/machine/replies/reply-room.ts'
 import { staysPlain } from '../../../src/machine/stream/jobs/partition-list.ts'
 
 const SRC = join(import.meta.dirname, '../../../src')
@@ -39,7 +40,7 @@ test('every row for some errors of a word matches an error in the code', () => {
   const texts = errorTexts().map(({ text }) => text)
   const built = ["ERR unknown command '", "ERR unknown subcommand '"]
   // These texts are made with a variable or by a function.
-  texts.push(olderBuild('n2').text, NOT_UPGRADED.text(), staysPlain().text)
+  texts.push(olderBuild('n2').text, NOT_UPGRADED.text(), staysPlain().text, replyTooLarge.text)
   for (const { text, matches } of CLIENT_ERRORS) {
     if (text === undefined || built.includes(text)) continue
     assert.ok(

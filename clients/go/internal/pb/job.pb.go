@@ -356,12 +356,13 @@ type isJobSelector_By interface {
 }
 
 type JobSelector_Id struct {
-	// The `id` that it was added with.
+	// The `id` that it was added with. If no job has it, a text with the form of an entry is taken as `entry`.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3,oneof"`
 }
 
 type JobSelector_Entry struct {
-	// Its `entry`, from Add or List. Jobs without an `id` have one too.
+	// Its `entry`, from Add or List. Jobs without an `id` have one too. It still names a job that has moved on, or
+	// the call fails with the reason `JOB_NEEDS_ID`.
 	Entry string `protobuf:"bytes,2,opt,name=entry,proto3,oneof"`
 }
 
@@ -395,7 +396,7 @@ type NewJob struct {
 	When isNewJob_When `protobuf_oneof:"when"`
 	// With `every`: leave out an arrival while the last one waits.
 	SkipIfWaiting bool `protobuf:"varint,7,opt,name=skip_if_waiting,json=skipIfWaiting,proto3" json:"skip_if_waiting,omitempty"`
-	// An attempt fails after this time. If unset, the queue's time limit applies.
+	// An attempt fails after this time. If unset, the time limit of its group or queue applies.
 	Timeout *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Store the handler's result. It needs an `id`.
 	KeepResult bool `protobuf:"varint,9,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"`
@@ -556,7 +557,8 @@ type QueueSettings struct {
 	Rate *Rate `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`
 	// Finished entries are deleted while the stream, or a partition, is longer than this; -1 keeps all. Default: 0.
 	KeepFinished *int64 `protobuf:"varint,5,opt,name=keep_finished,json=keepFinished,proto3,oneof" json:"keep_finished,omitempty"`
-	// The time limit of jobs that have none of their own; zero: none, which is the default.
+	// The time limit of jobs that have none of their own; zero: none, which is the default. That of a worker applies only
+	// to its group, and that of Configure to the other groups.
 	Timeout *durationpb.Duration `protobuf:"bytes,6,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Whether workers get no jobs.
 	Paused *bool `protobuf:"varint,7,opt,name=paused,proto3,oneof" json:"paused,omitempty"`

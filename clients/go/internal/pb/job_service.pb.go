@@ -32,7 +32,8 @@ type JobServiceAddRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// At most 512 jobs, of 30 MiB together.
 	Jobs []*NewJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// How long an `id` is remembered, and a job's state after its last change; one day if unset.
+	// How long an `id` is remembered after the add, and a job's state after it is done. If unset, one day, counted from
+	// when the job is due.
 	Remember *durationpb.Duration `protobuf:"bytes,3,opt,name=remember,proto3" json:"remember,omitempty"`
 	// Makes the same request safe to repeat. It uses a sequence for each job, from this one on. Without it, a job may
 	// get the error `INDOUBT`.
@@ -333,7 +334,7 @@ type JobServiceWaitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's `id`.
+	// The job's `id`, or the entry of a job that has one.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// After this time the job is returned in whichever state it has. If unset, there is no limit.
 	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
@@ -898,7 +899,8 @@ type JobServiceConfigureRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Unset ones stay as they are.
 	Settings *QueueSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue.
+	// Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue, or a plain
+	// one without jobs and without a rate.
 	Partitions    *uint32 `protobuf:"varint,3,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1403,7 +1405,7 @@ type JobServiceSeekRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Required.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
-	// The group gets the kept entries that have arrived at this time or later; required.
+	// The group gets the kept entries that have arrived at this time or later; required. A time in the future counts as now.
 	Time          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -127,12 +127,12 @@ type WorkOpen struct {
 	Worker string `protobuf:"bytes,3,opt,name=worker,proto3" json:"worker,omitempty"`
 	// How many jobs the worker holds at most, up to 65,536; 1 if unset.
 	Concurrency uint32 `protobuf:"varint,4,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// Applied to each queue. Unset ones get their defaults, unless Configure has set them. An unset `timeout` or `paused`
-	// changes nothing.
+	// Applied to the worker's group in each queue. Unset ones get their defaults, unless Configure has set them or a worker
+	// that gave them is running. An unset `timeout`, `keep_finished` or `paused` changes nothing that was given.
 	Settings *QueueSettings `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"`
 	// The tokens from earlier calls of this worker that are not confirmed yet. Repeat their outcomes right away.
 	Held []string `protobuf:"bytes,6,rep,name=held,proto3" json:"held,omitempty"`
-	// An earlier call was `ready`. The settings are then applied only to a queue that has been deleted.
+	// An earlier call was `ready`. Its settings are then applied only where they have been reset or deleted.
 	Resumes bool `protobuf:"varint,7,opt,name=resumes,proto3" json:"resumes,omitempty"`
 	// For names that are not UTF-8: the key of each queue. `queues` then only labels them.
 	Keys [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
@@ -262,7 +262,7 @@ type JobStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's token.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	// How long ago it began, when this frame was made.
+	// How long the handler had run when this frame was made, or when it ended.
 	Elapsed       *durationpb.Duration `protobuf:"bytes,2,opt,name=elapsed,proto3" json:"elapsed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,9 +1,10 @@
 // Makes a worker a member of the streams of one queue: joins them, and keeps its options announced until it leaves.
 
 import { isError } from '../../../machine/command.ts'
+import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { Cancel } from '../../forwarding/port.ts'
-import { type Done, isTransient, onSuccess, RETRY_MS } from '../commands.ts'
+import { type Done, isTransient, isWrongType, onSuccess, RETRY_MS } from '../commands.ts'
 import { type Joiner, joinStream, joinWords } from '../set-up.ts'
 import type { Announcer, Announcers } from './announcer.ts'
 import type { LinkHost, QueueLink } from './link.ts'
@@ -11,6 +12,7 @@ import type { LinkHost, QueueLink } from './link.ts'
 export class Membership {
   readonly #host: LinkHost
   readonly #announcers: Announcers
+  readonly #onWrongType: (error: ErrorReply) => void
   /** The streams that the worker reads now. */
   #streams = new Map<QueueLink, Announcer | null>()
   /** The streams that may not have the worker's options, because it has resumed or the level has risen. */
@@ -21,7 +23,9 @@ export class Membership {
   /** All partitions tell the same, and the worker's log needs it once. */
   readonly #warned = new Set<string>()
 
-  constructor(host: LinkHost, announcers: Announcers) {
+  /** @param onWrongType the name of a plain queue may belong to partitions by now */
+  constructor(host: LinkHost, announcers: Announcers, onWrongType: (error: ErrorReply) => void) {
+    this.#onWrongType = onWrongType
     this.#host = host
     this.#announcers = announcers
   }
@@ -60,8 +64,10 @@ export class Membership {
     const givesNothing = Object.values(open.settings).every(
       value => [value ?? []].flat().length === 0,
     )
-    if (givesNothing && open.group === WORKERS) return
-    this.#toRejoin = [...this.#streams.keys()]
+    // A plain queue is always asked, because its stream may have given way to partitions without a list.
+    this.#toRejoin = [...this.#streams.keys()].filter(
+      ({ partition }) => partition === null || !givesNothing || open.group !== WORKERS,
+    )
     this.#cancelRejoin = commands.after(0, () => this.#rejoinNext())
   }
 
@@ -71,8 +77,9 @@ export class Membership {
     const link = this.#toRejoin.shift()
     if (link === undefined || isDraining) return
     this.#cancelRejoin = commands.run(joinWords(this.#joinerOf(link), true), reply => {
+      if (isWrongType(reply) && link.partition === null) this.#onWrongType(reply)
       // The reader meets any other error too, and deals with it.
-      if (!isError(reply) || !isTransient(reply)) this.#rejoinNext()
+      else if (!isError(reply) || !isTransient(reply)) this.#rejoinNext()
       else {
         this.#toRejoin.push(link)
         this.#cancelRejoin = commands.after(RETRY_MS, () => this.#rejoinNext())

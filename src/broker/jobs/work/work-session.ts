@@ -161,7 +161,7 @@ export class WorkSession implements QueueHost {
   close(): void {
     this.#all.delete(this)
     this.commands.close()
-    for (const queue of this.#queues) queue.retire(!this.isDraining)
+    for (const queue of this.#queues) queue.close()
   }
 
   followLevel(): void {

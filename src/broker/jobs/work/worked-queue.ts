@@ -65,7 +65,7 @@ export class WorkedQueue implements ReaderHost {
   constructor(host: QueueHost, number: number, key: Uint8Array | undefined) {
     this.#host = host
     this.#number = number
-    this.membership = new Membership(host, host.announcers)
+    this.membership = new Membership(host, host.announcers, error => this.lookForPartitions(error))
     this.#link = new QueueLink(host, host.open.queues[number] as string, key)
     this.partitions = host.open.partitions?.[number] ?? 0
   }
@@ -144,9 +144,15 @@ export class WorkedQueue implements ReaderHost {
     for (const { reader } of this.streams) reader.drain()
   }
 
-  /** @param isLost the worker's call has broken */
-  retire(isLost = false): void {
-    this.membership.leave(isLost)
+  /** Ends the work for good. Unless the worker has drained, its call has broken and it may come back. */
+  close(): void {
+    this.membership.leave(!this.#isDraining)
+    this.#isDraining = true
+    this.#retire()
+  }
+
+  #retire(): void {
+    this.membership.leave(false)
     for (const { reader } of this.streams) reader.retire()
     this.streams = []
   }
@@ -157,7 +163,7 @@ export class WorkedQueue implements ReaderHost {
 
   lookForPartitions(wrongType: ErrorReply): boolean {
     if (this.partitions > 0 || !this.#mayHavePartitions) return false
-    this.retire()
+    this.#retire()
     this.#locate(wrongType, false)
     return true
   }
@@ -201,7 +207,7 @@ export class WorkedQueue implements ReaderHost {
     const host = this.#host
     const partitions = layout?.partitions ?? this.partitions
     const fault = partitions > 0 ? partitionedFault(host.open.settings) : null
-    this.retire()
+    this.#retire()
     this.#link.succeeded()
     if (fault !== null) host.giveUp(fault)
     else if (partitions !== this.partitions) {

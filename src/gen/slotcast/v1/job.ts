@@ -145,10 +145,13 @@ export interface JobSelector {
   /** Required. */
   by:
     | //
-    /** The `id` that it was added with. */
+    /** The `id` that it was added with. If no job has it, a text with the form of an entry is taken as `entry`. */
     { $case: "id"; value: string }
     | //
-    /** Its `entry`, from Add or List. Jobs without an `id` have one too. */
+    /**
+     * Its `entry`, from Add or List. Jobs without an `id` have one too. It still names a job that has moved on, or
+     * the call fails with the reason `JOB_NEEDS_ID`.
+     */
     { $case: "entry"; value: string }
     | //
     /** The name of a schedule. */
@@ -178,7 +181,7 @@ export interface NewJob {
     | undefined;
   /** With `every`: leave out an arrival while the last one waits. */
   skipIfWaiting: boolean;
-  /** An attempt fails after this time. If unset, the queue's time limit applies. */
+  /** An attempt fails after this time. If unset, the time limit of its group or queue applies. */
   timeout:
     | Duration
     | undefined;
@@ -210,7 +213,10 @@ export interface QueueSettings {
   keepFinished?:
     | bigint
     | undefined;
-  /** The time limit of jobs that have none of their own; zero: none, which is the default. */
+  /**
+   * The time limit of jobs that have none of their own; zero: none, which is the default. That of a worker applies only
+   * to its group, and that of Configure to the other groups.
+   */
   timeout:
     | Duration
     | undefined;

@@ -46,7 +46,10 @@ export interface JobServiceAddRequest {
   queue: string;
   /** At most 512 jobs, of 30 MiB together. */
   jobs: NewJob[];
-  /** How long an `id` is remembered, and a job's state after its last change; one day if unset. */
+  /**
+   * How long an `id` is remembered after the add, and a job's state after it is done. If unset, one day, counted from
+   * when the job is due.
+   */
   remember:
     | Duration
     | undefined;
@@ -99,7 +102,7 @@ export interface JobServiceGetResponse {
 export interface JobServiceWaitRequest {
   /** The queue's name. */
   queue: string;
-  /** The job's `id`. */
+  /** The job's `id`, or the entry of a job that has one. */
   id: string;
   /** After this time the job is returned in whichever state it has. If unset, there is no limit. */
   timeout: Duration | undefined;
@@ -190,7 +193,10 @@ export interface JobServiceConfigureRequest {
   settings:
     | QueueSettings
     | undefined;
-  /** Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue. */
+  /**
+   * Creates the queue with 1 to 64 partitions. It fails if the name is taken by anything but such a queue, or a plain
+   * one without jobs and without a rate.
+   */
   partitions?: number | undefined;
 }
 
@@ -275,7 +281,7 @@ export interface JobServiceSeekRequest {
   queue: string;
   /** Required. */
   group: string;
-  /** The group gets the kept entries that have arrived at this time or later; required. */
+  /** The group gets the kept entries that have arrived at this time or later; required. A time in the future counts as now. */
   time: Timestamp | undefined;
 }
 
@@ -2768,7 +2774,7 @@ export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
   /**
-   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
    * `order`: it gets the same error, as other later jobs may. Repeat them together.
    */
   add: {
@@ -2928,7 +2934,7 @@ export const JobServiceService = {
 
 export interface JobServiceServer extends UntypedServiceImplementation {
   /**
-   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
    * `order`: it gets the same error, as other later jobs may. Repeat them together.
    */
   add: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
@@ -2960,7 +2966,7 @@ export interface JobServiceServer extends UntypedServiceImplementation {
 
 export interface JobServiceClient extends Client {
   /**
-   * Adds jobs. Those for one queue or partition keep their order. No job is stored ahead of a refused one with the same
+   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
    * `order`: it gets the same error, as other later jobs may. Repeat them together.
    */
   add(

@@ -46,15 +46,15 @@ export interface WorkOpen {
   /** How many jobs the worker holds at most, up to 65,536; 1 if unset. */
   concurrency: number;
   /**
-   * Applied to each queue. Unset ones get their defaults, unless Configure has set them. An unset `timeout` or `paused`
-   * changes nothing.
+   * Applied to the worker's group in each queue. Unset ones get their defaults, unless Configure has set them or a worker
+   * that gave them is running. An unset `timeout`, `keep_finished` or `paused` changes nothing that was given.
    */
   settings:
     | QueueSettings
     | undefined;
   /** The tokens from earlier calls of this worker that are not confirmed yet. Repeat their outcomes right away. */
   held: string[];
-  /** An earlier call was `ready`. The settings are then applied only to a queue that has been deleted. */
+  /** An earlier call was `ready`. Its settings are then applied only where they have been reset or deleted. */
   resumes: boolean;
   /** For names that are not UTF-8: the key of each queue. `queues` then only labels them. */
   keys: Buffer[];
@@ -80,7 +80,7 @@ export interface WorkOpen {
 export interface JobStart {
   /** The job's token. */
   token: string;
-  /** How long ago it began, when this frame was made. */
+  /** How long the handler had run when this frame was made, or when it ended. */
   elapsed: Duration | undefined;
 }
 

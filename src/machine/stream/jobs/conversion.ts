@@ -1,6 +1,7 @@
 // Lets a plain queue that holds no job give its name to a partitioned one, which takes over its groups and settings.
 
 import { isUtf8 } from 'node:buffer'
+import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
@@ -24,11 +25,15 @@ const FOREIGN_SETTINGS = [
 ] as const
 const DELETE_IT = 'or delete the queue'
 
-function groupObstacle(name: string, group: Group): string | null {
+function groupObstacle(name: string, group: Group, now: Ms): string | null {
   const { management } = group
   const shown = utf8Of(name)
   if (group.referenceCount > 0) return `still has a job of the group ${shown}. Wait for it`
   if (management?.settings.rateCount) return 'has a rate. Lift that'
+  // The stored settings can only pause `workers`, and only until it is resumed.
+  const pausedUntil = management?.pausedUntil ?? 0
+  if (pausedUntil > now && (name !== WORKERS || pausedUntil !== FOR_EVER))
+    return `has paused the group ${shown}. Resume it`
   if (management === null && name === WORKERS) return null
   const isOfQueue =
     management !== null &&
@@ -52,7 +57,7 @@ function obstacleIn(state: Keyspace, key: string, stream: Stream | null): string
   if (stream.groups.size - Number(stream.groups.has(WORKERS)) > GROUPS_MAX)
     return `has over ${GROUPS_MAX} further groups. Delete some`
   for (const [name, group] of stream.groups) {
-    const obstacle = groupObstacle(name, group)
+    const obstacle = groupObstacle(name, group, state.shared.now)
     if (obstacle !== null) return obstacle
   }
   return null

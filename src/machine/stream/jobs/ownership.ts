@@ -66,7 +66,7 @@ export class Ownership {
     this.#entriesLeft -= seen
     if (own > 0 && own < seen) return 'shared'
     if (seen === stream.length) return own > 0 ? 'queue' : 'other'
-    if (own > 0) return hasGroups || this.#hasTwin() ? 'shared' : 'queue'
+    if (own > 0) return this.#hasTwin() ? 'shared' : 'queue'
     const mayHaveOwn = suffix === 'later' ? (stream.delivery?.ends.size ?? 0) > 0 : this.#hasTwin()
     return mayHaveOwn ? 'shared' : 'other'
   }
