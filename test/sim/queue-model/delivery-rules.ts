@@ -124,10 +124,17 @@ function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[])
       compareEntries(last.entry, other.entry) < 0 && compareEntries(other.entry, entry) < 0
     if (!isBetween) return false
     const span = { begin: other.begin - FRAME_MS, end: begin }
+    const passes = queue
+      .callsOf('seek')
+      .filter(seek => seek.begin <= begin && (seek.time ?? 0) > parseEntry(other.entry).ms)
+    // A group that has passed the entry lets it be trimmed before an earlier one that still runs.
+    const mayBeTrimmed =
+      passes.length > 0 && !keepsEntries(queue, { begin: other.job.add.begin, end: begin })
     return (
+      !mayBeTrimmed &&
       !mayBeDeleted(queue, other.job, begin) &&
       !deletions.some(call => overlaps(call, span)) &&
-      !seeks.some(seek => overlaps(seek, span) && (seek.time ?? 0) > parseEntry(other.entry).ms)
+      !passes.some(seek => seek.group === worker.group && overlaps(seek, span))
     )
   })
   return skipped === undefined ? null : `the replay has left out job ${skipped.job.number}`
