@@ -71,6 +71,8 @@ export function isCommandName(name: string): boolean {
 function isNamed(spec: CommandSpec, name: string): boolean {
   // Whoever looks for a deleted queue need not know that it had partitions.
   if (spec.name === 'xjob|drop' && (name === 'del' || name === 'unlink')) return true
+  // These do the work of XCFGSET for queues, and so may have deleted finished jobs.
+  if (name === 'xcfgset' && ['xjob|define', 'xjob|join'].includes(spec.name)) return true
   return spec.name === name || spec.name.startsWith(`${name}|`)
 }
 

@@ -148,7 +148,10 @@ function lacksPins({ message }: Error): boolean {
 function seek(flags: ControlFlags, args: string[]): Promise<void> {
   const [, , place = ''] = args
   if (place.includes('@')) refuse(`seek moves all partitions: ${NO_IDS}`)
-  const id = isWord(place, 'end') ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
+  const now = Date.now()
+  // A position in the future would silently skip the entries that are added until then.
+  const isEnd = isWord(place, 'end') || (!isId(place) && timeAt('seek', place, now) > now)
+  const id = isEnd ? '$' : isId(place) ? place : idBefore('seek', place, now)
   return withParts(flags, args, async (cluster, names, parts) => {
     if (parts.count > 0) return seekQueue(flags, cluster, names, parts, place)
     const position = async () => {
