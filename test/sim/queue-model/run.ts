@@ -26,6 +26,8 @@ const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
 const JUMP_MS = 100
 /** After a fault, held messages arrive and workers find their way back within this time. */
 const THAW_MS = 500
+/** A node may go by the list of partitions that it last saw for this long after the shard of the name is back. */
+const OLD_LIST_MS = 2_000
 const DRAIN_ROUNDS_MAX = 60
 /** A worker that gives these need not wait to learn whether the killed ones still run, which makes a run cheaper. */
 const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate: [0, 0] } as const
@@ -174,7 +176,7 @@ class QueueRun {
     scenario.until('all nodes are ready', () => scenario.cluster.machines.every(m => m.isReady))
     scenario.pass(THAW_MS)
     this.#awaitAnswers()
-    scenario.pass(THAW_MS)
+    scenario.pass(this.#services.some(({ mayDelete }) => mayDelete) ? OLD_LIST_MS : THAW_MS)
     span.end = timeline.now
     this.#caller.endDoubts()
     timeline.tell('', 'the cluster is calm')

@@ -94,6 +94,10 @@ export class Services {
     )
   }
 
+  get mayDelete(): boolean {
+    return this.#weights.some(([step]) => step === 'delete')
+  }
+
   get running(): WorkerProcess[] {
     return this.#processes.filter(process => process.isRunning)
   }

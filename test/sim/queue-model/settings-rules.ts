@@ -166,7 +166,8 @@ function latestSignalOf({ worker, begin, startsAt, end }: Attempt, limits: numbe
 }
 
 function* checkAttempt(queue: QueueHistory, attempt: Attempt): Generator<Violation> {
-  const { job, worker, begin, startsAt, end, cancelled } = attempt
+  const { job, worker, begin, startsAt, cancelled } = attempt
+  const end = Math.min(attempt.end, queue.timeline.now)
   const way = { begin: begin - FRAME_MS, end: begin }
   const subject = `job ${job.number} in ${worker.group}`
   const limits = limitsOf(queue, attempt)
