@@ -16,7 +16,7 @@ const PLACES: Readonly<Record<string, RegExp>> = {
   'clients/python/pyproject.toml': /^version = "(.*)"/m,
   'examples/java/pom.xml': /<version>(.*)<\/version>/,
   'docs/reference/openapi.json': /"version": "(.*)"/,
-  'CHANGELOG.md': /^## (.*)/m,
+  'CHANGELOG.md': /^## (\d.*)/m,
 }
 
 test('all packages have the version of the program', () => {
