@@ -8,6 +8,7 @@ import { type EntryFields, readNotes } from '../delivery/notes.ts'
 import type { Stream } from '../stream.ts'
 import { MAX_ID } from '../stream-id.ts'
 import { holdsLocation } from './actions.ts'
+import { WORKERS } from './format.ts'
 import { decodeRecord, ownedRecordOf } from './record.ts'
 
 /** Entries that one `Ownership` looks at, beside the newest of each stream. */
@@ -56,12 +57,15 @@ export class Ownership {
   #ownerOfStream(stream: Stream, suffix: string): Owner {
     // Somebody works on a stream with groups. It stays unless it has the dead letters of this queue.
     const hasGroups = stream.groups.size > 0
-    if (stream.length === 0) return hasGroups && !this.#hasGroup(suffix) ? 'other' : 'queue'
+    // The queue lists whatever is in the stream of its dead letters, also entries that a client has added.
+    const takesDeadLetters = suffix === `dead:${WORKERS}` || this.#hasGroup(suffix)
+    if (stream.length === 0) return hasGroups && !takesDeadLetters ? 'other' : 'queue'
     let [own, seen] = [0, 0]
     const count = Math.max(1, this.#entriesLeft)
     stream.range(stream.runs.tail.first, MAX_ID, count, true, (_, bytes, bounds) => {
       seen += 1
-      if (isEntryOf(this.#queue, { bytes, bounds })) own += 1
+      const owner = readNotes({ bytes, bounds })?.notes.get('@key')
+      if (owner === undefined ? takesDeadLetters : owner === this.#queue) own += 1
     })
     this.#entriesLeft -= seen
     if (own > 0 && own < seen) return 'shared'
