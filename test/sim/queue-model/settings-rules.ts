@@ -72,6 +72,19 @@ function workersOf(queue: QueueHistory, group: string): Worker[] {
   return queue.workers.filter(worker => worker.group === group)
 }
 
+/** New partitions get the options of running workers only, so those of a worker that has stopped may be lost. */
+function leftBehind(
+  givers: readonly Worker[],
+  queue: QueueHistory,
+  value: unknown,
+  span: Span,
+): Write[] {
+  return givers
+    .filter(({ end, drainsAt }) => Math.min(end, drainsAt) <= span.end)
+    .filter(({ begin }) => queue.mayGetPartitions({ begin, end: span.end }))
+    .map(({ begin, end }) => ({ begin, end: end + FRAME_MS, isAcked: false, value }))
+}
+
 /** A worker resets an option that it omits, unless a worker that gave it runs or `configure` has set it. */
 function omitted(queue: QueueHistory, worker: Worker, name: Option): Write[] {
   const { timeline } = queue
@@ -104,6 +117,12 @@ function optionIn(queue: QueueHistory, group: string, name: Option, span: Span):
     ...(group === WORKERS ? configured(queue, name) : []),
     ...deleted(queue, group, DEFAULTS[name]),
     ...given(queue, workers, name),
+    ...leftBehind(
+      workers.filter(each => each.settings[name] !== undefined),
+      queue,
+      DEFAULTS[name],
+      span,
+    ),
     ...workers.flatMap(each =>
       each.settings[name] === undefined ? omitted(queue, each, name) : [],
     ),
@@ -145,6 +164,12 @@ function groupLimitsIn(queue: QueueHistory, group: string, span: Span): number[]
   const fallbacks = configured(queue, 'timeoutMs')
   const own = valuesIn(span, null, [
     ...given(queue, workersOf(queue, group), 'timeoutMs'),
+    ...leftBehind(
+      workersOf(queue, group).filter(each => each.settings.timeoutMs !== undefined),
+      queue,
+      null,
+      span,
+    ),
     ...deleted(queue, group, null),
     ...(group === WORKERS ? fallbacks.map(write => ({ ...write, value: null })) : []),
   ])
