@@ -306,3 +306,27 @@ test('a worker that resumes on an empty stream finds the partitions that have lo
   worker.reopen()
   site.nth(worker, 1)
 })
+
+test('a worker with a shorter lease takes no running job from another, but that of a dead one', () => {
+  for (const isDead of [false, true]) {
+    const site = new Services(`shorter lease ${isDead}`)
+    const first = site.worker()
+    site.put([{}])
+    const job = site.nth(first, 1)
+    site.pass(5_000)
+    if (isDead) first.die()
+    const second = site.worker({ settings: { leaseMs: 300, backoffMs: [0, 0] } })
+    site.pass(4_000)
+    assert.deepEqual([second.jobs.length, job.cancelled], [Number(isDead), undefined])
+  }
+})
+
+test('a wait by entry does not call its job unknown when a newer one with its id is removed', () => {
+  const site = new Services('wait by entry')
+  const [{ entry }] = site.put([{ id: 'a' }], { rememberMs: 100 })
+  const waiting = site.begin('wait', { id: entry })
+  site.pass(500)
+  site.put([{ id: 'a' }])
+  assert.equal(site.on('remove', 'a'), true)
+  assert.match(waiting().text, /^ERR the job needs an id/)
+})

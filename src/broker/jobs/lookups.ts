@@ -243,9 +243,14 @@ export class Lookups {
       if (job.id === '') return done(cannotAwait)
       // The time of the add stays with a job wherever it goes, and tells it from a newer one with its `id`.
       const isSame = (other: JobInfo | undefined): boolean => other?.addedAt === job.addedAt
-      const end = onSuccess<JobInfo | null>(done, last =>
-        done(last === null || isSame(last) ? last : cannotAwait),
-      )
+      const end = onSuccess<JobInfo | null>(done, last => {
+        if (last !== null) return done(isSame(last) ? last : cannotAwait)
+        // The job that was removed may be a newer one with the same `id`.
+        this.#findAsEntry(
+          entry,
+          onSuccess(done, still => done(still && cannotAwait)),
+        )
+      })
       this.#ask(
         index,
         { by: 'id', name: job.id },

@@ -4,6 +4,7 @@
 // group is still missing.
 
 import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
@@ -34,6 +35,7 @@ import {
   WORKER_DEFAULTS,
 } from './queue-settings.ts'
 import { queueStateOf } from './queue-state.ts'
+import { noteRenewal } from './tracking.ts'
 
 /** The settings of a group that make up each option, in the order of its numbers. */
 const FIELDS = {
@@ -42,6 +44,9 @@ const FIELDS = {
   backoffMs: ['backoffMin', 'backoffMax'],
   rate: ['rateCount', 'rateMs'],
 } as const satisfies Record<GroupOption, readonly (keyof GroupSettings)[]>
+
+/** A node renews the leases of its workers' jobs at least this often (broker/jobs/work/work-session.ts). */
+const RENEWAL_MS_MAX: Ms = 3_500
 
 const undecided = fail(
   'TRYAGAIN it is not known yet whether the worker that gave an option is still running',
@@ -112,6 +117,20 @@ function groupChange(
   return { name, group, settings, given: {}, pause: paused === undefined ? null : -Number(paused) }
 }
 
+/** A running worker learns of a shorter lease only by its next renewal, so its jobs must not be taken before that. */
+function spareRunningJobs(step: DeliveryStep, { group, settings }: GroupChange): void {
+  const [before, lease] = [group.management?.settings.lease ?? 0, settings?.lease ?? 0]
+  if (lease === 0 || lease >= before) return
+  const renewedBy = step.at.now + RENEWAL_MS_MAX
+  for (const { id, time } of group.order.leases(0, renewedBy - lease, limits.deliveryTasksMax)) {
+    const since = Math.min(time + before, renewedBy) - lease
+    const owner = group.pending.seek(id) ? group.ownerHere() : null
+    if (owner === null || since <= time) continue
+    noteRenewal(step, group, id, since)
+    group.claim(id, owner, since, null)
+  }
+}
+
 /** @param step its stream may be a new one that has no key yet @returns how many entries were deleted at once */
 function applyChange(step: DeliveryStep, change: QueueChange): number | ErrorReply {
   const { state, key, stream, at } = step
@@ -132,6 +151,7 @@ function applyChange(step: DeliveryStep, change: QueueChange): number | ErrorRep
       state.notify(EVENT.STREAM, 'xgroup-create', key)
     }
     if (each.name === WORKERS && each.group.management === null) stream.queue?.unpinGroup()
+    spareRunningJobs(step, each)
     manageGroup(step, each)
   }
   if (Object.keys(change.retention).length > 0) deliveryOf(stream).retention = retention
