@@ -212,7 +212,9 @@ export class QueueHistory {
 
   /** Whether the queue certainly has partitions throughout the span. */
   isPartitioned(span: Span): boolean {
-    return this.callsOf('configure', 'locate').some(
+    // While the shard of the name is down, a node answers with the list as it last saw it.
+    const located = this.callsOf('locate').filter(call => !this.timeline.hasFault(call))
+    return [...this.callsOf('configure'), ...located].some(
       call => call.partitions !== undefined && this.outlasts(call, span),
     )
   }
