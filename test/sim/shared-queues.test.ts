@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { partitionKeysOf, settingsKeyOf } from '../../src/base/partitions.ts'
 import { done } from './job-callers.ts'
 import { numbered, Site } from './job-site.ts'
-import { kill } from './pop-faults.ts'
+import { kill, pause } from './pop-faults.ts'
 import { RedisClient } from './redis-client.ts'
 
 const DEFAULTS = { leaseMs: 30_000, maxDeliveries: 5, backoffMs: [1_000, 60_000], rate: [0, 0] }
@@ -329,4 +329,16 @@ test('a wait by entry does not call its job unknown when a newer one with its id
   site.put([{ id: 'a' }])
   assert.equal(site.on('remove', 'a'), true)
   assert.match(waiting().text, /^ERR the job needs an id/)
+})
+
+test('a list that a node remembers hides no job of a plain queue that has taken the name', () => {
+  const site = new Services('stale list', 2)
+  const [stale, leader] = [site.at, site.leader('q')]
+  site.at = leader
+  assert.equal(site.call('delete'), true)
+  site.put([{ id: 'a' }])
+  site.pass(500)
+  site.at = stale
+  pause(site, leader)
+  assert.equal(site.on('get', 'a')?.state, 'waiting')
 })

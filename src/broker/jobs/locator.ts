@@ -28,6 +28,11 @@ export function isDeleting(layout: Layout): boolean {
   return layout.settingsText === DELETING
 }
 
+/** A stream that has never had an entry may stand beside partitions that have lost their list. */
+function isPlain(value: unknown): boolean {
+  return value instanceof Stream && value.entriesAdded > 0
+}
+
 export class Locator {
   readonly #commands: JobCommands
   readonly #name: string
@@ -49,9 +54,7 @@ export class Locator {
     const key = latin1Of(this.#name)
     const value = this.#commands.ports.localValue(key, database)
     const count = partitionCountOf(key, value)
-    // A stream that has never had an entry may stand beside partitions that have lost their list.
-    const isPlain = value instanceof Stream && value.entriesAdded > 0
-    if (count === 0) return isPlain ? new Layout(this.#name) : null
+    if (count === 0) return isPlain(value) ? new Layout(this.#name) : null
     const settings = settingsIn(this.#commands.ports.localValue(settingsKeyOf(key), database))
     return this.#keep(count, Buffer.from(settings, 'latin1').toString())
   }
@@ -83,7 +86,11 @@ export class Locator {
     const words = ['XJOB', 'PARTITIONS', this.#name]
     const layout = this.guess() ?? new Layout(this.#name, assumed)
     const known = this.#known.get(this.#id)
-    const standIn = (): void => done(ports.denial(caller, words) ?? layout)
+    const standIn = (): void =>
+      // The queue was deleted and is plain now, so its old partitions would hide its jobs.
+      isPlain(ports.localValue(latin1Of(this.#name), caller.database))
+        ? this.read(done)
+        : done(ports.denial(caller, words) ?? layout)
     if (layout.partitions === 0) this.read(done)
     else if (clock.monotonic() < (known?.trustedUntil ?? 0)) this.#commands.soon(standIn)
     else {

@@ -151,7 +151,10 @@ function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
   const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
   // A seek creates its group without settings at first, and such a group belongs to no queue.
-  const isSeeking = queue.callsOf('seek').some(call => overlaps(call, span))
+  // A fault can end the seek at that point.
+  const isSeeking = queue
+    .callsOf('seek')
+    .some(call => overlaps(call, span) || (call.begin < span.end && queue.timeline.hasFault(call)))
   return (mayHaveJobs || isSeeking) && !queue.isPartitioned(span)
 }
 
