@@ -229,7 +229,7 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   return { ...part, next: null }
 }
 
-/** Of the rows with one key, that of the key's present holder comes last. */
+/** Orders the rows that share a key, so that the queue which holds the key now comes last. */
 function byClaim(a: Queue, b: Queue): number {
   const claimOf = ({ unlisted, partitions, missingPartitions = 0 }: Queue): number =>
     unlisted ? 0 : partitions === undefined ? 3 : missingPartitions > 0 ? 1 : 2

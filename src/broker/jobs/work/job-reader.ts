@@ -19,6 +19,7 @@ import {
   isWrongType,
   onSuccess,
   RETRY_MS,
+  reasonOf,
   type Word,
 } from '../commands.ts'
 import { itemsOf, numberIn, textIn } from '../replies.ts'
@@ -339,7 +340,7 @@ export class JobReader implements BacklogReader {
     // The jobs that a last resume would have found return when their leases end.
     if (delay === null || this.#link.host.isDraining || this.phase === 'ended') this.retire()
     // Without memory a resume succeeds and the next read fails again, so the pause would never grow.
-    else this.#rest(error.text.startsWith('OOM') ? Math.max(delay, POLL_MS) : delay)
+    else this.#rest(reasonOf(error) === 'OOM' ? Math.max(delay, POLL_MS) : delay)
   }
 
   #rest(ms: Ms): void {

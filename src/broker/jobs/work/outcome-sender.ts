@@ -2,7 +2,7 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import { isQueueMissing, isWrongType, type Word } from '../commands.ts'
+import { isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import type { QueueLink } from './link.ts'
@@ -100,7 +100,7 @@ export class OutcomeSender {
       this.#link.warn(`the outcome of job ${entry} is dropped: ${error.text}`)
       return true
     }
-    if (!error.text.startsWith('OOM')) return isQueueMissing(error)
+    if (reasonOf(error) !== 'OOM') return isQueueMissing(error)
     this.#link.warn(`job ${entry} fails only when its lease ends: ${error.text}`)
     return true
   }
@@ -128,7 +128,7 @@ export class OutcomeSender {
       words.push(attempt.entry)
       if (!hasResults) continue
       if (outcome.kind === 'done') words.push('VALUE', outcome.result)
-      else words.push('ERROR', reasonOf(outcome) || 'its worker has sent none')
+      else words.push('ERROR', reasonTextOf(outcome) || 'its worker has sent none')
     }
     return words
   }
@@ -141,13 +141,13 @@ export class OutcomeSender {
     const words = ['XNACK', key, group, mode, 'IDS', '1', entry, 'OWNER', worker]
     if (host.commands.isUpgraded) words.push('DELIVERY', delivery)
     if (outcome.kind === 'released') words.push('DELAY', String(outcome.delayMs))
-    else if (reasonOf(outcome) !== '') words.push('REASON', reasonOf(outcome))
+    else if (reasonTextOf(outcome) !== '') words.push('REASON', reasonTextOf(outcome))
     return words
   }
 }
 
 /** The machine would cut it within a character. */
-function reasonOf(outcome: Outcome): string {
+function reasonTextOf(outcome: Outcome): string {
   if (!('reason' in outcome)) return ''
   const bytes = Buffer.allocUnsafe(ATTEMPT_TEXT_MAX)
   return bytes.toString('utf8', 0, bytes.write(outcome.reason))
