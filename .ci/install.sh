@@ -66,6 +66,19 @@ install_servers() {
   done
 }
 
+# The programs that render and install the chart.
+install_helm() {
+  local each variable program prefix=$PWD/.tmp/servers/helm
+  for each in HELM:helm KUBECTL:kubectl; do
+    IFS=: read -r variable program <<<"$each"
+    [[ -x ${!variable:-$prefix/bin/$program} ]] && continue
+    [[ -z ${!variable:-} ]] && micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge \
+      kubernetes-helm=4.2 kubernetes-client=1.34 && continue
+    echo "$program is unavailable. It needs micromamba, or the path of $program in $variable."
+    return 1
+  done
+}
+
 # On a machine without a container engine, a script beside the checkout may start one.
 engine_tool=../shared/tools/container-engine
 if [[ -x $engine_tool ]] && ((EUID == 0)) && [[ $("$engine_tool" env) == *"DOCKER_HOST=${DOCKER_HOST:-}"* ]]; then

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 
-const INSTALLED = join(import.meta.dirname, '../../.tmp/servers')
+export const INSTALLED = join(import.meta.dirname, '../../.tmp/servers')
 
 export type ServerProgram = {
   readonly name: string
