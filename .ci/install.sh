@@ -8,6 +8,7 @@ install_debian_packages() {
   command -v redis-cli >/dev/null || wanted+=(redis-tools)
   command -v redis-sentinel >/dev/null || wanted+=(redis-sentinel)
   command -v haproxy >/dev/null || wanted+=(haproxy)
+  command -v nginx >/dev/null || wanted+=(nginx)
   command -v sidekiq >/dev/null || wanted+=(ruby ruby-sidekiq)
   command -v protoc >/dev/null || wanted+=(protobuf-compiler)
   command -v grpc_python_plugin >/dev/null || wanted+=(protobuf-compiler-grpc)
