@@ -20,6 +20,9 @@ export const CURES = {
   applying:
     'Wait for it: it is replaying its log, or running a long script, which cluster.limits.script_work_max ends (docs/scripts.md)',
   resolver: 'Check its name servers, or give the nodes IP addresses',
+  'stop-waits':
+    'Start the nodes that are down, and let them catch up. It then stops by itself. A second SIGTERM stops it at once, even if shards lose their majority (docs/upgrading.md)',
+  stopping: 'Stop no other node until it is back and has caught up',
 } as const
 
 export type ReplicaStatus = {

@@ -70,6 +70,8 @@ export type NodeConfig = {
     readonly dataDir: string
     /** The part of the machine's memory that the node may use, in bytes. Null: all of it. */
     readonly memoryBytes: number | null
+    /** Longest wait after SIGTERM until the cluster can do without the node. 0: it stops at once. */
+    readonly stopWaitMs: number
     readonly resp: PortAddresses
     readonly grpc: PortAddresses
     readonly peer: PortAddresses & { readonly auth: PeerAuthConfig | null }
@@ -256,6 +258,7 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
       hostLabel: settings['node.host_label'] || name,
       dataDir: resolve(settings['node.data_dir']),
       memoryBytes: settings['node.memory_bytes'],
+      stopWaitMs: settings['node.stop_wait_ms'],
       resp,
       grpc: addressesOf(settings['node.grpc.listen'], settings['node.grpc.advertise']),
       peer: { ...addressesOf(peerListen, peerAdvertise), auth: peerAuthFrom(settings, faults) },

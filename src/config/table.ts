@@ -574,6 +574,12 @@ export const OPTIONS = {
     range: [128 * MiB, 1024 * GiB],
     doc: 'Memory for this node, 80% of it for the heap. `auto` is the whole machine or container, so set it for nodes that share one.',
   },
+  'node.stop_wait_ms': {
+    kind: 'duration',
+    default: 0,
+    range: [0, 7 * 24 * 3_600_000],
+    doc: 'After SIGTERM the node serves on until the cluster can do without it, for at most this long. A second SIGTERM, SIGINT or `SHUTDOWN` ends the wait. 0 stops it at once.',
+  },
   'node.log.level': {
     kind: 'choice',
     default: 'info',

@@ -5,15 +5,17 @@ import type { Metrics } from '../base/metrics.ts'
 import { CURES, type NodeProblem } from '../base/node-status.ts'
 import type { ShardId } from '../base/types.ts'
 import { shardsText } from '../topology/shards-text.ts'
+import type { StopNotice } from './stop-wait.ts'
 
 type Kind = keyof typeof CURES
 
 export type Symptoms = {
   readonly isDiskFull: () => boolean
   readonly pausedShards: () => readonly ShardId[]
+  readonly stopNotice: () => StopNotice | null
   /** The node's own warnings of the other kinds, one sentence each. */
   readonly warnings: Readonly<
-    Record<Exclude<Kind, 'disk-full' | 'paused'>, () => readonly string[]>
+    Record<Exclude<Kind, 'disk-full' | 'paused' | StopNotice['kind']>, () => readonly string[]>
   >
 }
 
@@ -42,7 +44,7 @@ export class NodeProblems {
   }
 
   get all(): readonly NodeProblem[] {
-    const { isDiskFull, pausedShards, warnings } = this.#symptoms
+    const { isDiskFull, pausedShards, stopNotice, warnings } = this.#symptoms
     const name = this.#name
     const problems: NodeProblem[] = []
     const add = (kind: Kind, text: string): void => {
@@ -52,6 +54,8 @@ export class NodeProblems {
     const paused = pausedShards()
     if (paused.length > 0)
       add('paused', `${name} is paused for lack of disk space in ${shardsText(paused)}`)
+    const notice = stopNotice()
+    if (notice !== null) add(notice.kind, notice.text)
     for (const [kind, read] of Object.entries(warnings))
       for (const warning of read().slice(0, PER_KIND_MAX)) add(kind as Kind, `${name}: ${warning}`)
     return problems

@@ -146,6 +146,11 @@ export class ShardReports implements Reports {
     return node === self || isUp(node) ? this.#statuses.get(node) : undefined
   }
 
+  /** What `node` has announced last, even if it is down. */
+  lastStatusOf(node: NodeId): NodeStatus | undefined {
+    return this.#statuses.get(node)
+  }
+
   get peersHaveClients(): boolean {
     const { self, isUp } = this.#ports
     for (const [node, { hasClients }] of this.#statuses)

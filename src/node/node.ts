@@ -34,6 +34,7 @@ import { encodeNodeInfo, nodeInfoAt, Reconciler } from '../control/reconciler.ts
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
 import { SentinelPorts } from '../control/sentinel-ports.ts'
 import { SlowApplyLogger } from '../control/slow-apply-logger.ts'
+import { StopWait } from '../control/stop-wait.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Conditions } from '../replica/conditions.ts'
 import { KnownLeaders } from '../replica/known-leaders.ts'
@@ -82,6 +83,7 @@ export class Node {
   readonly moves: Moves
   readonly control: NodeControl
   readonly extents: NodeExtents
+  readonly stopWait: StopWait
   readonly #ports: NodePorts
   /** The broker's clock. A bug in a timer of `#ports.clock` ends the process; one in the broker's does not. */
   readonly #clock: ClusterClock
@@ -135,6 +137,7 @@ export class Node {
     this.extents = this.#makeExtents(settings)
     addExtentMetrics(ports.metrics, this.extents)
     this.#health = this.#makeHealth(this.#slowApplies)
+    this.stopWait = this.#makeStopWait()
     this.#members = this.#joinMembers(this.#makeStatus(settings))
 
     // What serves clients.
@@ -251,6 +254,7 @@ export class Node {
   stop(done: () => void): void {
     if (this.#stopping) return
     this.#stopping = true
+    this.stopWait.end()
     this.#balancer.stop()
     this.control.stop()
     this.broker.queues.stop()
@@ -481,12 +485,29 @@ export class Node {
     })
   }
 
+  #makeStopWait(): StopWait {
+    const { tickMs, electionTicks } = this.#config.cluster.raft
+    const { runs } = this.#peers
+    return new StopWait({
+      ...this.#ports,
+      self: this.facts.id,
+      map: () => this.map(),
+      view: () => this.view(),
+      isAdmitted: () => runs.knowsCluster && !runs.roster.isUnlisted && runs.estrangement === null,
+      lastStatusOf: peer => this.#members.reports.lastStatusOf(peer),
+      announce: () => this.turn.announce(),
+      announceMs: ANNOUNCE_TICKS * tickMs,
+      electionMs: electionTicks * tickMs,
+    })
+  }
+
   #makeStatus(settings: RuntimeSettings): () => NodeStatus {
     const shardsWhere = (holds: (replica: Replica<unknown>) => boolean): ShardId[] =>
       [...this.replicas()].filter(holds).map(({ shard }) => shard)
     const symptoms: Symptoms = {
       isDiskFull: () => this.storage.full,
       pausedShards: () => shardsWhere(({ requests }) => requests.isPaused),
+      stopNotice: () => this.stopWait.notice,
       warnings: {
         'memory-full': () => [this.#fullCause ?? []].flat(),
         'small-memory': () => this.#smallNodes.warnings,

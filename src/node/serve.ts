@@ -18,27 +18,21 @@ import { makeLog, type SystemLog, silenceGrpc } from '../system/log.ts'
 import { measureDisk, measureProcess } from '../system/metrics.ts'
 import { systemClock, systemProcesses, systemRandom } from '../system/ports.ts'
 import { makeProcessPort, openFilesMax, setMissingFlags } from '../system/process.ts'
-import { onceRunnerIsGone } from '../system/runner.ts'
-import { openTracer, type SystemTracer } from '../system/tracer.ts'
+import { openTracer } from '../system/tracer.ts'
 import { PeerTransport } from '../transport/transport.ts'
 import { type Node, startNode } from './node.ts'
 import { onceJoined } from './serve-join.ts'
 import { reportUntilReady, warnAtStart } from './serve-report.ts'
-import { closeServers, makeServers, type NodeServer, openServers } from './servers.ts'
+import { type BeforeStop, ProcessStop } from './serve-stop.ts'
+import { makeServers, openServers } from './servers.ts'
 import { type NodeTls, openTls } from './tls.ts'
-
-/** Longest time for a stop. Container engines and the supervisor kill a node after five seconds. */
-const STOP_MS_MAX = 4_500
-/** How long a removed node still answers. `redis-cli --cluster del-node` sends it a last command. */
-const DISMISSED_MS = 2_000
 
 /** Part of the node's memory for TLS connections. */
 const TLS_SHARE = 1 / 8
 /** Memory of an idle TLS connection, as measured. Without TLS it is 4 KiB. */
 const TLS_CONNECTION_BYTES = 56 * 1024
 
-/** Stops the node in order. @param code exit code; unless it is 0, `why` is the last line on standard error */
-type Stop = (why: string, code?: number) => void
+export type ServeHooks = { readonly beforeStop?: BeforeStop }
 
 /** What a process has before its node starts. */
 type ProcessParts = {
@@ -47,10 +41,14 @@ type ProcessParts = {
   readonly descriptors: Descriptors
   readonly tls: NodeTls
   readonly ownProcess: ProcessPort
+  readonly hooks: ServeHooks
 }
 
 /** Runs a node until a signal. */
-export function serveNode({ config, settings, warnings }: LoadedConfig): void {
+export function serveNode(
+  { config, settings, warnings }: LoadedConfig,
+  hooks: ServeHooks = {},
+): void {
   setMissingFlags()
   setKeySecret(systemRandom.bytes(8))
   const memoryBytes = config.node.memoryBytes ?? machineMemory()
@@ -93,7 +91,7 @@ export function serveNode({ config, settings, warnings }: LoadedConfig): void {
     )
   refuseExposedStart(config)
   onceJoined(config, log, tls, (own, ready) => {
-    runNode(own, { log, metrics, descriptors, tls, ownProcess }, node => {
+    runNode(own, { log, metrics, descriptors, tls, ownProcess, hooks }, node => {
       faults = node.broker.faults
       reportUntilReady(node, own, log, ready)
     })
@@ -102,11 +100,10 @@ export function serveNode({ config, settings, warnings }: LoadedConfig): void {
 
 /** Starts the node, and opens its servers. */
 function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) => void): void {
-  const { log, metrics, descriptors, tls, ownProcess } = parts
+  const { log, metrics, descriptors, tls, ownProcess, hooks } = parts
   let transport: PeerTransport | null = null
   // Until the node has started, there is nothing to stop in order.
-  let dismissed = (code: number, reason: string): void => exitWith(log, code, reason)
-  let stop: Stop = () => {}
+  let ending: ProcessStop | null = null
   const tracer = openTracer(config, log.logger)
   const node: Node = startNode(
     {
@@ -119,9 +116,10 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
       process: ownProcess,
       tracer,
       setLogLevel: log.setLevel,
-      shutdown: () => stop('SHUTDOWN'),
+      shutdown: () => ending?.stop('SHUTDOWN'),
       exit: (code, reason) => exitWith(log, code, reason),
-      dismissed: (code, reason) => dismissed(code, reason),
+      dismissed: (code, reason) =>
+        ending === null ? exitWith(log, code, reason) : ending.dismiss(code, reason),
       network: (listener, identity) => {
         transport = new PeerTransport({
           listener,
@@ -151,8 +149,8 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
     // Node.js writes the cache at exit, but a node may be killed.
     flushCompileCache()
   })
-  stop = stopOnSignal(node, servers, log, tracer)
-  dismissed = (code, reason) => setTimeout(() => stop(reason, code), DISMISSED_MS)
+  const waitMs = config.node.stopWaitMs
+  ending = new ProcessStop({ node, servers, log, tracer, waitMs, beforeStop: hooks.beforeStop })
 }
 
 function measureNode(metrics: Metrics, node: Node, config: NodeConfig): void {
@@ -163,38 +161,4 @@ function measureNode(metrics: Metrics, node: Node, config: NodeConfig): void {
   })
   measureShards(metrics, node)
   measureDisk(metrics, config.node.dataDir, config.cluster.storage.diskReserveBytes)
-}
-
-/**
- * Stops the node in order on a signal, or when the supervisor or the package manager that runs this process ends:
- * leaderships are handed over, servers close, exit code 0.
- *
- * @returns the same function, for other reasons
- */
-function stopOnSignal(
-  node: Node,
-  servers: readonly NodeServer[],
-  log: SystemLog,
-  tracer: SystemTracer | null,
-): Stop {
-  let stopping = false
-  const stop = (why: string, code = 0): void => {
-    if (stopping) return
-    stopping = true
-    log.logger.info({ why }, 'stopping')
-    const leave = (): never => {
-      if (code !== 0) exitWith(log, code, why)
-      log.logger.info({}, 'stopped')
-      log.flush()
-      process.exit(0)
-    }
-    setTimeout(leave, STOP_MS_MAX)
-    tracer?.flush()
-    node.stop(() => closeServers(servers, leave))
-  }
-  process.on('SIGTERM', () => stop('SIGTERM'))
-  process.on('SIGINT', () => stop('SIGINT'))
-  process.on('SIGHUP', () => stop('SIGHUP'))
-  onceRunnerIsGone(stop)
-  return stop
 }

@@ -11,7 +11,8 @@ export function stopRefusals(map: SlotMap, view: ClusterView, node: NodeId): rea
   return map.allShards().flatMap(shard => refusalOf(shard, view, node) ?? [])
 }
 
-function refusalOf(
+/** Why one shard needs `node`. Null: it does not. */
+export function refusalOf(
   { id, members, change }: ShardRecord,
   view: ClusterView,
   node: NodeId,

@@ -39,6 +39,7 @@ export function configOf(
       name: `n${id}`,
       hostLabel: `n${id}`,
       memoryBytes: null,
+      stopWaitMs: 0,
       dataDir,
       resp: listener(7_000),
       grpc: listener(7_100),

@@ -221,6 +221,12 @@ export class Turn implements Host, NetworkListener {
     this.schedule()
   }
 
+  /** Tells all peers this node's status in the next turn. */
+  announce(): void {
+    this.#status.announceSoon()
+    this.schedule()
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#commit.stop()
