@@ -1,8 +1,9 @@
-// Writes the pages, and the clients' tables of commands, that are made from tables in src/. Run: npm run docs
+// Writes the pages, the chart's schema and the clients' tables of commands from tables in src/. Run: npm run docs
 // With --check it writes nothing and fails when a page on disk differs.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { openApi } from '../src/api/openapi.ts'
 import { configurationPage } from '../src/config/page.ts'
+import { chartSchema } from './docs/chart-schema.ts'
 import { cliPage } from './docs/cli-page.ts'
 import { clientCommands, javaCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
@@ -14,6 +15,9 @@ const pages = [
   ['docs/reference/cli.md', cliPage],
   ['docs/reference/errors.md', errorsPage],
   ['docs/reference/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
+  ['cluster/chart/values.schema.json', chartSchema],
+  // A chart can read only its own files.
+  ['cluster/chart/haproxy.cfg', () => readFileSync('cluster/no-slots/haproxy.cfg', 'utf8')],
   ['src/client/command-table.ts', clientCommands],
   ['clients/java/client/src/main/java/io/slotcast/internal/CommandTable.java', javaCommands],
 ]

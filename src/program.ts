@@ -128,14 +128,22 @@ function addNodeCommands(program: Command): void {
       const { enableDebugCommand: debug } = flags
       const name = environmentName('node.enable_debug_command')
       const overrides = debug === undefined ? {} : { [name]: debug }
-      const loaded = loadConfig(flags.config, { ...process.env, ...overrides })
+      const environment = { ...process.env, ...overrides }
+      // cluster/kubernetes/start sets this variable.
+      const pod = process.env['SLOTCAST_POD'] ? await import('./node/pod/start.ts') : null
+      const loaded = (pod?.loadPodConfig ?? loadConfig)(flags.config, environment)
       const { node, cluster } = loaded.config
       // This may start the process anew, so the rest is loaded after it.
       const memory = node.memoryBytes ?? machineMemory()
       giveHeap(flagsFor(memory, cluster.limits.memoryBytesMax), allocatorFor(memory))
       const { serveNode } = await import('./node/serve.ts')
-      serveNode(loaded)
+      const start = await pod?.preparePod(flags.config, environment)
+      serveNode(start?.loaded ?? loaded, start?.makeHooks)
     })
+  program.command('pod-secret', { hidden: true }).action(async () => {
+    const { preparePodSecret } = await import('./node/pod/start.ts')
+    await preparePodSecret(process.env)
+  })
   program
     .command('verify')
     .description('check the data of a stopped node without changing it')

@@ -2,6 +2,7 @@
 
 import { flushCompileCache } from 'node:module'
 import type { Faults } from '../base/faults.ts'
+import type { Logger } from '../base/log.ts'
 import { Metrics } from '../base/metrics.ts'
 import type { ProcessPort } from '../base/process.ts'
 import { prometheusText } from '../base/prometheus.ts'
@@ -32,6 +33,7 @@ const TLS_SHARE = 1 / 8
 /** Memory of an idle TLS connection, as measured. Without TLS it is 4 KiB. */
 const TLS_CONNECTION_BYTES = 56 * 1024
 
+/** What the surroundings of a node add to its process. */
 export type ServeHooks = { readonly beforeStop?: BeforeStop }
 
 /** What a process has before its node starts. */
@@ -47,7 +49,7 @@ type ProcessParts = {
 /** Runs a node until a signal. */
 export function serveNode(
   { config, settings, warnings }: LoadedConfig,
-  hooks: ServeHooks = {},
+  makeHooks: (logger: Logger) => ServeHooks = () => ({}),
 ): void {
   setMissingFlags()
   setKeySecret(systemRandom.bytes(8))
@@ -90,6 +92,7 @@ export function serveNode(
       'the limit of open files (ulimit -n), or with TLS the memory, leaves room for fewer clients than cluster.limits.connections_max',
     )
   refuseExposedStart(config)
+  const hooks = makeHooks(log.logger)
   onceJoined(config, log, tls, (own, ready) => {
     runNode(own, { log, metrics, descriptors, tls, ownProcess, hooks }, node => {
       faults = node.broker.faults

@@ -1,0 +1,128 @@
+# docs/kubernetes.md shows how to use these values.
+
+# Required: the image that cluster/Dockerfile builds, such as registry.example.org/slotcast:0.5.0.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The name of the StatefulSet, and the beginning of all other names. By default it is the release's name, followed by
+# "-slotcast" unless that has the word already.
+fullnameOverride: ""
+
+# The number of nodes. A change restarts none of them.
+replicas: 3
+# These two count when the cluster is founded. Afterwards use `slotcast ctl set replicas` and `slotcast ctl rebalance`.
+# Each shard has 1, 3 or 5 replicas: by default 3, or 1 in a cluster that begins with one node.
+replicasPerShard: null
+shards: 16
+
+# A node takes in data up to about 60% of its memory limit (docs/sizing.md).
+resources:
+  requests: { cpu: 500m }
+  limits: { memory: 2Gi }
+
+# The volume of each node. Kubernetes does not let these change after the installation.
+storage:
+  size: 10Gi
+  # Empty: the default class.
+  className: ""
+  accessMode: ReadWriteOnce
+
+# required:  the pods need three machines, and wait for them. An autoscaler then adds some.
+# preferred: the pods spread evenly over the machines that exist.
+# auto:      required, unless Helm sees fewer than three machines at the installation.
+spread: auto
+# The pods may share a machine, and `slotcast ctl health` does not warn about it.
+development: false
+
+auth:
+  # A Secret with the password of the user `default`. Empty: the first pod draws one.
+  existingSecret: ""
+  passwordKey: password
+  # The first pod creates the Secret with the keys password, peer-secret and join-token, unless it exists. It has the
+  # name of the StatefulSet. With false you create it, and pods have no right to.
+  generate: true
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. The certificate must name *.NAMESPACE.svc.
+  existingSecret: ""
+
+# One shard, for clients that do not know Redis Cluster (docs/no-slots.md). This cannot change later.
+noSlots:
+  enabled: false
+  # HAProxy gives the leader one address, for clients that do not know Sentinel either.
+  proxy:
+    enabled: true
+    image: haproxy:2.8
+    replicas: 2
+    resources:
+      requests: { cpu: 100m, memory: 128Mi }
+
+# A load balancer for each pod, for clients outside Kubernetes.
+external:
+  enabled: false
+  # Clients are sent to POD.DOMAIN, such as slotcast-0.broker.example.org.
+  domain: ""
+  # Turn on TLS before you admit other networks.
+  sourceRanges: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
+  # For each load balancer. $(POD) stands for the name of its pod.
+  annotations: {}
+
+# The backup agent (docs/backup.md).
+backup:
+  enabled: false
+  # s3://BUCKET/PREFIX. For a directory, leave it empty and name a claim.
+  store: ""
+  existingClaim: ""
+  region: us-east-1
+  # For another server than Amazon's.
+  endpoint: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or else a service account with a role.
+  existingSecret: ""
+  serviceAccountName: ""
+  # More flags of `slotcast backup run`, such as [--keep, 30d].
+  args: []
+  # An older backup is a problem for `slotcast ctl health` and the alerts.
+  maxAge: 1min
+  # The daily verification needs the memory of the largest shard.
+  resources:
+    requests: { cpu: 250m, memory: 512Mi }
+    limits: { memory: 2Gi }
+
+# Objects for the Prometheus Operator.
+metrics:
+  enabled: false
+  interval: 15s
+  # Labels by which your Prometheus selects them.
+  labels: {}
+  # A Secret with the username and password of a user that has +info. Empty: Prometheus logs in as `default`.
+  existingSecret: ""
+  # Alert rules: --set-file metrics.rules=cluster/monitoring/alerts.yaml
+  rules: ""
+
+# More options for all nodes (docs/reference/configuration.md), such as { node: { log: { level: debug } } }.
+config: {}
+
+# How long a pod that is to stop waits until every shard has a majority without it.
+stopWaitSeconds: 86400
+# At least so many pods get a Service, which gives them an address that does not change. Spare ones serve pods that
+# `kubectl scale` adds, and pods that are scaled away and still drain.
+podServices: 7
+clusterDomain: cluster.local
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
