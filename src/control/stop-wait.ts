@@ -25,8 +25,8 @@ export type StopWaitPorts = {
   readonly self: NodeId
   readonly map: () => SlotMap
   readonly view: () => ClusterView
-  /** Whether the cluster has formed, and lists this node with its data directory. */
-  readonly isAdmitted: () => boolean
+  /** Whether the cluster has formed, lists this node with its data directory, and has given it entries. */
+  readonly isMember: () => boolean
   /** The last status of a peer, even if it is down. */
   readonly lastStatusOf: (peer: NodeId) => NodeStatus | undefined
   /** Sends this node's status to its peers without delay. */
@@ -38,8 +38,6 @@ export type StopWaitPorts = {
 
 /** What a node that was told to stop tells its peers. */
 export type StopNotice = { readonly kind: 'stopping' | 'stop-waits'; readonly text: string }
-
-type Refusal = { readonly shard: ShardId; readonly reason: string }
 
 const LOOKS_PER_ANNOUNCEMENT = 5
 /**
@@ -103,24 +101,24 @@ export class StopWait {
   }
 
   #mayStop(leftMs: Ms): boolean {
-    const { self, isAdmitted } = this.#ports
+    const { self, isMember } = this.#ports
     const map = this.#ports.map()
-    if (!isAdmitted() || map.nodes.get(self)?.state === 'joining') return true
+    if (!isMember() || map.nodes.get(self)?.state === 'joining') return true
     const view = this.#ports.view()
     const shards = this.#areAllTold(map, view) ? [] : this.#protectable(map, view)
     const claimants = [...(view.statuses ?? [])]
       .filter(([node, status]) => node !== self && has(status, 'stopping'))
       .map(([node]) => node)
     const earlier = claimants.filter(node => node < self)
-    const refusals = this.#refusals(shards, view, earlier)
-    if (refusals.length > 0) {
-      this.#withdraw(refusals, leftMs)
+    const need = this.#need(shards, view, earlier)
+    if (need !== null) {
+      this.#withdraw(need, leftMs)
       return false
     }
     this.#claim()
     this.#claimLooks += 1
     // A later claimant may have decided before it heard of this one.
-    return this.#claimLooks > CLAIM_LOOKS && this.#refusals(shards, view, claimants).length === 0
+    return this.#claimLooks > CLAIM_LOOKS && this.#need(shards, view, claimants) === null
   }
 
   /** Whether the whole cluster is being stopped. A peer that has only just fallen silent may be back in a moment. */
@@ -150,29 +148,38 @@ export class StopWait {
     })
   }
 
-  /** @param leaving peers that count as gone, beside those whose claims might not have arrived */
-  #refusals(
+  /**
+   * Why the cluster needs this node, with the shards that have the same reason in one sentence. Null: it does not.
+   *
+   * @param leaving peers that count as gone, beside those whose claims might not have arrived
+   */
+  #need(
     shards: readonly ShardRecord[],
     view: ClusterView,
     leaving: readonly NodeId[],
-  ): readonly Refusal[] {
+  ): string | null {
     const gone = [...leaving, ...(view.late ?? [])].map(node => [node, 0] as const)
     const without = { ...view, silent: new Map([...gone, ...view.silent]) }
-    return shards.flatMap(shard => {
-      const reason = refusalOf(shard, without, this.#ports.self)
-      return reason === null ? [] : { shard: shard.id, reason }
+    const reasonOf = (shard: ShardRecord, subject: string): string | null =>
+      refusalOf(shard, without, this.#ports.self, subject)
+    const needy = shards.filter(shard => reasonOf(shard, '') !== null)
+    const sentences = [...Map.groupBy(needy, shard => reasonOf(shard, '')).values()].map(alike => {
+      const [first] = alike as [ShardRecord]
+      const subject = shardsText(alike.map(({ id }) => id))
+      return view.shards.has(first.id)
+        ? reasonOf(first, subject)
+        : `no leader is known for ${subject}`
     })
+    return needy.length === 0 ? null : sentences.join(', and ')
   }
 
   #claim(): void {
     this.#tell({ kind: 'stopping', text: `n${this.#ports.self} is stopping` })
   }
 
-  #withdraw(refusals: readonly Refusal[], leftMs: Ms): void {
+  #withdraw(need: string, leftMs: Ms): void {
     const { clock, logger, self } = this.#ports
-    const others = refusals.slice(1).map(({ shard }) => shard)
-    const more = others.length === 0 ? '' : `; it also waits for ${shardsText(others)}`
-    const text = `n${self} was told to stop and waits, because ${refusals[0]?.reason}${more}`
+    const text = `n${self} was told to stop and waits, because ${need}`
     this.#claimLooks = 0
     this.#tell({ kind: 'stop-waits', text })
     const now = clock.monotonic()

@@ -493,7 +493,11 @@ export class Node {
       self: this.facts.id,
       map: () => this.map(),
       view: () => this.view(),
-      isAdmitted: () => runs.knowsCluster && !runs.roster.isUnlisted && runs.estrangement === null,
+      isMember: () =>
+        runs.knowsCluster &&
+        runs.holdsData &&
+        !runs.roster.isUnlisted &&
+        runs.estrangement === null,
       lastStatusOf: peer => this.#members.reports.lastStatusOf(peer),
       announce: () => this.turn.announce(),
       announceMs: ANNOUNCE_TICKS * tickMs,

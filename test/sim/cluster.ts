@@ -296,13 +296,13 @@ export class Cluster implements World {
     this.machine(id).destroyed = true
   }
 
-  /** Asks a node to stop as SIGTERM does. */
-  stopGracefully(id: NodeId): void {
+  /** Asks a node to stop as SIGTERM does. @param waitMs its `node.stop_wait_ms` */
+  stopGracefully(id: NodeId, waitMs = 0): void {
     const machine = this.machine(id)
     const { process, node } = machine
     if (process === null || node === null) return
     this.scheduler.tell(id, 'is asked to stop')
-    process.deliver(0, 'sigterm', () => {
+    const stop = (): void => {
       node.stop(() => {
         if (machine.process !== process) return
         this.scheduler.tell(id, 'stopped')
@@ -310,7 +310,8 @@ export class Cluster implements World {
         machine.disk.kill()
         this.#startLater(machine)
       })
-    })
+    }
+    process.deliver(0, 'sigterm', waitMs === 0 ? stop : () => node.stopWait.begin(waitMs, stop))
   }
 
   front(id: NodeId): Front | null {
