@@ -22,5 +22,6 @@ const { values } = parseArgs({
   options: { config: { type: 'string', multiple: true } },
   allowPositionals: true,
 })
-const beforeStop = STEPS[process.env['BEFORE_STOP'] ?? '']
-serveNode(loadConfig(values.config ?? [], process.env), beforeStop ? { beforeStop } : {})
+const { BEFORE_STOP: step = '' } = process.env
+const beforeStop = STEPS[step]
+serveNode(loadConfig(values.config ?? [], process.env), () => (beforeStop ? { beforeStop } : {}))

@@ -109,6 +109,21 @@ test('of two nodes that are told together, one stops, and the other follows when
     }
 })
 
+test('a later node that has decided counts as gone, however long its stop takes', () => {
+  const s = new StopScenario('decided', {})
+  let hasDecided = false
+  s.cluster.machine(3).process?.deliver(0, 'sigterm', () =>
+    s.node(3).stopWait.begin(DAY_MS, () => {
+      hasDecided = true
+    }),
+  )
+  s.until('n3 has decided', () => hasDecided, PROMPT_MS)
+  s.tell([2])
+  s.expectServing([1, 2, 3], 5_000)
+  s.cluster.crash(3, 'kill')
+  s.expectServing([1, 2], 5_000)
+})
+
 test('two nodes that cannot hear each other do not both stop', () => {
   for (const cutMs of [0, 400, 900, 3_000]) {
     const s = new StopScenario(`deaf ${cutMs}`, {})
