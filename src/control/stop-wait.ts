@@ -5,7 +5,7 @@
 //
 //   stopping    The node claims its turn. It stops if the claim has stood until all peers must have heard it, and the
 //               cluster can do without it and all other claimants. Of two such nodes, the later has heard the other.
-//   stop-waits  The cluster needs the node, at least once the claimants with lower numbers are gone. It holds up nobody.
+//   stop-waits  The cluster needs the node, or will once the claimants with lower numbers are gone. It holds up nobody.
 //
 // The claimant with the highest number either stops or withdraws, so claimants cannot wait for each other forever.
 
