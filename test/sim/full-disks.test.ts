@@ -144,6 +144,7 @@ for (const [kind, storage] of KINDS) {
       story.fillDisk(node, 2048 * KiB - story.disk(node).usedBytes())
     const taken = story.fillWith('XADD', LIST, '*', 'v', VALUE)
     assert.ok(taken > 50, `${taken} entries`)
+    assert.match(story.health(OTHER), /"healthy",0.*is full.*"settled",1/)
     story.cluster.crash(story.leaderOf(story.shard), 'kill')
     story.pass(3_000)
     for (let left = taken - 1; left >= 0; left -= 1)
@@ -160,6 +161,7 @@ test('every node names a paused one, which serves no reads and does not count fo
   story.pass(1_000)
   for (const at of story.running) {
     assert.match(story.health(at), /n1 is paused for lack of disk space.*enlarge its volume/)
+    assert.match(story.health(at), /"healthy",0.*"settled",1/)
     assert.match(story.node(at).canStop(OTHER).join(), /1 of 3 voters in sync/)
     assert.deepEqual(story.node(at).canStop(FOLLOWER), [])
   }
@@ -255,6 +257,7 @@ test('with pause_full_after_ms 0, one full disk stops a shard with extents', () 
   story.crowd(FOLLOWER, 0)
   story.pass(15_000)
   assert.match(story.attempt('SET', LIST, 'x'), /MISCONF/)
+  assert.match(story.health(OTHER), /"healthy",0.*the disk of n1 is full.*"settled",1/)
   story.mendAndEnd()
 })
 

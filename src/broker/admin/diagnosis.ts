@@ -1,21 +1,14 @@
 // What is wrong with the cluster as this node sees it, and the command that mends it.
 
-import { ELASTIC_LEVEL, EXTENTS_LEVEL } from '../../base/level.ts'
-import { CURES } from '../../base/node-status.ts'
+import { ELASTIC_LEVEL } from '../../base/level.ts'
 import type { ClusterView } from '../../topology/cluster-view.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord, ShardRecord, SlotMap } from '../../topology/slot-map.ts'
 import { nodeNames } from '../../topology/steps/situation.ts'
 import { wantedVoters } from '../../topology/steps/voter-count.ts'
 import type { OperationsPort } from './port.ts'
-
-export type ClusterProblem = {
-  readonly text: string
-  /** Absent: the cluster needs no help. */
-  readonly advice?: string
-  /** The name of the node that is down. */
-  readonly node?: string
-}
+import type { ClusterProblem } from './problem.ts'
+import { isShortage } from './shortages.ts'
 
 type Applicant = ReturnType<OperationsPort['applicant']>
 
@@ -57,27 +50,15 @@ export function diagnose(
     'entries on disk are damaged on all replicas',
     'See "Damaged entries of a stream" in docs/recovery.md',
   )
-  return [...problems, ...lackOfMetaVoters(map), ...fullDisks(map, view), ...sickNodes(view)]
+  return [...problems, ...lackOfMetaVoters(map), ...sickNodes(view)]
 }
 
-/** What the nodes say of themselves. `fullDisks` also knows the full disks of earlier builds. */
+/** What the nodes say of themselves, except for what `shortages` reports. */
 function sickNodes({ statuses }: ClusterView): ClusterProblem[] {
   return [...(statuses ?? [])]
     .sort(([a], [b]) => a - b)
-    .flatMap(([, { problems }]) => problems)
-    .filter(({ kind }) => kind !== 'disk-full' && kind !== 'memory-full')
+    .flatMap(([, status]) => status.problems.filter(problem => !isShortage(problem, status)))
     .map(({ text, cure }) => ({ text, advice: cure }))
-}
-
-/** Earlier builds report one figure for free memory and disk space, so a 0 could be either. */
-function fullDisks(map: SlotMap, { silent, freeDiskBytes }: ClusterView): ClusterProblem[] {
-  if (map.level < EXTENTS_LEVEL) return []
-  return [...map.nodes.values()]
-    .filter(({ id }) => !silent.has(id) && freeDiskBytes?.get(id) === 0)
-    .map(({ name }) => ({
-      text: `the disk of ${name} is full`,
-      advice: CURES['disk-full'],
-    }))
 }
 
 /** The meta shard grows by one voter at a time. With two voters it needs both. */

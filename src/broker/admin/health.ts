@@ -1,30 +1,50 @@
-// SLOTCAST HEALTH: a verdict, the problems with their remedies, and notes.
+// SLOTCAST HEALTH: a verdict, the problems with their remedies, warnings and notes.
 
 import { LEVELS } from '../../base/level.ts'
 import { spellAge } from '../../base/readable.ts'
-import { array, text } from '../../machine/replies/reply.ts'
+import { array, type Reply, text } from '../../machine/replies/reply.ts'
 import type { Pins } from '../../replica/backups/pins.ts'
 import { runningLoad } from '../../topology/load-rules.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 import type { BrokerPorts } from '../ports.ts'
 import { record } from '../record.ts'
-import { type ClusterProblem, diagnose } from './diagnosis.ts'
+import { diagnose } from './diagnosis.ts'
 import type { AdminOperation, Operate } from './operation.ts'
+import type { ClusterProblem } from './problem.ts'
+import { sharedMachines } from './shared-machines.ts'
+import { shortages } from './shortages.ts'
 import { duePlan, isMoving } from './work.ts'
 
 export const showHealth: Operate = operation => {
-  const problems = problemsOf(operation)
+  const { map, ports } = operation
+  const awaited = problemsOf(operation)
+  const problems = [...awaited, ...refusalsOf(operation)]
   return record({
     healthy: Number(problems.length === 0),
-    problems: array(
-      problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
-    ),
-    notes: array(
-      [...memoryNotes(operation), ...backupNotes(operation.ports), ...notesOf(operation.map)].map(
-        text,
-      ),
-    ),
+    problems: listOf(problems),
+    notes: array([...backupNotes(ports), ...notesOf(map)].map(text)),
+    settled: Number(awaited.length === 0),
+    warnings: listOf(sharedMachines(map)),
   })
+}
+
+function listOf(problems: readonly ClusterProblem[]): Reply {
+  return array(
+    problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
+  )
+}
+
+/** Why writes are refused although the nodes run. The rolling restart that adds memory must not wait for these. */
+function refusalsOf({ map, cluster, ports }: AdminOperation): readonly ClusterProblem[] {
+  if (map.epoch === 0) return []
+  const problems = [...shortages(map, cluster.view(), shard => ports.memoryFull(shard))]
+  const load = runningLoad(map)
+  if (load?.isExclusive === true)
+    problems.push({
+      text: `load ${load.id} is ${load.state}, so clients cannot write`,
+      advice: 'Wait until the migration or restore has ended: `slotcast ctl load` shows it',
+    })
+  return problems
 }
 
 function problemsOf(operation: AdminOperation): readonly ClusterProblem[] {
@@ -62,15 +82,6 @@ function backupText({ hasHeard, ageMs }: Pins): string {
     : `no backup was made in the ${age} since this node has started`
 }
 
-/** No problems, because the rolling restart that adds memory waits for a healthy cluster. */
-function memoryNotes({ map, cluster }: AdminOperation): readonly string[] {
-  if (map.epoch === 0) return []
-  return [...(cluster.view().statuses?.values() ?? [])]
-    .flatMap(({ problems }) => problems)
-    .filter(({ kind }) => kind === 'memory-full')
-    .map(({ text, cure }) => `${text}. ${cure}`)
-}
-
 function backupNotes({ backups }: BrokerPorts): readonly string[] {
   return backups?.pins.hasHeard === true && !backups.pins.isOverdue
     ? [backupText(backups.pins)]
@@ -89,10 +100,8 @@ function notesOf(map: SlotMap): readonly string[] {
       'each shard has one replica, so losing a disk loses data: `slotcast ctl set replicas 3` adds two',
     )
   const load = runningLoad(map)
-  if (load !== undefined)
-    notes.push(
-      `load ${load.id} is ${load.state}${load.isExclusive ? ', so clients cannot write' : ''}: \`slotcast ctl load\` shows it`,
-    )
+  if (load?.isExclusive === false)
+    notes.push(`load ${load.id} is ${load.state}: \`slotcast ctl load\` shows it`)
   if (isMoving(map)) notes.push('slots or replicas are moving')
   if (map.epoch > 0 && map.level < LEVELS.max)
     notes.push(`the cluster version is ${map.level}, and this node supports version ${LEVELS.max}`)

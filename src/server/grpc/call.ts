@@ -131,6 +131,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   #countedBytes = 0
   /** The header of that name, or ''. */
   readonly traceparent: string
+  /** Whether the caller is a `slotcast ctl` before 0.5. Later ones add a version to their name. */
+  readonly isEarlierCtl: boolean
   /** The database that the call's metadata names. The server sets it before a handler gets the call. */
   database: Database = 0
   /** `close` was emitted, perhaps before there was a listener. */
@@ -150,6 +152,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#encoding = headers['grpc-encoding'] as string | undefined
     const { traceparent } = headers
     this.traceparent = traceparentOf(traceparent)
+    this.isEarlierCtl = headers['user-agent'] === 'slotcast-ctl'
     this.#ownBytes = CALL_BYTES
     for (const name of KEPT_HEADERS) this.#ownBytes += headers[name]?.length ?? 0
     const inflates = this.#encoding === 'gzip' || this.#encoding === 'deflate'

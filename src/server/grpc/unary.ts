@@ -30,7 +30,7 @@ export type Mapping<Q, A> = {
   /** The command's arguments. */
   readonly command: readonly CommandPart<Q>[]
   /** The response for a reply that is not an error. */
-  answer(reply: Reply, request: Q): A
+  answer(reply: Reply, request: Q, caller?: { readonly isEarlierCtl: boolean }): A
   /** The producer of the request whose arguments were written last. Default: its field `producer`. */
   producer?(): ProducerMark | null
   /** The command may wait, or change its session: it gets a session of its own. */
@@ -237,7 +237,7 @@ export class Unary {
       return
     }
     try {
-      call.answer(mapping.answer(reply, request))
+      call.answer(mapping.answer(reply, request, call))
     } catch (error) {
       call.failOnBug(error)
     }

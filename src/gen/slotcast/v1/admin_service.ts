@@ -381,12 +381,21 @@ export interface AdminServiceGetHealthRequest {
 
 /** Response message for AdminService.GetHealth. */
 export interface AdminServiceGetHealthResponse {
-  /** Whether there are no problems. */
+  /** Whether there are no problems. A cluster that refuses writes has one. */
   healthy: boolean;
   /** The problems. */
   problems: Problem[];
   /** Facts that need no action now, such as a node in maintenance. */
   notes: string[];
+  /**
+   * Whether a rolling restart can go on: the only problems, if any, are full memory, full disks or an exclusive load.
+   * Nodes before 0.5 leave it out.
+   */
+  settled?:
+    | boolean
+    | undefined;
+  /** Risks that leave the cluster healthy, such as one machine with the majority of a shard's replicas. */
+  warnings: Problem[];
 }
 
 /** Request message for AdminService.ListNodes. */
@@ -4589,7 +4598,7 @@ export const AdminServiceGetHealthRequest: MessageFns<AdminServiceGetHealthReque
 };
 
 function createBaseAdminServiceGetHealthResponse(): AdminServiceGetHealthResponse {
-  return { healthy: false, problems: [], notes: [] };
+  return { healthy: false, problems: [], notes: [], settled: undefined, warnings: [] };
 }
 
 export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResponse> = {
@@ -4602,6 +4611,12 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
     }
     for (const v of message.notes) {
       writer.uint32(26).string(v!);
+    }
+    if (message.settled !== undefined) {
+      writer.uint32(32).bool(message.settled);
+    }
+    for (const v of message.warnings) {
+      Problem.encode(v!, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -4643,6 +4658,22 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
             message.notes.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.settled = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.warnings.push(Problem.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4660,6 +4691,8 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
       healthy: isSet(object.healthy) ? globalThis.Boolean(object.healthy) : false,
       problems: globalThis.Array.isArray(object?.problems) ? object.problems.map((e: any) => Problem.fromJSON(e)) : [],
       notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
+      settled: isSet(object.settled) ? globalThis.Boolean(object.settled) : undefined,
+      warnings: globalThis.Array.isArray(object?.warnings) ? object.warnings.map((e: any) => Problem.fromJSON(e)) : [],
     };
   },
 
@@ -4674,6 +4707,12 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
     if (message.notes?.length) {
       obj.notes = message.notes;
     }
+    if (message.settled !== undefined) {
+      obj.settled = message.settled;
+    }
+    if (message.warnings?.length) {
+      obj.warnings = message.warnings.map((e) => Problem.toJSON(e));
+    }
     return obj;
   },
 
@@ -4685,6 +4724,8 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
     message.healthy = object.healthy ?? false;
     message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
     message.notes = object.notes?.map((e) => e) || [];
+    message.settled = object.settled ?? undefined;
+    message.warnings = object.warnings?.map((e) => Problem.fromPartial(e)) || [];
     return message;
   },
 };

@@ -57,8 +57,20 @@ function slotcast<Q, A>(
   }
 }
 
+const getHealth: Mapping<admin.AdminServiceGetHealthRequest, admin.AdminServiceGetHealthResponse> =
+  {
+    ...slotcast(admin.AdminServiceGetHealthResponse, 'HEALTH'),
+    answer(reply, _request, caller) {
+      const health = admin.AdminServiceGetHealthResponse.fromJSON(plainOf(reply))
+      // An earlier `ctl health --wait` waits for `healthy`, and would hold up the restart that adds memory or disk space.
+      return caller?.isEarlierCtl === true
+        ? { ...health, healthy: health.settled === true }
+        : health
+    },
+  }
+
 export const operationMappings = {
-  getHealth: slotcast(admin.AdminServiceGetHealthResponse, 'HEALTH'),
+  getHealth,
   listNodes: slotcast(admin.AdminServiceListNodesResponse, 'NODES'),
   listShards: slotcast(admin.AdminServiceListShardsResponse, 'SHARDS'),
   listSlots: slotcast(admin.AdminServiceListSlotsResponse, 'SLOTS'),

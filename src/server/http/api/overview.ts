@@ -23,7 +23,11 @@ import { verdictOf } from './verdict.ts'
 
 const FINDINGS_SHOWN = '20'
 
-const Health = z.object({ problems: z.array(Problem), notes: z.array(z.string()) })
+const Health = z.object({
+  problems: z.array(Problem),
+  notes: z.array(z.string()),
+  warnings: z.array(Problem),
+})
 const Load = z.object({ totals: Totals, nodes: z.array(NodeLoad), missing: Missing })
 export const Nodes = z.object({ nodes: z.array(NodeStatus) })
 
@@ -54,7 +58,10 @@ export async function overviewOf(commands: Commands): Promise<Overview> {
   const missing = [...new Set(absent)].sort()
   const facts = {
     problems: health?.problems ?? null,
-    notes: health?.notes ?? null,
+    notes: health && [
+      ...health.warnings.map(({ text, advice }) => `${text}. ${advice}`),
+      ...health.notes,
+    ],
     findings: found?.findings ?? null,
     stuck: found?.stuck ?? null,
     warnings: found?.warnings ?? null,

@@ -1,0 +1,9 @@
+// One finding of SLOTCAST HEALTH.
+
+export type ClusterProblem = {
+  readonly text: string
+  /** Absent: the cluster needs no help. */
+  readonly advice?: string
+  /** The name of the node that is down. */
+  readonly node?: string
+}
