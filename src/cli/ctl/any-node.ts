@@ -2,6 +2,7 @@
 
 import { OperationalError } from '../../base/errors.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
+import { AdminServiceService as admin } from '../../gen/slotcast/v1/admin_service.ts'
 import { Topology } from '../../gen/slotcast/v1/topology.ts'
 import { STATUS } from '../../grpc/grpc-status.ts'
 import { attempts, retryClock } from '../../system/retry.ts'
@@ -9,19 +10,22 @@ import {
   askTopology,
   asOperational,
   call,
+  chooseAgain,
   codeOf,
   type Method,
   redirected,
   topologyOf,
 } from './calls.ts'
-import { PROBE_MS } from './connection.ts'
+import { CallError, PROBE_MS } from './connection.ts'
 import { safeText } from './output/untrusted.ts'
+import { isWaiting, mayPass, patiently, waitLeftMs } from './patience.ts'
 
 /** Longer than a node waits for the meta shard. */
 const ANSWER_MS = 8_000
 /** How long nodes are asked in turn. An election takes much less. */
 const RETRY_TIMEOUT_MS = 15_000
 const RETRY_MS = 100
+const NO_CLUSTER = 'the node is not in a cluster yet'
 
 /** After these a call may succeed later or elsewhere. All calls of operators can be repeated. */
 const PASSING: ReadonlySet<number> = new Set([
@@ -42,6 +46,13 @@ export function isTransient(error: unknown): boolean {
   return PASSING.has(codeOf(error)) || message.startsWith('MOVED ')
 }
 
+/** The error for a node without a map, with what it waits for. */
+async function notInCluster(address: string): Promise<CallError> {
+  const health = await call(address, admin.getHealth, {}, PROBE_MS).catch(() => null)
+  const reason = health?.problems[0]?.text ?? 'its /readyz says why'
+  return new CallError(STATUS.UNAVAILABLE, `${NO_CLUSTER}: ${reason}`)
+}
+
 export class AnyNode {
   /** The first is the one that is asked. */
   #addresses: Set<string>
@@ -60,12 +71,19 @@ export class AnyNode {
   }
 
   /** @throws OperationalError if the node at `address` does not answer */
-  static async at(address: string): Promise<AnyNode> {
-    const map = await topologyOf(address).catch((error: unknown) => {
-      if (codeOf(error) === STATUS.PERMISSION_DENIED) return null
-      throw error
+  static at(first: string): Promise<AnyNode> {
+    let isFirst = true
+    return patiently(async () => {
+      const address = isFirst ? first : await chooseAgain(first)
+      isFirst = false
+      const map = await topologyOf(address).catch((error: unknown) => {
+        if (codeOf(error) === STATUS.PERMISSION_DENIED) return null
+        throw error
+      })
+      if (isWaiting() && map?.shards.length === 0)
+        throw asOperational(address, await notInCluster(address))
+      return new AnyNode(address, map)
     })
-    return new AnyNode(address, map)
   }
 
   /** Address of the node that is asked first. */
@@ -107,9 +125,14 @@ export class AnyNode {
    * @param calls throws an Error that is no CallError to have another node asked
    * @throws OperationalError with the refusal of a node, or if none answers for `timeoutMs`
    */
-  async run<R>(calls: (address: string) => Promise<R>, timeoutMs = RETRY_TIMEOUT_MS): Promise<R> {
+  run<R>(calls: (address: string) => Promise<R>, timeoutMs = RETRY_TIMEOUT_MS): Promise<R> {
+    return patiently(() => this.#askInTurn(calls, isWaiting() ? waitLeftMs() : timeoutMs))
+  }
+
+  async #askInTurn<R>(calls: (address: string) => Promise<R>, timeoutMs: number): Promise<R> {
     const older = new Set<string>()
     let first: OperationalError | null = null
+    let passing: OperationalError | null = null
     for await (const attempt of attempts(retryClock, {
       deadlineMs: timeoutMs,
       pauseMs: RETRY_MS,
@@ -118,21 +141,33 @@ export class AnyNode {
       const { address } = this
       try {
         if (!this.#isChecked && this.seesMap) this.#learn(await askTopology(address, PROBE_MS))
-        return await calls(address)
+        return await calls(address).catch(error => this.#doubt(address, error))
       } catch (error) {
         const { message } = error as Error
         if (message.startsWith('ERR '))
           throw new OperationalError('CONFIG', safeText(message.replace('ERR ', '')), error)
         if (!isTransient(error)) throw asOperational(address, error)
         if (codeOf(error) === STATUS.UNIMPLEMENTED) older.add(address)
-        first ??= asOperational(
-          address,
-          older.has(address) ? new Error('its build is too old for this command') : error,
-        )
+        const cause = older.has(address)
+          ? new Error('its build is too old for this command')
+          : error
+        const failure = asOperational(address, cause)
+        first ??= failure
+        if (isWaiting() && mayPass(failure)) passing ??= failure
         if (older.size === this.#addresses.size) break
+        // A command that waits judges the failures after each round.
+        if (isWaiting() && attempt >= this.#addresses.size) break
       }
     }
-    throw first
+    throw passing ?? first
+  }
+
+  /** A node that has just restarted has no map, so it refuses the names of all nodes and shards. */
+  async #doubt(address: string, error: unknown): Promise<never> {
+    const isDoubtful = isWaiting() && this.seesMap && codeOf(error) === STATUS.INVALID_ARGUMENT
+    if (isDoubtful && (await askTopology(address, ANSWER_MS)).shards.length === 0)
+      throw await notInCluster(address)
+    throw error
   }
 
   /** Begins with another node, if `--address` is that of `node`. */
@@ -163,7 +198,9 @@ export class AnyNode {
     this.#isChecked = false
   }
 
-  #learn({ clusterId, nodes }: Topology): void {
+  #learn({ clusterId, nodes, shards }: Topology): void {
+    if (shards.length === 0 && this.map.shards.length > 0)
+      throw new CallError(STATUS.UNAVAILABLE, NO_CLUSTER)
     // Seen through a tunnel, the address of a node may be that of another cluster.
     if (clusterId !== this.map.clusterId) throw new Error('it belongs to another cluster')
     this.#isChecked = true

@@ -11,6 +11,7 @@ import { STATUS } from '../../grpc/grpc-status.ts'
 import type { Access } from '../access-flags.ts'
 import { CallError, ConnectError, Connection } from './connection.ts'
 import { safeText } from './output/untrusted.ts'
+import { isWaiting, mayPass, patiently } from './patience.ts'
 
 export const CALL_MS = 5_000
 const REDIRECTS_MAX = 5
@@ -42,7 +43,17 @@ export function useAccess(given: Access, addresses: readonly string[] | null = n
  */
 export async function connectAs(given: Access, addresses: readonly string[]): Promise<string> {
   useAccess(given, addresses)
+  return patiently(() => chooseAmong(addresses))
+}
+
+/** Chooses the node to ask anew, among the addresses that the user has given. */
+export function chooseAgain(address: string): Promise<string> {
+  return chooseAmong(seeds ?? [address])
+}
+
+async function chooseAmong(addresses: readonly string[]): Promise<string> {
   if (addresses.length === 1) return addresses[0] as string
+  const errors: unknown[] = []
   const faults: string[] = []
   let unready: string | undefined
   for (const address of addresses) {
@@ -51,11 +62,13 @@ export async function connectAs(given: Access, addresses: readonly string[]): Pr
       unready ??= address
     } catch (error) {
       if (codeOf(error) === STATUS.PERMISSION_DENIED) return address
+      errors.push(error)
       faults.push(asOperational(address, error).message)
     }
   }
   if (unready !== undefined) return unready
-  throw new OperationalError('PEER', ['no address works:', ...faults].join('\n  '))
+  const text = ['no address works:', ...faults].join('\n  ')
+  throw new OperationalError('PEER', text, new AggregateError(errors))
 }
 
 export async function executeAt(
@@ -153,6 +166,6 @@ export function asOperational(address: string, error: unknown): OperationalError
       : `${error.address}: ${reason}`
     return new OperationalError('PEER', safeText(text), error)
   }
-  const hint = HINTS.get(reason.split(' ')[0]) ?? ''
+  const hint = isWaiting() && mayPass(error) ? '' : (HINTS.get(reason.split(' ')[0]) ?? '')
   return new OperationalError('PEER', `${address}: ${reason}${hint}`, error)
 }

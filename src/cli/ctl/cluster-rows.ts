@@ -3,18 +3,24 @@
 import type { Flag, Section } from './section.ts'
 import { parseMs } from './values.ts'
 
-const TIMEOUT: Flag = [
+export const TIMEOUT: Flag = [
   '--timeout <time>',
   'stop waiting after this time, such as 90s, with exit code 10',
   text => parseMs('--timeout', text),
 ]
 /** For commands that begin work of the cluster. */
 const WAITS: readonly Flag[] = [
-  ['--wait', 'show the progress until the work is done (default)'],
+  [
+    '--wait',
+    'show the progress until the work is done (default); if given, also retry while nodes start',
+  ],
   ['--no-wait', 'return as soon as the cluster has accepted the request'],
   TIMEOUT,
 ]
-const UNTIL_YES: readonly Flag[] = [['--wait', 'retry until the answer is yes'], TIMEOUT]
+const UNTIL_YES: readonly Flag[] = [
+  ['--wait', 'retry until the answer is yes, also while nodes start'],
+  TIMEOUT,
+]
 const DRY_RUN: Flag = ['--dry-run', 'show what would move, and change nothing']
 
 export const CLUSTER_SECTIONS: readonly Section[] = [
@@ -25,7 +31,10 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
         'health',
         'what is wrong with the cluster or its groups, and what to do; exit code 0, 10 or 11',
         ['--cluster', 'check only nodes and shards, not groups'],
-        ['--wait', 'wait until the cluster is healthy; ignores groups'],
+        [
+          '--wait',
+          'wait until the cluster has started, and a rolling restart can go on; ignores groups and refused writes',
+        ],
         TIMEOUT,
       ],
     ],
@@ -74,7 +83,12 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       ],
       ['maintenance <node>', 'move the leaders of a node away', ...WAITS],
       ['drain <node>', 'move the leaders and replicas of a node away', ...WAITS],
-      ['activate <node>', 'return a node to service after maintenance or a drain'],
+      [
+        'activate <node>',
+        'return a node to service after maintenance or a drain',
+        ['--wait', 'retry while nodes start'],
+        TIMEOUT,
+      ],
       ['remove <node>', 'remove a drained node, or replace and remove one that is down', ...WAITS],
     ],
   },

@@ -22,15 +22,25 @@ const HANDSHAKE_MS = 3_000
 const RESPONSE_BYTES_MAX = 1024 * 1024 * 1024
 /** With the default of 64 KiB, a large response takes many round trips. */
 const WINDOW_BYTES = 4 * 1024 * 1024
+/** Nodes answer the name without a version as a `ctl` before 0.5 expects. */
+const USER_AGENT = 'slotcast-ctl/2'
+/** A proxy answers with these while no node is behind it. */
+const GATEWAY_STATUSES: readonly number[] = [429, 502, 503, 504]
+
+/** Why there is no connection. See `CallError.isLasting`. */
+type Explanation = { readonly text: string; readonly isLasting: boolean }
 
 /** A call has failed. If a node has refused it, the message is its error reply. */
 export class CallError extends Error {
   /** One of STATUS. UNAVAILABLE also means that there was no connection. */
   readonly code: number
+  /** Waiting cannot help, whatever the code says: the port has another protocol, or TLS does not match. */
+  readonly isLasting: boolean
 
-  constructor(code: number, message: string) {
+  constructor(code: number, message: string, isLasting = false) {
     super(message)
     this.code = code
+    this.isLasting = isLasting
   }
 }
 
@@ -38,8 +48,8 @@ export class CallError extends Error {
 export class ConnectError extends CallError {
   readonly address: string
 
-  constructor(address: string, message: string) {
-    super(STATUS.UNAVAILABLE, message)
+  constructor(address: string, message: string, isLasting = false) {
+    super(STATUS.UNAVAILABLE, message, isLasting)
     this.address = address
   }
 }
@@ -51,6 +61,8 @@ export class Connection {
   readonly #session: ClientHttp2Session
   /** Null once the other side has shown that it speaks HTTP/2. No password is sent before. */
   readonly #opened: Promise<Error | null>
+  /** Whether the connection was made, with its TLS handshake if it has one. */
+  #hasConnected = false
 
   /** @param address host:port. @throws OperationalError CONFIG if the files for TLS are not in PEM format */
   constructor(address: string, access: Access) {
@@ -63,6 +75,7 @@ export class Connection {
     })
     this.#session = session
     session.unref()
+    session.once('connect', () => (this.#hasConnected = true))
     this.#opened = new Promise(resolve => {
       const finish = (error: Error | null): void => {
         clearTimeout(timer)
@@ -95,10 +108,10 @@ export class Connection {
     } catch (error) {
       if (refusal === null && error instanceof CallError) throw error
       this.#session.destroy()
-      const reason = await this.#explain(error as Error)
+      const { text, isLasting } = await this.#explain(error as Error, refusal === null)
       throw refusal === null
-        ? new CallError(STATUS.UNAVAILABLE, reason)
-        : new ConnectError(this.#address, reason)
+        ? new CallError(STATUS.UNAVAILABLE, text)
+        : new ConnectError(this.#address, text, isLasting)
     }
   }
 
@@ -107,7 +120,7 @@ export class Connection {
       const { username, password, database } = access
       const headers = {
         ':path': path,
-        'user-agent': 'slotcast-ctl',
+        'user-agent': USER_AGENT,
         'grpc-timeout': `${Math.ceil(timeoutMs)}m`,
         ...(database !== undefined && { [DATABASE_METADATA]: String(database) }),
         ...(password !== undefined && {
@@ -135,35 +148,55 @@ export class Connection {
           if (status?.code === STATUS.OK && message !== null) resolve(message)
           else if (status !== null) reject(errorOf(status))
           else if (httpStatus === null || httpStatus === 200) reject(failure)
-          else
-            reject(new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${httpStatus}, not gRPC`))
+          else {
+            const text = `the answer is HTTP ${httpStatus}, not gRPC`
+            reject(new CallError(STATUS.UNAVAILABLE, text, !GATEWAY_STATUSES.includes(httpStatus)))
+          }
         },
       })
     })
   }
 
   /** Says why there is no connection, and what else listens at the address. */
-  async #explain(error: Error & { code?: unknown; reason?: string }): Promise<string> {
-    if (error.code === 'ECONNREFUSED') return 'connection refused'
+  async #explain(
+    error: Error & { code?: unknown; reason?: string },
+    wasOpen: boolean,
+  ): Promise<Explanation> {
+    const passing = (text: string): Explanation => ({ text, isLasting: false })
+    const lasting = (text: string): Explanation => ({ text, isLasting: true })
+    if (error.code === 'ECONNREFUSED') return passing('connection refused')
     const code = `${error.code}`
-    if (UNKNOWN_AUTHORITY.test(code)) return `${error.message}; name its CA with --cacert`
+    if (UNKNOWN_AUTHORITY.test(code)) return lasting(`${error.message}; name its CA with --cacert`)
+    const { tls } = this.#access
+    const hasTls = tls !== undefined
     const isNoGrpc = /HTTP2_ERROR|NO_APPLICATION_PROTOCOL/.test(code)
+    // With TLS 1.3, a server judges the client's certificate after the client has finished its handshake.
+    if (tls !== undefined && !isNoGrpc && !wasOpen && this.#hasConnected) {
+      const { certificateRefusal } = await import('./certificate-probe.ts')
+      const refusal = await certificateRefusal(
+        this.#address,
+        secureOptions(tls),
+        tls.cert !== undefined,
+      )
+      return refusal === null ? passing(error.message) : lasting(`${refusal}; see --cert and --key`)
+    }
     // Nodes with TLS count a probe as a failed handshake.
-    if (
-      this.#access.tls !== undefined &&
-      !isNoGrpc &&
-      !/WRONG_VERSION|PACKET_LENGTH|ECONNRESET/.test(code)
-    )
-      return error.reason ?? error.message
+    if (hasTls && !isNoGrpc && !/WRONG_VERSION|PACKET_LENGTH|ECONNRESET/.test(code))
+      return { text: error.reason ?? error.message, isLasting: TLS_MISMATCH.test(code) }
     const { probePort } = await import('../../client/routes/port-probe.ts')
     const { speaks, text } = await probePort(this.#address, PROBE_MS)
-    if (speaks === 'tls' && this.#access.tls && isNoGrpc) return `${text}, but not gRPC`
-    if (speaks === 'tls') return this.#access.tls ? error.message : `${text}; add --tls`
-    if (speaks !== 'grpc') return text
-    return this.#access.tls ? `${text} without TLS` : LOST
+    if (speaks === 'nothing') return passing(text)
+    if (speaks === 'grpc') return hasTls ? lasting(`${text} without TLS`) : passing(LOST)
+    if (speaks !== 'tls') return lasting(text)
+    if (!hasTls) return lasting(`${text}; add --tls`)
+    if (isNoGrpc) return lasting(`${text}, but not gRPC`)
+    return passing(error.message)
   }
 }
 
+/** The codes of OpenSSL and of Node.js for a handshake or a certificate that is refused. */
+const TLS_MISMATCH =
+  /^ERR_(?:SSL|TLS)_(?!.*EOF)|CERT|CRL|_CA$|PURPOSE|UNABLE_TO_|HOSTNAME|PATH_LENGTH/
 const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/
 const SILENT = 'the node does not answer'
 const LOST = 'the connection was lost'

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { addAccessFlags } from '../access-flags.ts'
 import { addCompletionCommand } from '../completion/command.ts'
 import { withChoices } from '../flag-values.ts'
-import { CLUSTER_SECTIONS } from './cluster-rows.ts'
+import { CLUSTER_SECTIONS, TIMEOUT } from './cluster-rows.ts'
 import { addContextCommands } from './commands/context-commands.ts'
 import type { ControlFlags } from './flags.ts'
 import { JOB_SECTION } from './job-rows.ts'
@@ -68,6 +68,10 @@ function addSection(ctl: Command, { load, rows }: Section): void {
       .action(async (...parameters: unknown[]) => {
         const { addresses, access, invocation } = targetOf(ctl)
         const [{ connectAs }, commands] = await Promise.all([import('./calls.ts'), load()])
+        const { wait, timeout } = command.opts<ControlFlags>()
+        // The commands for jobs have a `--timeout` of their own.
+        if (own.includes(TIMEOUT) && (wait ?? timeout !== undefined))
+          (await import('./patience.ts')).startWaiting(timeout)
         const address = await connectAs(access, addresses)
         const flags = { ...command.optsWithGlobals<ControlFlags>(), address, invocation }
         endOnClosedPipe()

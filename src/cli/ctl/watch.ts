@@ -7,13 +7,15 @@ import {
   AdminServiceService,
 } from '../../gen/slotcast/v1/admin_service.ts'
 import type { NodeStatus } from '../../gen/slotcast/v1/operations.ts'
+import { STATUS } from '../../grpc/grpc-status.ts'
 import type { AnyNode } from './any-node.ts'
 import { CALL_MS, call } from './calls.ts'
+import { CallError } from './connection.ts'
 import type { ControlFlags } from './flags.ts'
 import { show, toJson } from './output/output.ts'
 import { printObstacle, printProgress } from './output/print-work.ts'
+import { POLL_MS, sayWhyWaiting, waitLeftMs } from './patience.ts'
 
-const POLL_MS = 250
 const PRINT_MS = 1_000
 /** An obstacle that lasts so long is more than an election or a restart. */
 const BLOCKED_MS = 10_000
@@ -50,20 +52,26 @@ export function workLeft({
   return `steps: ${begun} in progress, ${steps.length} planned`
 }
 
-/** Asks once, and with `--wait` until the answer is good or the time is up. Sets exit code 10 if it is not good. */
+/**
+ * Asks once, and with `--wait` until the answer is good or the time is up. Sets exit code 10 if it is not good.
+ *
+ * @param objectionTo why an answer is not good, or null
+ */
 export async function askUntil<R>(
-  flags: ControlFlags,
   ask: () => Promise<R>,
-  isGood: (answer: R) => boolean,
+  objectionTo: (answer: R) => string | null,
 ): Promise<R> {
-  const end = performance.now() + (flags.timeout ?? (flags.wait ? Number.POSITIVE_INFINITY : 0))
-  let answer = await ask()
-  while (!isGood(answer) && performance.now() < end) {
-    await sleep(POLL_MS)
-    answer = await ask()
+  for (;;) {
+    const answer = await ask()
+    const objection = objectionTo(answer)
+    if (objection === null) return answer
+    if (waitLeftMs() === 0) {
+      process.exitCode = EXIT_REFUSED
+      return answer
+    }
+    sayWhyWaiting(objection)
+    await sleep(Math.min(POLL_MS, waitLeftMs()))
   }
-  if (!isGood(answer)) process.exitCode = EXIT_REFUSED
-  return answer
 }
 
 /** Waits for `goal`, and prints the result. Sets exit code 10 if the time is up, or if nothing can move. */
@@ -114,9 +122,7 @@ async function follow(
     version = work.version
     const latest = goal.isHandover ? start + HANDOVER_MS : Number.POSITIVE_INFINITY
     const end =
-      flags.timeout === undefined
-        ? Math.min(unblockedAt + BLOCKED_MS, latest)
-        : start + flags.timeout
+      flags.timeout === undefined ? Math.min(unblockedAt + BLOCKED_MS, latest) : now + waitLeftMs()
     if (left === null || now >= end) return { left, obstacles }
     await sleep(POLL_MS)
   }
@@ -125,7 +131,10 @@ async function follow(
 async function workAt(address: string, version: bigint): Promise<Work> {
   const moves = await call(address, AdminServiceService.listMoves, {}, CALL_MS)
   if (!moves.current || moves.version < version)
-    throw new Error('the node cannot reach the leader of the meta shard: see `slotcast ctl health`')
+    throw new CallError(
+      STATUS.UNAVAILABLE,
+      'the node cannot reach the leader of the meta shard: see `slotcast ctl health`',
+    )
   return { ...moves, ...(await call(address, AdminServiceService.listNodes, {}, CALL_MS)) }
 }
 

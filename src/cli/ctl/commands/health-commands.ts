@@ -13,9 +13,12 @@ import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { findingFacts, groupsVerdict, missingNote, printFinding } from '../output/findings.ts'
 import { EXIT_STUCK, show } from '../output/output.ts'
 import { printProblem } from '../output/print-work.ts'
+import { isWaiting } from '../patience.ts'
 import { askUntil } from '../watch.ts'
 
 const FINDINGS_SHOWN = 10
+const WELL = 'The cluster is healthy: all nodes are up, and all replicas are in sync.'
+const ILL = 'The cluster is not healthy:'
 
 export const HEALTH_COMMANDS: Readonly<Record<string, ControlCommand>> = { health }
 
@@ -23,9 +26,16 @@ async function health(flags: ControlFlags): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
   const ask = () => cluster.request(admin.getHealth, {})
   // Scripts that wait for the cluster, as between two restarts, must not fail because of a worker.
-  if (flags.cluster || flags.wait || flags.timeout !== undefined) {
-    const answer = await askUntil(flags, ask, ({ healthy }) => healthy)
-    show(flags, answer, () => printHealth(answer))
+  if (flags.cluster || isWaiting()) {
+    const isGood = ({ healthy, settled = healthy }: Health): boolean =>
+      isWaiting() ? settled : healthy
+    const answer = await askUntil(ask, each =>
+      isGood(each) ? null : each.problems.map(({ text }) => text).join('; '),
+    )
+    const ill = isGood(answer)
+      ? 'The cluster is not healthy, but a rolling restart can go on:'
+      : ILL
+    show(flags, answer, () => printHealth(answer, answer.healthy ? WELL : ill))
     return
   }
   const whole = await ask().catch((error: unknown) => {
@@ -37,7 +47,8 @@ async function health(flags: ControlFlags): Promise<void> {
   if (!answer.healthy) process.exitCode = EXIT_REFUSED
   else if (typeof groups !== 'string' && groups.stuck > 0n) process.exitCode = EXIT_STUCK
   const known = cluster.seesMap ? 'Every shard has a leader.' : 'The node answers.'
-  const text = printHealth(answer, whole === null ? known : undefined)
+  const well = whole === null ? known : WELL
+  const text = printHealth(answer, answer.healthy ? well : ILL)
   if (typeof groups === 'string') {
     const note = `the groups are not checked: ${groups}`
     const facts = { ...answer, notes: [...answer.notes, note], groups: null }
@@ -85,13 +96,11 @@ function findingsOf(cluster: AnyNode, isClusterWell: boolean): Promise<Findings 
   )
 }
 
-function printHealth(
-  { healthy, problems, notes }: Health,
-  well = 'The cluster is healthy: all nodes are up, and all replicas are in sync.',
-): string {
+function printHealth({ problems, warnings, notes }: Health, verdict: string): string {
   return [
-    healthy ? well : 'The cluster is not healthy:',
+    verdict,
     ...problems.map(problem => `  - ${printProblem(problem)}`),
+    ...warnings.map(warning => `Warning: ${printProblem(warning)}.`),
     ...notes.map(note => `Note: ${note}.`),
   ].join('\n')
 }

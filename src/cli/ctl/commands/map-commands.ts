@@ -69,6 +69,7 @@ async function status(flags: ControlFlags): Promise<void> {
   if (notice !== null && !problems.some(({ text }) => text === notice)) faults.push(notice)
   const healthy = faults.length === 0
   const warnings = problems.filter(({ advice }) => advice === '').map(printProblem)
+  for (const warning of health?.warnings ?? []) warnings.push(printProblem(warning))
   if (isOpen) warnings.push(OPEN_TO_ALL)
   show(flags, { healthy, faults, warnings, nodes, shards }, () =>
     printStatus(faults, warnings, nodes, shards),

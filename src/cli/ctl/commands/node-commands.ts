@@ -86,9 +86,8 @@ async function remove(flags: ControlFlags, [nodeId = '']: string[]): Promise<voi
 async function canStop(flags: ControlFlags, [nodeId = '']: string[]): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
   const answer = await askUntil(
-    flags,
     () => cluster.request(admin.canStop, { nodeId }),
-    ({ canStop }) => canStop,
+    ({ canStop, reasons }) => (canStop ? null : reasons.join('; ')),
   )
   show(flags, answer, () =>
     answer.canStop
