@@ -11,7 +11,7 @@ import { STATUS } from '../../grpc/grpc-status.ts'
 import type { Access } from '../access-flags.ts'
 import { CallError, ConnectError, Connection } from './connection.ts'
 import { safeText } from './output/untrusted.ts'
-import { isWaiting, mayPass, patiently } from './patience.ts'
+import { isWaiting, mayPass, patiently, startWaiting } from './patience.ts'
 
 export const CALL_MS = 5_000
 const REDIRECTS_MAX = 5
@@ -38,11 +38,17 @@ export function useAccess(given: Access, addresses: readonly string[] | null = n
 /**
  * Does `useAccess`, and chooses the node to ask.
  *
+ * @param waitMs how long this and all later calls wait for a cluster that starts; null: they do not
  * @returns the first of `addresses` whose node is in a cluster, else the first whose node answers
  * @throws OperationalError if there are several, and none answers
  */
-export async function connectAs(given: Access, addresses: readonly string[]): Promise<string> {
+export async function connectAs(
+  given: Access,
+  addresses: readonly string[],
+  waitMs: number | null = null,
+): Promise<string> {
   useAccess(given, addresses)
+  if (waitMs !== null) startWaiting(waitMs)
   return patiently(() => chooseAmong(addresses))
 }
 

@@ -14,6 +14,7 @@ import { MessageReader } from '../../grpc/grpc-message.ts'
 import { STATUS } from '../../grpc/grpc-status.ts'
 import { type CallStatus, readResponse, startCall } from '../../grpc/outgoing-call.ts'
 import { type Access, withEachReading } from '../access-flags.ts'
+import { certificateRefusal } from './certificate-probe.ts'
 
 /** Timeout for a node that accepts a connection and does not answer. */
 export const PROBE_MS = 1_000
@@ -172,7 +173,6 @@ export class Connection {
     const isNoGrpc = /HTTP2_ERROR|NO_APPLICATION_PROTOCOL/.test(code)
     // With TLS 1.3, a server judges the client's certificate after the client has finished its handshake.
     if (tls !== undefined && !isNoGrpc && !wasOpen && this.#hasConnected) {
-      const { certificateRefusal } = await import('./certificate-probe.ts')
       const refusal = await certificateRefusal(
         this.#address,
         secureOptions(tls),

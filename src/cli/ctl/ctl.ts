@@ -70,9 +70,8 @@ function addSection(ctl: Command, { load, rows }: Section): void {
         const [{ connectAs }, commands] = await Promise.all([import('./calls.ts'), load()])
         const { wait, timeout } = command.opts<ControlFlags>()
         // The commands for jobs have a `--timeout` of their own.
-        if (own.includes(TIMEOUT) && (wait ?? timeout !== undefined))
-          (await import('./patience.ts')).startWaiting(timeout)
-        const address = await connectAs(access, addresses)
+        const waits = own.includes(TIMEOUT) && (wait ?? timeout !== undefined)
+        const address = await connectAs(access, addresses, waits ? (timeout ?? Infinity) : null)
         const flags = { ...command.optsWithGlobals<ControlFlags>(), address, invocation }
         endOnClosedPipe()
         // An end without this call takes connections and the heap apart, in some ms of CPU time.

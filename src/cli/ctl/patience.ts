@@ -22,7 +22,7 @@ let end: number | null = null
 let hasSaidWhy = false
 
 /** Makes all calls from now on wait. */
-export function startWaiting(timeoutMs = Number.POSITIVE_INFINITY): void {
+export function startWaiting(timeoutMs: number): void {
   end = performance.now() + timeoutMs
 }
 
