@@ -161,7 +161,10 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   ['latency|histogram', 'Fast commands are timed in groups, and share the time equally.'],
   ['latency|latest', 'The only events are `command` and `fast-command`.'],
-  ['memory|purge', 'Blocks the node while it collects garbage.'],
+  [
+    'memory|purge',
+    'Blocks the node briefly, and fails if it [cannot release the free memory](memory.md#after-a-drain).',
+  ],
   [
     'memory|stats memory|usage',
     'The numbers describe the JavaScript engine, and differ from those of Redis. `dataset.bytes` is an estimate for all replicas on this node.',

@@ -43,8 +43,8 @@ export interface ProcessPort {
   collectYoung(): void
   /** Collects garbage in the background, which takes seconds, and then calls `done`. */
   collectSoon(done: () => void): void
-  /** Gives freed buffers back to the system. Blocks the process. */
-  release(): void
+  /** Gives freed buffers back to the system. Blocks the process. @returns null, or why it cannot */
+  release(): string | null
   /** By how many percent used memory may grow between two collections. 0: the engine chooses. */
   allowGrowth(percent: number): void
   /** Blocks the whole process. */

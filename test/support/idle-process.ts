@@ -16,7 +16,7 @@ export const idleProcess: ProcessPort = {
   collect: () => {},
   collectYoung: () => {},
   collectSoon: done => done(),
-  release: () => {},
+  release: () => null,
   allowGrowth: () => {},
   // The simulator also runs earlier builds.
   ...{ growFreely: () => {} },

@@ -209,7 +209,7 @@ memory|doctor 2 4.0.0, tips nondeterministic_output request_policy:all_shards re
 memory|malloc-stats 2 4.0.0, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns that the allocator has no statistics.
 memory|purge 2 4.0.0, tips request_policy:all_shards response_policy:all_succeeded
-  Runs the garbage collector.
+  Collects garbage, and returns free memory to the system.
 memory|stats 2 4.0.0, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns what the node uses its memory for.
 memory|help 2 4.0.0 loading stale

@@ -1,11 +1,12 @@
 // MEMORY: what the node uses its memory for, as far as the engine reports it.
 
 import { memoryUsage } from '../../machine/keys/commands/memory.ts'
-import { OK, type Reply, text } from '../../machine/replies/reply.ts'
+import { type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { releaseMemory, usedBytes } from '../memory/memory-limit.ts'
+import { usedBytes } from '../memory/memory-limit.ts'
 import { datasetBytes } from '../memory/memory-parts.ts'
 import { nearestLimit, shareOf } from '../memory/nearest-limit.ts'
+import { purge } from '../memory/purge.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
@@ -71,7 +72,7 @@ const doctor: RunCommand<MemoryContext> = context => {
     )
   if (resident > used * LOOSE)
     found.push(
-      ` * Much unused memory: the process has ${resident} bytes, of which ${used} are in use. A restart returns the rest.`,
+      ` * Much unused memory: the process has ${resident} bytes, of which ${used} are in use. MEMORY PURGE or a restart returns the rest.`,
     )
   return {
     kind: 'verbatim',
@@ -88,11 +89,7 @@ export const MEMORY_COMMAND = container<MemoryContext>('memory', {
     kind: 'verbatim',
     text: 'Stats not supported for the current allocator',
   }),
-  purge: context => {
-    context.ports.process.collect()
-    releaseMemory(context.ports.process)
-    return OK
-  },
+  purge,
   stats,
   usage: memoryUsage as NodeCommand<MemoryContext>,
 })

@@ -49,7 +49,7 @@ const RESTORE_HEAP_SHARE_MAX = 0.9
 /** Part of the node's memory. A process that is larger after a collection gives back what is free. */
 const RELEASE_SHARE = 0.8
 /** That blocks the node for about 150 ms a GiB, and must not cost it its leaderships. */
-const RELEASE_BYTES_MAX = 2 * 1024 * 1024 * 1024
+export const RELEASE_BYTES_MAX = 2 * 1024 * 1024 * 1024
 
 /** Bytes that count for `maxmemory`: objects and buffers, as `used_memory` reports them. */
 export function usedBytes(process: ProcessPort): number {

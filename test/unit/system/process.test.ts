@@ -38,8 +38,7 @@ globalThis.kept = fill()
 port.collect()
 port.collect()
 const { resident } = port.memory()
-port.release()
-console.log(resident - port.memory().resident)`
+console.log(port.release() ?? resident - port.memory().resident)`
 
 test('buffers that were freed between others go back to the system, without a warning', () => {
   const args = [...flagsFor(2 ** 30, null), '--input-type=module', '-e', RELEASE]
@@ -47,4 +46,10 @@ test('buffers that were freed between others go back to the system, without a wa
   assert.equal(stderr, '')
   if (process.report.getReport().header.glibcVersionRuntime)
     assert.ok(Number(stdout) > 90e6, stdout)
+})
+
+test('a process that cannot release memory says why', () => {
+  const args = ['--no-experimental-sqlite', ...flagsFor(2 ** 30, null), '--input-type=module']
+  const output = execFileSync(process.execPath, [...args, '-e', RELEASE], { encoding: 'utf8' })
+  assert.match(output, /node:sqlite/)
 })
