@@ -10,7 +10,9 @@ import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection } from '../../chaos/connection.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
+import { JobProgram } from './job-program.ts'
 import { java, javaCommand } from './languages/java.ts'
 
 const RUN_MS_MAX = 120_000
@@ -62,5 +64,27 @@ test('the client in Java', { skip: java.missing() }, async t => {
     })
     child.stdin.end()
     assert.deepEqual(await exit, [0, null], 'a closed client lets the JVM end')
+  })
+})
+
+test('it names the cache of the JVM when a host name stops answering', {
+  skip: java.missing(),
+}, async t => {
+  const [file = '', ...args] = javaCommand('Jobs')
+  const hosts = join(CERTIFICATES.ca, '../advertised-hosts')
+  writeFileSync(hosts, '127.0.0.1 broker\n')
+  const port = await freePort()
+  const grpc = { listen: `127.0.0.1:${port}`, advertise: `broker:${port}` }
+  await LocalCluster.run({ nodes: 1, node: { grpc } }, async cluster => {
+    const command = [file, `-Djdk.net.hosts.file=${hosts}`, ...args, grpc.listen]
+    const program = await JobProgram.start('java', command)
+    t.after(() => program.signal('SIGKILL'))
+    program.work('mail')
+    await program.add('mail', {})
+    await program.until('finished', 'mail')
+    await cluster.node(1).kill()
+    const hasWarned = () => /Cannot reach broker:.*networkaddress\.cache\.ttl/.test(program.log)
+    await until(hasWarned, 'a warning', RUN_MS_MAX, 100)
+    assert.doesNotMatch(program.log, /Cannot reach 127/)
   })
 })

@@ -58,7 +58,7 @@ public final class Cluster {
     this.executor = executor == null ? pool : executor;
     this.deadline = deadline;
     slots = new Slots(this.seeds);
-    seeds.forEach(unreached::reached);
+    seeds.forEach(unreached::addSeed);
     scheduler.setRemoveOnCancelPolicy(true);
   }
 

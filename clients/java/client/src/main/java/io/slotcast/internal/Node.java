@@ -156,8 +156,9 @@ public final class Node extends Channel {
     if (status.getCode() == Status.Code.UNIMPLEMENTED) return new Errors.OldNode(address, method.getServiceName());
     String reason = Objects.requireNonNullElse(givenUp, Errors.reason(status));
     // A node that shuts down takes no new calls, but still answers those that it has.
-    if (!sent && status.getCode() != Status.Code.CANCELLED) channel.shutdown();
-    return new Errors.Link(address, cluster.unreached.explain(address, reason), sent);
+    boolean dialFailed = !sent && status.getCode() != Status.Code.CANCELLED;
+    if (dialFailed) channel.shutdown();
+    return new Errors.Link(address, cluster.unreached.explain(address, reason, dialFailed), sent);
   }
 
   /** Tells a call that has never begun from one that has broken, and notices each sign of life. */
