@@ -40,7 +40,7 @@ repeat it.
 | \`CANCELLED\` | The caller cancelled the call. A wait ends in the same way. | unknown |
 | \`UNAVAILABLE\` | The connection is lost, or the node is stopping. | unknown |
 | \`RESOURCE_EXHAUSTED\` | The message is larger than \`cluster.grpc.message_bytes_max\`, or than the client accepts. | useless; unknown if it was an answer |
-| \`INTERNAL\` | The message could not be decoded. | useless |
+| \`INTERNAL\` | The message could not be decoded, or a proxy has reset the call. | useless; unknown behind a proxy |
 | \`UNIMPLEMENTED\` | The service or the call does not exist. | useless |
 `
 

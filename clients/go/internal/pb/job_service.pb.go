@@ -336,7 +336,8 @@ type JobServiceWaitRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The job's `id`, or the entry of a job that has one.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// After this time the job is returned in whichever state it has. If unset, there is no limit.
+	// After this time the job is returned in whichever state it has. If unset, there is no limit. Behind a proxy, set
+	// less than its read timeout, and call again while the job is neither done nor dead.
 	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -104,7 +104,10 @@ export interface JobServiceWaitRequest {
   queue: string;
   /** The job's `id`, or the entry of a job that has one. */
   id: string;
-  /** After this time the job is returned in whichever state it has. If unset, there is no limit. */
+  /**
+   * After this time the job is returned in whichever state it has. If unset, there is no limit. Behind a proxy, set
+   * less than its read timeout, and call again while the job is neither done nor dead.
+   */
   timeout: Duration | undefined;
 }
 
@@ -2770,6 +2773,9 @@ export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
  *
  * Any node serves any queue, so no call is redirected. All calls but Work need cluster version 11. Partitions,
  * further groups, Seek and Delete need version 12.
+ *
+ * An error of the broker has the trailer `slotcast-code`. Take any status without it for a broken connection, since a
+ * proxy may report that as INTERNAL, UNKNOWN or anything else.
  */
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
@@ -2787,7 +2793,10 @@ export const JobServiceService = {
       Buffer.from(JobServiceAddResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceAddResponse => JobServiceAddResponse.decode(value),
   },
-  /** Runs jobs. The call outlasts failovers. After UNAVAILABLE or a broken connection, open another one. */
+  /**
+   * Runs jobs. The call outlasts failovers. Pause and open another one after a missed `ping`, after any status without
+   * the trailer `slotcast-code`, and after UNAVAILABLE or RESOURCE_EXHAUSTED.
+   */
   work: {
     path: "/slotcast.v1.JobService/Work" as const,
     requestStream: true as const,
@@ -2810,7 +2819,7 @@ export const JobServiceService = {
       Buffer.from(JobServiceGetResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceGetResponse => JobServiceGetResponse.decode(value),
   },
-  /** Returns a job once it is done or dead (XJOB WAIT). */
+  /** Returns a job once it is done or dead (XJOB WAIT). It is safe to repeat after a broken connection. */
   wait: {
     path: "/slotcast.v1.JobService/Wait" as const,
     requestStream: false as const,
@@ -2938,11 +2947,14 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    * `order`: it gets the same error, as other later jobs may. Repeat them together.
    */
   add: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
-  /** Runs jobs. The call outlasts failovers. After UNAVAILABLE or a broken connection, open another one. */
+  /**
+   * Runs jobs. The call outlasts failovers. Pause and open another one after a missed `ping`, after any status without
+   * the trailer `slotcast-code`, and after UNAVAILABLE or RESOURCE_EXHAUSTED.
+   */
   work: handleBidiStreamingCall<JobServiceWorkRequest, JobServiceWorkResponse>;
   /** Returns a job (XJOB GET). */
   get: handleUnaryCall<JobServiceGetRequest, JobServiceGetResponse>;
-  /** Returns a job once it is done or dead (XJOB WAIT). */
+  /** Returns a job once it is done or dead (XJOB WAIT). It is safe to repeat after a broken connection. */
   wait: handleUnaryCall<JobServiceWaitRequest, JobServiceWaitResponse>;
   /** Returns a page of jobs or schedules (XJOB LIST). */
   list: handleUnaryCall<JobServiceListRequest, JobServiceListResponse>;
@@ -2984,7 +2996,10 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
   ): ClientUnaryCall;
-  /** Runs jobs. The call outlasts failovers. After UNAVAILABLE or a broken connection, open another one. */
+  /**
+   * Runs jobs. The call outlasts failovers. Pause and open another one after a missed `ping`, after any status without
+   * the trailer `slotcast-code`, and after UNAVAILABLE or RESOURCE_EXHAUSTED.
+   */
   work(): ClientDuplexStream<JobServiceWorkRequest, JobServiceWorkResponse>;
   work(options: Partial<CallOptions>): ClientDuplexStream<JobServiceWorkRequest, JobServiceWorkResponse>;
   work(
@@ -3007,7 +3022,7 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceGetResponse) => void,
   ): ClientUnaryCall;
-  /** Returns a job once it is done or dead (XJOB WAIT). */
+  /** Returns a job once it is done or dead (XJOB WAIT). It is safe to repeat after a broken connection. */
   wait(
     request: JobServiceWaitRequest,
     callback: (error: ServiceError | null, response: JobServiceWaitResponse) => void,
