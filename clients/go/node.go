@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
@@ -22,6 +23,8 @@ import (
 const (
 	probeInterval = time.Second
 	probeTimeout  = 2 * time.Second
+	// A dial of a machine or a pod that is gone gets no answer at all, so a call waits for it only this long.
+	dialPatience = time.Second
 )
 
 // node is one connection. After a failure it is replaced, which also avoids gRPC's long waits between dials.
@@ -32,6 +35,7 @@ type node struct {
 	giveUp  context.CancelCauseFunc
 	waiting atomic.Int64 // commands and streams that expect something
 	heard   atomic.Bool  // since the last check
+	isLate  atomic.Bool  // a call has stopped waiting for the dial
 	reached func()       // tells the cluster that the address works
 
 	mu     sync.Mutex
@@ -42,7 +46,7 @@ type node struct {
 // while it blocks or carries a large message.
 func (n *node) watch(learn func(*pb.Topology)) {
 	for sleep(n.ctx, probeInterval) {
-		if n.heard.Swap(false) || n.waiting.Load() == 0 {
+		if isLate := n.isLate.Swap(false); n.heard.Swap(false) || n.waiting.Load() == 0 && !isLate {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(n.ctx, probeTimeout)
@@ -70,11 +74,32 @@ type stream struct {
 
 // open starts a call. The context must derive from n.ctx.
 func (n *node) open(ctx context.Context, method string) (stream, error) {
+	if n.dialHangs(ctx) {
+		n.isLate.Store(true)
+		return stream{}, linkError{n.address, "there is no connection yet"}
+	}
 	call, err := n.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if err != nil && ctx.Err() == nil {
 		n.giveUp(callError(n.address, err))
 	}
 	return stream{call, n}, n.explain(err)
+}
+
+// dialHangs waits for the outcome of a dial. One that hangs goes on, since the link may only be slow.
+func (n *node) dialHangs(ctx context.Context) bool {
+	state := n.conn.GetState()
+	if state == connectivity.Ready {
+		return false
+	}
+	waiting, cancel := context.WithTimeout(ctx, dialPatience)
+	defer cancel()
+	for ; state == connectivity.Idle || state == connectivity.Connecting; state = n.conn.GetState() {
+		n.conn.Connect()
+		if !n.conn.WaitForStateChange(waiting, state) {
+			return ctx.Err() == nil
+		}
+	}
+	return false
 }
 
 // send ignores errors, since they end the call and receive reports them.

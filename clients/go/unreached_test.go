@@ -72,3 +72,21 @@ func TestANameIsResolvedAgainAtEachDial(t *testing.T) {
 	do(t, c, "GET", "a")
 	equal(t, len(after.marks()), 1)
 }
+
+func TestACallLeavesADialThatHangs(t *testing.T) {
+	t.Parallel()
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	defer mute.Close()
+	n, err := newFake(t).connect(t).cluster.node(mute.Addr().String())
+	check(t, err)
+	write := &request{command: command{argv: [][]byte{[]byte("INCR"), []byte("a")}}}
+	equal(t, n.execute(t.Context(), write), false)
+	equal(t, write.err.Error(), linkError{n.address, "there is no connection yet"}.Error())
+	// The dial ends although no call waits for it, or it would be in the way when the node is back.
+	select {
+	case <-n.ctx.Done():
+	case <-time.After(patience):
+		t.Fatal("the dial goes on")
+	}
+}

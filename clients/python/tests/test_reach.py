@@ -9,7 +9,7 @@ import pytest
 from support import fake_node, redirect, soon
 
 import slotcast
-from slotcast import _reach, aio
+from slotcast import _cluster, _dispatcher, _reach, aio
 
 
 async def test_an_unreachable_leader_is_named_with_the_setting(
@@ -27,6 +27,30 @@ async def test_an_unreachable_leader_is_named_with_the_setting(
             await soon(lambda: address in caplog.text)
             assert caplog.text.count("cannot reach") == 1
             await client.close()
+
+
+async def test_a_call_leaves_a_dial_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_dispatcher, "PATIENCE", 60)
+    monkeypatch.setattr(_cluster, "_OPTIONS", ())
+    with socket.create_server(("127.0.0.1", 0)) as mute:
+        async with fake_node() as node:
+            node.outcomes = [redirect(f"127.0.0.1:{mute.getsockname()[1]}")]
+            async with aio.connect(node.address) as client:
+                assert await client.command("INCR", "key") == 1
+
+
+async def test_a_dial_that_hangs_does_not_hide_a_node_that_is_back() -> None:
+    async with fake_node() as node:
+        port = int(node.address.split(":")[1])
+        client = await aio.connect(node.address)
+    with socket.create_server(("127.0.0.1", port)) as mute:
+        write = asyncio.create_task(client.command("INCR", "key"))
+        mute.settimeout(10)
+        dial, _ = await asyncio.to_thread(mute.accept)
+    with dial:
+        async with fake_node("127.0.0.1", port):
+            assert await write == 1
+    await client.close()
 
 
 async def test_a_proxy_is_not_asked_for_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -131,7 +131,8 @@ export class JobCalls {
     const { connection } = line
     const since = performance.now()
     const silence = (): number => {
-      if (!connection.wasMade) return performance.now() - since
+      // A connection to a machine or a pod that is gone may hang. Nothing was sent, so it gets only half the time.
+      if (!connection.wasMade) return 2 * (performance.now() - since)
       const owedSince = Math.max(since + (call.options.blocksMs ?? 0), connection.heardAt)
       return call.isRepeatable ? performance.now() - owedSince : 0
     }

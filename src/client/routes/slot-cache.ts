@@ -44,6 +44,10 @@ export class SlotCache {
     return leader || forgotten
   }
 
+  leadsAny(address: string): boolean {
+    return [...this.#shards.values()].some(({ leader }) => leader === address)
+  }
+
   /** The shard that owns the slot; 0 if none is known. */
   shardOf(slot: number): number {
     return (this.#bySlot[slot] ?? UNKNOWN).id

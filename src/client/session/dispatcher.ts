@@ -93,6 +93,7 @@ export class Dispatcher implements NodeHost {
     this.#deadlines = new Deadlines(call => this.#expire(call))
     this.topology = new TopologyWatch({ ...settings, chance }, this.cache, this.stats, () => {
       for (const listener of this.#listeners) listener()
+      this.#leaveFormerLeaders()
       this.#release()
     })
   }
@@ -234,6 +235,18 @@ export class Dispatcher implements NodeHost {
     const all = this.cache.addresses.length > 0 ? this.cache.addresses : this.#settings.seeds
     const well = all.filter(isWell)
     return well[Math.floor(this.#chance() * well.length)] ?? ''
+  }
+
+  /** A connection to a machine or a pod that is gone may hang, so calls do not wait for it once others lead. */
+  #leaveFormerLeaders(): void {
+    for (const node of this.#nodes.values()) {
+      if (!node.isConnecting || this.cache.leadsAny(node.address)) continue
+      for (const call of node.close()) {
+        if (call.isSettled) continue
+        this.#leave(call)
+        this.#parking.add(call, 0)
+      }
+    }
   }
 
   /** Sends waiting calls that can be sent now. */

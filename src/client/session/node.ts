@@ -45,6 +45,7 @@ export class Node implements SilenceBackoff {
   readonly #idle: SessionStream[] = []
   readonly #laneOf = new Map<Call, SessionStream>()
   #failures = 0
+  #silences = 0
   #downUntil = 0
   #hasAnswered = false
 
@@ -64,16 +65,26 @@ export class Node implements SilenceBackoff {
   }
 
   /**
-   * An overloaded node may be silent. It gets more time after each failure, since new connections would add to its
-   * load.
+   * An overloaded node may be silent. It gets more time after each silence, since new connections would add to its
+   * load. Refused connections do not count, since the address of a pod that has ended refuses first, and then hangs.
    */
   get factor(): number {
-    return 2 ** Math.min(this.#failures, TIMEOUT_DOUBLINGS)
+    return 2 ** Math.min(this.#silences, TIMEOUT_DOUBLINGS)
+  }
+
+  /** Calls wait for a connection, so none of them was sent. */
+  get isConnecting(): boolean {
+    return this.#connections[0]?.wasMade === false
+  }
+
+  onSilence(): void {
+    this.#silences += 1
   }
 
   /** The node has answered, so it works. */
   onAnswer(): void {
     this.#failures = 0
+    this.#silences = 0
     if (!this.#hasAnswered) this.#host.reached(this)
     this.#hasAnswered = true
   }

@@ -54,6 +54,8 @@ export interface SilenceBackoff {
   readonly factor: number
   /** The node answered. */
   onAnswer(): void
+  /** The node was silent for too long. */
+  onSilence(): void
 }
 
 export class SessionStream implements AnswerListener, CallEvents<Buffer> {
@@ -262,8 +264,9 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     if (silent > limitMs && isAsked) {
       // Bytes may have come while this process was busy: they are read first.
       setImmediate(() => {
-        if (this.#silence > limitMs)
-          this.broke(new Error(`the node was silent for ${Math.round(silent)} ms`))
+        if (this.#isOver || this.#silence <= limitMs) return
+        this.#backoff.onSilence()
+        this.broke(new Error(`the node was silent for ${Math.round(silent)} ms`))
       })
     } else if (silent > limitMs / 2 && !isAsked) {
       this.#ping = new Call(['PING'], 'text', NO_SLOT, true, false)

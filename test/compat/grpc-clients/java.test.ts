@@ -18,6 +18,7 @@ import { java, javaCommand } from './languages/java.ts'
 const RUN_MS_MAX = 120_000
 const CASES: Readonly<Record<string, string>> = {
   connecting: 'connects by a URL with TLS and a login, or says why not',
+  hangingDial: 'does not wait long for a dial that hangs',
   commands: 'runs commands, and refuses wrong arguments',
   closing: 'ends what waits when it is closed',
   channels: 'listens to channels, patterns and sharded channels',

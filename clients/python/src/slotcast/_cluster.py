@@ -16,6 +16,9 @@ from ._target import DEFAULT_PORT, Target
 
 Response = TypeVar("Response", bound=Message)
 
+DIALLING = (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
+# Seconds. A dial of a machine or a pod that is gone gets no answer at all, so a call waits for it only this long.
+_DIAL_PATIENCE = 1.0
 _POLL_SECONDS = 0.01
 _REDIS_PORTS = (":6379", ":7001", ":7002", ":7003")
 _OPTIONS = (
@@ -23,6 +26,8 @@ _OPTIONS = (
     # By default, a node that was away for long is dialled only every two minutes.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1000),
+    # This limits a dial. By default, one that hangs keeps a node that is back out of reach for 20 seconds.
+    ("grpc.min_reconnect_backoff_ms", 3000),
     # By default, a name is resolved only every 30 seconds, and a node that restarts may get another IP address.
     ("grpc.dns_min_time_between_resolutions_ms", 500),
     # Replaces a connection that the network has dropped without a word.
@@ -82,14 +87,13 @@ class Cluster:
         self.unreached.reached(address)
         return answer
 
-    async def connects(self, address: str, patience: float) -> bool:
-        """The status of a failed call does not tell whether it was sent."""
-        for _ in range(round(patience / _POLL_SECONDS)):
-            state = self._channel(address).get_state(try_to_connect=True)
-            if state not in (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING):
-                return state == grpc.ChannelConnectivity.READY
+    async def dial(self, address: str) -> grpc.ChannelConnectivity:
+        """Waits for the outcome of a dial. One that hangs goes on, since the link may only be slow."""
+        for _ in range(round(_DIAL_PATIENCE / _POLL_SECONDS)):
+            if (state := self._channel(address).get_state(try_to_connect=True)) not in DIALLING:
+                break
             await asyncio.sleep(_POLL_SECONDS)
-        return False
+        return state
 
     def check_open(self) -> None:
         _process.claim()

@@ -9,7 +9,7 @@ import grpc
 from google.protobuf.duration_pb2 import Duration
 from google.protobuf.message import Message
 
-from ._cluster import Cluster
+from ._cluster import DIALLING, Cluster
 from ._retry import Retry, Silence, failure_of_status
 
 HEARTBEAT = Duration(seconds=1)
@@ -43,8 +43,11 @@ class Duplex(Generic[Frame]):
         explain_end: Callable[[grpc.aio.AioRpcError | None, str], Exception] | None = None,
     ) -> NoReturn:
         """Raises Retry or ReplyError when the call ends, and whatever `receive` raises."""
-        call = self._cluster.call(self.address, self._method, self._response)
         unreached = self._cluster.unreached
+        if await self._cluster.dial(self.address) in DIALLING:
+            self._cluster.slots.suspect(self.address)
+            raise Retry(unreached.explain(self.address, f"{self.address} cannot be reached"))
+        call = self._cluster.call(self.address, self._method, self._response)
         explain = explain_end or self._explain_end
 
         async def write() -> None:

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 import grpc
 from google.protobuf.message import Message
 
-from ._cluster import Cluster, Response
+from ._cluster import DIALLING, Cluster, Response
 from ._duplex import PATIENCE
 from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyRequest, GetTopologyResponse
@@ -80,7 +80,9 @@ async def ask(
                 await backoff.wait()
                 cluster.check_open()
                 address = route.next_address()
-                if is_once and not await cluster.connects(address, PATIENCE):
+                state = await cluster.dial(address)
+                # The status of a failed call does not tell whether it was sent.
+                if state in DIALLING or (is_once and state != grpc.ChannelConnectivity.READY):
                     retry = Retry(route.unreachable(address, f"{address} cannot be reached"))
                     continue
                 is_sent = True

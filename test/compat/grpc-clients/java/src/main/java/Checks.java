@@ -1,5 +1,7 @@
 // The cases of java.test.ts. It runs the method that each line of its input names, and prints `ok` or the failure.
 
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.Metadata;
 import io.slotcast.ClosedException;
 import io.slotcast.ConsumeOptions;
 import io.slotcast.Delivery;
@@ -12,7 +14,11 @@ import io.slotcast.SubscribeOptions;
 import io.slotcast.Subscription;
 import io.slotcast.Tls;
 import io.slotcast.UnavailableException;
+import io.slotcast.internal.Cluster;
+import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -28,6 +34,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import slotcast.v1.JobServiceGrpc;
+import slotcast.v1.JobServiceOuterClass.JobServiceGetRequest;
 
 record Checks(Slotcast client, String address, String respAddress, Path authority) {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -65,6 +73,23 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
     fails(IllegalArgumentException.class, "PEM", () -> Tls.trusting(authority.resolveSibling("hosts")));
     Map.of("redis://a", "no Redis client", "a:70000", "address 1", "a,", "address 2", "slotcast://a:%z@b", "%25")
         .forEach((bad, why) -> fails(IllegalArgumentException.class, why, () -> Slotcast.builder(bad)));
+  }
+
+  void hangingDial() throws IOException {
+    var cluster = new Cluster(List.of(address), InsecureChannelCredentials.create(), new Metadata(), null, PATIENCE);
+    try (var mute = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      cluster.discover();
+      var call = cluster.node("127.0.0.1:" + mute.getLocalPort())
+          .unary(JobServiceGrpc.getGetMethod(), JobServiceGetRequest.getDefaultInstance());
+      fails(UnavailableException.class, "no connection yet", call::join);
+      // The dial ends although no call waits for it, or it would be in the way when the node is back.
+      try (var dial = mute.accept()) {
+        dial.setSoTimeout((int) PATIENCE.toMillis());
+        dial.getInputStream().readAllBytes();
+      }
+    } finally {
+      cluster.close();
+    }
   }
 
   void commands() {

@@ -8,6 +8,7 @@ import io.grpc.Channel;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
+import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
@@ -30,6 +31,8 @@ import slotcast.v1.TopologyOuterClass.Topology;
 /** A channel that logs in, and fails its calls if the node hangs. {@link Errors#of} reads their failures. */
 public final class Node extends Channel {
   private static final int PROBE_SECONDS = 2;
+  /** A dial of a machine or a pod that is gone gets no answer at all, so a call waits for it only this long. */
+  private static final long DIAL_PATIENCE_MS = 1000;
 
   final Cluster cluster;
 
@@ -40,6 +43,7 @@ public final class Node extends Channel {
   private volatile boolean heard = true;
   private volatile @Nullable String givenUp;
   private int silentSeconds;
+  private @Nullable CompletableFuture<Topology> probe;
   private @Nullable Session shared;
 
   Node(Cluster cluster, String address, ChannelCredentials credentials, Metadata headers) {
@@ -128,7 +132,8 @@ public final class Node extends Channel {
   public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
     var tracer = new Tracer();
     // Calls are shared, so they must not end with a gRPC request that the calling thread happens to serve.
-    Context previous = Context.ROOT.attach();
+    Context context = contextOf(method, tracer);
+    Context previous = context.attach();
     try {
       return new SimpleForwardingClientCall<>(channel.newCall(method, options.withStreamTracerFactory(tracer))) {
         @Override
@@ -140,21 +145,38 @@ public final class Node extends Channel {
             public void onClose(Status status, Metadata trailers) {
               calls.decrementAndGet();
               super.onClose(
-                  status.isOk() ? status : status.withCause(explain(method, status, trailers, tracer.sent)), trailers);
+                  status.isOk() ? status : status.withCause(explain(method, status, trailers, tracer)), trailers);
             }
           }, metadata);
         }
       };
     } finally {
-      Context.ROOT.detach(previous);
+      context.detach(previous);
     }
   }
 
-  private SlotcastException explain(MethodDescriptor<?, ?> method, Status status, Metadata trailers, boolean sent) {
+  /** The context ends its call if the dial hangs. The dial goes on, since the link may only be slow. */
+  private Context contextOf(MethodDescriptor<?, ?> method, Tracer tracer) {
+    boolean isProbe = method == ClusterServiceGrpc.getGetTopologyMethod();
+    if (isProbe || channel.getState(false) == ConnectivityState.READY) return Context.ROOT;
+    Context.CancellableContext context = Context.ROOT.withCancellation();
+    cluster.after(DIAL_PATIENCE_MS, () -> {
+      if (tracer.sent || channel.isShutdown()) return;
+      tracer.late = true;
+      // While a probe waits, `watch` limits the dial.
+      if (probe == null || probe.isDone()) probe = topology();
+      context.cancel(null);
+    });
+    return context;
+  }
+
+  private SlotcastException explain(MethodDescriptor<?, ?> method, Status status, Metadata trailers, Tracer tracer) {
     ReplyException reply = Errors.reply(status, trailers, method.getType().clientSendsOneMessage());
     if (reply != null) return reply;
     if (status.getCode() == Status.Code.UNIMPLEMENTED) return new Errors.OldNode(address, method.getServiceName());
-    String reason = Objects.requireNonNullElse(givenUp, Errors.reason(status));
+    String reason =
+        Objects.requireNonNullElse(givenUp, tracer.late ? "there is no connection yet" : Errors.reason(status));
+    boolean sent = tracer.sent;
     // A node that shuts down takes no new calls, but still answers those that it has.
     boolean dialFailed = !sent && status.getCode() != Status.Code.CANCELLED;
     if (dialFailed) channel.shutdown();
@@ -164,6 +186,7 @@ public final class Node extends Channel {
   /** Tells a call that has never begun from one that has broken, and notices each sign of life. */
   private final class Tracer extends ClientStreamTracer.Factory {
     volatile boolean sent;
+    volatile boolean late;
 
     @Override
     public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata metadata) {
