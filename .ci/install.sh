@@ -95,3 +95,17 @@ start_engine() {
   echo 'Docker is unavailable: no container engine answers, and the stage compose needs one.'
   return 1
 }
+
+# with_kubernetes COMMAND...: a Kubernetes that is started here ends with the command, since even an idle one takes CPU time.
+with_kubernetes() {
+  local tool=${KUBERNETES_TOOL:-../shared/tools/kubernetes} status
+  if [[ ! -x $tool ]]; then
+    echo "Kubernetes is unavailable: there is no $tool. KUBERNETES_TOOL can name another such script."
+    return 1
+  fi
+  "$tool" run true 2>/dev/null && { "$@"; return; }
+  DNS_CACHE=30 "$tool" up && "$@"
+  status=$?
+  "$tool" down
+  return $status
+}

@@ -53,6 +53,7 @@ const SUITES = {
   // Its limit on the time of a write needs CPU time that other clusters would take.
   soak: { files: ['test/chaos/soak.test.ts'] },
   compose: { files: within('compose'), jobs: 2 },
+  kubernetes: { files: within('kubernetes'), minutes: 30 },
   package: { files: within('package'), jobs: 2 },
   console: { files: within('console'), jobs: 3 },
   conformance: {

@@ -13,10 +13,18 @@ export async function namesOfShards(
   count: number,
 ): Promise<string[]> {
   const connection = await Connection.open(cluster.respPort(1))
-  const ranges = listOf(await connection.ask(['CLUSTER', 'SLOTS'], ASK_MS)).map(range =>
-    listOf(range).slice(0, 2).map(Number),
-  )
+  const slots = listOf(await connection.ask(['CLUSTER', 'SLOTS'], ASK_MS))
   connection.close()
+  return namesOfRanges(slots.map(listOf), prefix, count)
+}
+
+/** `count` names for each range in a reply of CLUSTER SLOTS. */
+export function namesOfRanges(
+  slots: readonly (readonly unknown[])[],
+  prefix: string,
+  count: number,
+): string[] {
+  const ranges = slots.map(range => range.slice(0, 2).map(Number))
   const found = ranges.map(() => [] as string[])
   for (let i = 0; found.some(names => names.length < count); i += 1) {
     const name = `${prefix}${i}`
