@@ -16,13 +16,15 @@ import { eventually, until } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
 import { assertNoExit } from './exits.ts'
 import { jobsIn, startApplications } from './job-applications.ts'
+import { pasteReadme, readmeBlock } from './readme-block.ts'
 import { missingLanguage, SharedTopics } from './shared-topics.ts'
 
+const PROJECT = 'slotcast-test'
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))
 
 function runCompose(...args: string[]) {
   const [command = '', ...first] = composeCommand ?? []
-  return spawnSync(command, [...first, '-p', 'slotcast-test', ...args], {
+  return spawnSync(command, [...first, '-p', PROJECT, ...args], {
     cwd: ROOT,
     encoding: 'utf8',
   })
@@ -53,28 +55,35 @@ async function whySkip(): Promise<string | false> {
 const skip = await whySkip()
 const patience = { skip, timeout: 600_000 }
 
+let hasCluster = false
+
 function removeCluster(): void {
+  hasCluster = false
   const profiles = ['grow', 'backup', 'jobs'].flatMap(name => ['--profile', name])
   compose(...profiles, 'down', '-v', '--timeout', '6')
 }
 
-before(() => {
+// The README's block starts the cluster, so the default run checks it without a start of its own.
+before(async ({ signal }) => {
   if (skip !== false) return
   // A run that was interrupted has left its volumes.
   removeCluster()
-  compose('up', '-d', '--build')
+  await pasteReadme('zsh', PROJECT, signal, readmeBlock().slice(0, -1))
+  await runDocker('rm', '--force', '--volumes', ...containersOf('(producer|worker)'))
+  await runDocker('start', ...containersOf('node-3'))
+  hasCluster = true
 }, patience)
 after(() => {
   if (skip === false) removeCluster()
 }, patience)
 
 afterEach(() => {
-  if (skip === false) assertNoExit(containersOf('node'))
+  if (skip === false && hasCluster) assertNoExit(containersOf('node'))
 })
 
 /** The names of a service's containers. Compose itself takes much longer to tell them. */
 function containersOf(service: string): string[] {
-  const args = ['ps', '--all', '--format={{.Names}}', `--filter=name=slotcast-test[_-]${service}`]
+  const args = ['ps', '--all', '--format={{.Names}}', `--filter=name=${PROJECT}[_-]${service}`]
   return spawnSync('docker', args, { encoding: 'utf8' }).stdout.trim().split('\n').sort()
 }
 
@@ -220,7 +229,7 @@ test(
   async t => {
     compose('--profile', 'jobs', 'up', '-d', '--no-deps', 'producer', 'worker')
     t.after(() => runDocker('stop', ...containersOf('(producer|worker)')))
-    await using applications = await startApplications('slotcast-test_default')
+    await using applications = await startApplications(`${PROJECT}_default`)
     await applications.flow('at first')
     for (const [i, node] of containersOf('node').entries()) {
       await awaitPrimary(i)
@@ -301,3 +310,16 @@ test('the profile `backup` stores a point, and tells all five nodes', patience, 
   const list = 'cluster/health /metrics && slotcast backup list /var/lib/slotcast'
   assert.match(compose('exec', '-T', 'backup', 'sh', '-c', list), /can restore 2/)
 })
+
+for (let round = 1; round <= 10; round += 1) {
+  const shell = round % 2 === 0 ? 'zsh' : 'bash'
+  fullTest(
+    `the README's block works when pasted into ${shell}, round ${round}`,
+    patience,
+    async t => {
+      removeCluster()
+      t.diagnostic(`${await pasteReadme(shell, PROJECT, t.signal)} jobs`)
+      assert.deepEqual(containersOf('.').filter(Boolean), [])
+    },
+  )
+}
