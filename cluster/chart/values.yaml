@@ -1,6 +1,7 @@
 # docs/kubernetes.md shows how to use these values.
 
-# Required: the image that cluster/Dockerfile builds, such as registry.example.org/slotcast:0.5.0.
+# Required: the image that cluster/Dockerfile builds, such as registry.example.org/slotcast:1.
+# You may also give its two parts, as image.repository and image.tag.
 image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []

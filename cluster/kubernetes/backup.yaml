@@ -34,10 +34,11 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The agent takes an address for one node, so it cannot use the common Service.
+            # The agent takes an address for one node, so it cannot use the common Service. A certificate may have
+            # either name of a pod.
             - name: SLOTCAST_ADDRESS
               value: >-
-                slotcast-pod-0.$(NAMESPACE).svc:7101, slotcast-pod-1.$(NAMESPACE).svc:7101, slotcast-pod-2.$(NAMESPACE).svc:7101
+                slotcast-pod-0.$(NAMESPACE).svc:7101, slotcast-pod-1.$(NAMESPACE).svc:7101, slotcast-pod-2.$(NAMESPACE).svc:7101, slotcast-0.slotcast-pods.$(NAMESPACE).svc:7101, slotcast-1.slotcast-pods.$(NAMESPACE).svc:7101, slotcast-2.slotcast-pods.$(NAMESPACE).svc:7101
             - { name: SLOTCAST_PASSWORD_FILE, value: /etc/slotcast/secrets/password }
           # This Secret has AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
           envFrom:

@@ -78,7 +78,11 @@ export function chartSchema(): string {
     // A parent chart passes these two.
     global: map,
     enabled: flag,
-    image,
+    image: {
+      ...fields({ repository: image, tag: { type: ['string', 'integer'] } }, ['repository']),
+      ...image,
+      type: ['string', 'object'],
+    },
     imagePullPolicy: { enum: ['Always', 'IfNotPresent', 'Never'] },
     imagePullSecrets: { type: 'array', items: fields({ name }, ['name']) },
     fullnameOverride: text,

@@ -81,7 +81,9 @@ labels:
 {{- end -}}
 
 {{- define "slotcast.image" -}}
-image: {{ .Values.image | quote }}
+{{- $image := .Values.image -}}
+{{- if kindIs "map" $image }}{{ $image = printf "%s:%v" $image.repository ($image.tag | default .Chart.AppVersion) }}{{ end -}}
+image: {{ quote $image }}
 imagePullPolicy: {{ .Values.imagePullPolicy }}
 {{- end -}}
 

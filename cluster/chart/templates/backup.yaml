@@ -34,11 +34,15 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The agent takes an address for one node, so it cannot use the common Service.
+            # The agent takes an address for one node, so it cannot use the common Service. A certificate may have
+            # either name of a pod.
             - name: SLOTCAST_ADDRESS
               value: >-
                 {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }}{{ if $ordinal }},{{ end }}
                 {{ $name }}-pod-{{ $ordinal }}.$(NAMESPACE).svc:7101
+                {{- end }}
+                {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }},
+                {{ $name }}-{{ $ordinal }}.{{ $name }}-pods.$(NAMESPACE).svc:7101
                 {{- end }}
             {{- include "slotcast.loginEnv" . | nindent 12 }}
           {{- with $backup.existingSecret }}

@@ -28,6 +28,7 @@ export type OwnerReference = {
 export type ApiObject = {
   readonly metadata?: {
     readonly uid?: string
+    readonly labels?: Readonly<Record<string, string>>
     readonly deletionTimestamp?: string
     readonly ownerReferences?: readonly OwnerReference[]
   }

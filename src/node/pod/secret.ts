@@ -27,6 +27,7 @@ export async function makeSecret(
     key,
     btoa(Buffer.from(random.bytes(bytes)).toString('hex')),
   ])
+  const metadata = { labels: { 'app.kubernetes.io/name': set } }
   // If another pod is quicker, its secrets stay.
-  await api.apply('Secret', set, name, { data: Object.fromEntries(data) })
+  await api.apply('Secret', set, name, { metadata, data: Object.fromEntries(data) })
 }

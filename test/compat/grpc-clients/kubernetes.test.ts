@@ -1,33 +1,104 @@
-// The files of cluster/kubernetes: valid by the schemas of Kubernetes, and a configuration that nodes accept.
+// The chart and the plain manifests: valid by the schemas of Kubernetes, and a configuration that nodes accept.
+// test/kubernetes runs them in a real cluster.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
-import { parse, parseAllDocuments } from 'yaml'
+import { after, test as anyTest } from 'node:test'
+import { parse, parseAllDocuments, stringify } from 'yaml'
 import { parseAddresses } from '../../../src/cli/ctl/target.ts'
-import { type NodeConfig, readConfig } from '../../../src/config/config.ts'
 import { refuseExposedStart } from '../../../src/config/exposure.ts'
+import { loadPodConfig } from '../../../src/node/pod/start.ts'
+import { Authority } from '../../support/authority.ts'
+import { HELM, HELM_MISSING, KUBECTL } from '../../support/helm.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const FOLDER = join(ROOT, 'cluster/kubernetes')
+const CHART = join(ROOT, 'cluster/chart')
 /** Of kubernetes-validate, from PyPI. It has the schemas in it. */
 const VERSION = '1.37.0'
 const VALIDATOR = join(ROOT, `.tmp/kubernetes-validate-${VERSION}`)
 const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+const EVERYTHING = [
+  'replicas=5,tls.existingSecret=tls,auth.existingSecret=login,storage.className=fast',
+  'external.enabled=true,external.domain=example.org,external.annotations.host=$(POD).example.org',
+  'backup.enabled=true,backup.store=s3://acme/broker,backup.existingSecret=s3,metrics.enabled=true',
+  'config.node.log.level=debug,config.cluster.replica_port_offset=500,imagePullSecrets[0].name=pull',
+  'config.cluster.limits.memory_bytes_max=1000000000,config.node.tls.client_certificates=required',
+]
 
 const scratch = mkdtempSync(join(tmpdir(), 'slotcast-kubernetes-'))
 after(() => rmSync(scratch, { recursive: true }))
-execFileSync(join(ROOT, 'cluster/make-secrets'), [scratch])
+cpSync(join(ROOT, 'cluster'), scratch, { recursive: true })
+const secrets = join(scratch, 'kubernetes/secrets')
+mkdirSync(secrets, { recursive: true })
+execFileSync(join(ROOT, 'cluster/make-secrets'), [secrets])
+const authority = await Authority.make()
+const { certificate, key } = await authority.sign('node', [{ type: 'dns', value: '*.shop.svc' }])
+for (const [name, path] of Object.entries({
+  'tls.crt': certificate,
+  'tls.key': key,
+  'ca.crt': authority.ca,
+}))
+  cpSync(path, join(secrets, name))
 
-const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8')
-const kustomization = parse(read('kustomization.yaml'))
-const text: string = [...kustomization.resources, 'backup.yaml'].map(read).join('---\n')
-const objects = parseAllDocuments(text).map(document => document.toJS())
-const find = (kind: string, name = 'slotcast') =>
-  objects.find(each => each.kind === kind && each.metadata.name === name)
+const test = (name: string, run: () => void) => anyTest(name, { skip: HELM_MISSING }, run)
+
+function objectsOf(text: string) {
+  const all = parseAllDocuments(text)
+    .map(document => document.toJS())
+    .filter(Boolean)
+  const find = (kind: string, name = 'slotcast') =>
+    all.find(each => each.kind === kind && each.metadata.name === name)
+  return { all, find, pod: find('StatefulSet')?.spec.template.spec }
+}
+
+function helm(command: string[], values: string[]) {
+  const image = values.some(value => value.startsWith('image')) ? [] : ['image=slotcast:1']
+  const flags = [...image, ...values].flatMap(value => ['--set', value])
+  const rules = `metrics.rules=${ROOT}/cluster/monitoring/alerts.yaml`
+  const args = [...command, CHART, '-n', 'shop', '--kube-version', '1.34.0', '--set-file', rules]
+  return spawnSync(HELM, [...args, ...flags], { encoding: 'utf8' })
+}
+
+function render(...values: string[]) {
+  const { status, stdout, stderr } = helm(['template', 'slotcast'], values)
+  assert.equal(status, 0, stderr)
+  return objectsOf(stdout)
+}
+
+const plain = (folder: string) =>
+  objectsOf(execFileSync(KUBECTL, ['kustomize', join(scratch, folder)], { encoding: 'utf8' }))
+
+/** What the node of a pod reads, with the variables that Kubernetes would give it. */
+function configOf({ find, pod }: ReturnType<typeof objectsOf>, ordinal: number, founders = 0) {
+  const { data } = find('ConfigMap')
+  const fields = { 'metadata.name': `slotcast-${ordinal}`, 'metadata.namespace': 'shop' }
+  const env = Object.fromEntries(
+    pod.containers[0].env.map(({ name, value, valueFrom }) => [
+      name,
+      value ?? data[valueFrom.configMapKeyRef?.key] ?? fields[valueFrom.fieldRef.fieldPath] ?? '1',
+    ]),
+  )
+  const print = [process.execPath, '-p', 'JSON.stringify(process.env)']
+  const printed = execFileSync(join(ROOT, 'cluster/kubernetes/start'), print, { env })
+  const file = join(scratch, 'slotcast.yaml')
+  writeFileSync(file, data['slotcast.yaml'].replace(/\/etc\/slotcast\/(secrets|tls)/g, secrets))
+  const { config, warnings } = loadPodConfig([file], JSON.parse(`${printed}`), founders)
+  refuseExposedStart(config)
+  assert.deepEqual(warnings, [])
+  return config
+}
 
 function hasValidator(): boolean {
   if (existsSync(VALIDATOR)) return true
@@ -47,119 +118,153 @@ function validate(yaml: string): { status: number | null; output: string } {
   return { status, output: `${stdout}${stderr}` }
 }
 
-function configOf(
-  ordinal: number,
-  founders: string = find('ConfigMap').data.founders,
-  more = {},
-): NodeConfig {
-  const env = { ...more, POD: `slotcast-${ordinal}`, NAMESPACE: 'shop', FOUNDERS: founders }
-  const print = [process.execPath, '-p', 'JSON.stringify(process.env)']
-  const printed = execFileSync(join(FOLDER, 'start'), print, { env, encoding: 'utf8' })
-  const shared = find('ConfigMap').data['slotcast.yaml'].replaceAll(
-    '/etc/slotcast/secrets',
-    scratch,
-  )
-  const { config } = readConfig([{ file: 'slotcast.yaml', text: shared }], JSON.parse(printed))
-  refuseExposedStart(config)
-  return config
-}
+  test('helm lint passes, and the plain manifests are what the chart renders', () => {
+    for (const values of [[], EVERYTHING]) {
+      const { status, stdout } = helm(['lint', '--strict'], values)
+      assert.equal(status, 0, stdout)
+    }
+    const env = { ...process.env, HELM }
+    execFileSync(process.execPath, ['scripts/manifests.mjs', '--check'], { cwd: ROOT, env })
+  })
 
-test('all objects are valid, and a misspelt field would not be', {
-  skip: !hasValidator() && 'pip does not get kubernetes-validate',
-}, () => {
-  const { status, output } = validate(text)
-  assert.equal(status, 0, output)
-  assert.equal(output.match(/passed for resource/g)?.length, objects.length, output)
-  const misspelt = validate(read('stateful-set.yaml').replace('preStop:', 'prestop:'))
-  assert.notEqual(misspelt.status, 0)
-  assert.match(misspelt.output, /prestop/)
-})
+  anyTest('all objects are valid, and a misspelt field would not be', {
+    skip: HELM_MISSING || (!hasValidator() && 'pip does not get kubernetes-validate'),
+  }, () => {
+    const objects = [render('noSlots.enabled=true'), render(...EVERYTHING), plain('external')]
+      .flatMap(({ all }) => all)
+      // The validator lacks the schemas of the Prometheus Operator, and needs long for each of the equal Services.
+      .filter(
+        ({ apiVersion, metadata }) => !/coreos/.test(apiVersion) && !/-[1-9]$/.test(metadata.name),
+      )
+    const { status, output } = validate(objects.map(each => stringify(each)).join('---\n'))
+    assert.equal(status, 0, output)
+    assert.equal(output.match(/passed for resource/g)?.length, objects.length, output)
+    const misspelt = validate(stringify(render().find('StatefulSet')).replace('resizeP', 'resizep'))
+    assert.notEqual(misspelt.status, 0)
+    assert.match(misspelt.output, /resizepolicy/)
+  })
 
-test('the first pods found the cluster, and later ones join it', () => {
-  const { serviceName, replicas, template } = find('StatefulSet').spec
-  const founders = Array.from({ length: replicas }, (_, i) => configOf(i).node)
-  const seeds = founders.map(({ id, name, peer }) => ({ id, name, ...peer.advertise }))
-  for (const [i, node] of founders.entries()) {
-    assert.deepEqual([node.seeds, node.join], [seeds, undefined])
-    assert.equal(node.resp.advertise.host, `slotcast-${i}.${serviceName}.shop.svc`)
-  }
-  const [{ port }] = find('Service', 'slotcast-join').spec.ports
-  for (const { node, cluster } of [configOf(replicas), configOf(0, '0')]) {
-    assert.deepEqual(node.join?.addresses, [{ host: 'slotcast-join.shop.svc', port }])
-    assert.deepEqual([node.id, cluster.joinToken?.length], [0, 32])
-    const servers = { resp: node.resp, grpc: node.grpc, peer: node.peer, http: node.admin }
-    const ports = Object.entries(servers).map(([name, server]) => ({
-      name,
-      containerPort: server.listen.port,
-    }))
-    assert.deepEqual(template.spec.containers[0].ports, ports)
-  }
-})
+  test('each address that a node advertises leads to a port of its pod, also before it is ready', () => {
+    const clusters = [render(), render(...EVERYTHING), render('noSlots.enabled=true')]
+    for (const objects of [...clusters, ...['kubernetes', 'external', 'no-slots'].map(plain)]) {
+      const last = objects.find('StatefulSet').spec.replicas - 1
+      const { node, cluster } = configOf(objects, last)
+      const shift = cluster.replicaPortOffset || cluster.sentinelPortOffset
+      const second = {
+        listen: { port: 7001 + shift },
+        advertise: { ...node.resp.advertise, port: 7001 + shift },
+      }
+      const doors = [node.resp, node.grpc, node.peer, node.admin, second, ...(node.listeners ?? [])]
+      for (const { listen, advertise } of doors) {
+        const { spec } = objects.find('Service', advertise.host.split('.')[0])
+        assert.deepEqual(Object.values(spec.selector), [`slotcast-${last}`])
+        assert.equal(spec.publishNotReadyAddresses, true)
+        const { port, targetPort = port } = spec.ports.find(each => each.port === advertise.port)
+        assert.equal(targetPort, listen.port)
+      }
+      assert.equal(objects.pod.terminationGracePeriodSeconds, node.stopWaitMs / 1000 + 10)
+      assert.equal(configOf(objects, 0, 3).node.seeds.length, 3)
+    }
+  })
 
-test('cluster/no-slots adds valid objects, and its nodes have no slots', {
-  skip: !hasValidator() && 'pip does not get kubernetes-validate',
-}, () => {
-  const proxy = read('../no-slots/proxy.yaml')
-  const { status, output } = validate(proxy)
-  assert.equal(status, 0, output)
-  const [{ patch }] = parse(read('../no-slots/kustomization.yaml')).patches
-  const [{ env }] = parse(patch).spec.template.spec.containers
-  const more = Object.fromEntries(
-    env.map((each: { name: string; value: string }) => [each.name, each.value]),
-  )
-  for (const ordinal of [0, 1, 2]) {
-    const { node, cluster } = configOf(ordinal, '3', more)
-    assert.deepEqual([cluster.mode, cluster.replicasPerShard], ['no-slots', 3])
-    const { host, port } = node.resp.advertise
-    assert.ok(proxy.includes(`${host.replace('shop', '$(NAMESPACE)')}.cluster.local:${port}`))
-  }
-  assert.equal(configOf(3, '3', more).cluster.mode, 'no-slots')
-})
-
-test('the backup agent is optional, as confined as a node, and knows the founders', () => {
-  assert.ok(!kustomization.resources.includes('backup.yaml'))
-  const [agent, node] = [find('Deployment', 'slotcast-backup'), find('StatefulSet')].map(
-    ({ spec: { template } }) => ({ ...template.spec, ...template.metadata }),
-  )
-  // Otherwise services would send clients to it.
-  assert.notDeepEqual(agent.labels, node.labels)
-  for (const field of ['securityContext', 'automountServiceAccountToken', 'enableServiceLinks'])
-    assert.deepEqual(agent[field], node[field], field)
-  const [{ securityContext, env }] = agent.containers
-  assert.deepEqual(securityContext, node.containers[0].securityContext)
-  const { value } = env.find(({ name }: { name: string }) => name === 'SLOTCAST_ADDRESS')
-  const { seeds = [], grpc } = configOf(0).node
-  assert.deepEqual(
-    parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')),
-    seeds.map(({ host }) => `${host}:${grpc.advertise.port}`),
-  )
-})
-
-test('the secret has each file that the objects name', () => {
-  assert.deepEqual(
-    new Set(text.match(/secrets\/[\w-]+/g)),
-    new Set(kustomization.secretGenerator[0].files),
-  )
-})
-
-test('cluster/external leads each load balancer to a listener that advertises it', () => {
-  const yaml = read('../external/services.yaml')
-  if (hasValidator()) assert.equal(validate(yaml).status, 0)
-  const services = parseAllDocuments(yaml).map(document => document.toJS())
-  assert.equal(services.length, find('StatefulSet').spec.replicas)
-  const [{ patch }] = parse(read('../external/kustomization.yaml')).patches
-  const [{ name, value }] = parse(patch).spec.template.spec.containers[0].env
-  for (const [i, { spec }] of services.entries()) {
-    const { listeners, ...inside } = configOf(i, '3', { [name]: value }).node
-    assert.deepEqual(inside, configOf(i).node)
-    const host = `${spec.selector['statefulset.kubernetes.io/pod-name']}.${value}`
+  test('values reach the nodes', () => {
+    const { node, cluster } = configOf(render(...EVERYTHING), 0)
     assert.deepEqual(
-      listeners?.map(({ listen, advertise }) => [advertise.host, advertise.port, listen.port]),
-      spec.ports.map((each: { port: number; targetPort: number }) => [
-        host,
-        each.port,
-        each.targetPort,
-      ]),
+      [node.log.level, node.tls?.clientCertificates, node.listeners?.[0]?.advertise.host],
+      ['debug', 'required', 'slotcast-0.example.org'],
     )
-  }
-})
+    assert.deepEqual([cluster.limits.memoryBytesMax, cluster.backup.ageMsMax], [1e9, 60_000])
+    for (const objects of [render('noSlots.enabled=true'), plain('no-slots')])
+      assert.equal(configOf(objects, 2, 3).cluster.mode, 'no-slots')
+    assert.equal(render('image.repository=acme/broker,image.tag=7').pod.containers[0].image, 'acme/broker:7')
+    assert.equal(configOf(render('replicas=1'), 0, 1).cluster.replicasPerShard, 1)
+    assert.equal(configOf(render('development=true'), 0, 3).node.hostLabel, 'n1')
+  })
+
+  test('the pods insist on three machines unless they are told otherwise', () => {
+    const machines = (...values: string[]) =>
+      render(...values).pod.topologySpreadConstraints[0].minDomains
+    assert.deepEqual([machines(), machines('replicas=5')], [3, 3])
+    for (const value of ['spread=preferred', 'development=true', 'replicas=1'])
+      assert.equal(machines(value), undefined, value)
+  })
+
+  test('rendering again or scaling changes no pod, and an option changes all', () => {
+    const template = (...values: string[]) => render(...values).find('StatefulSet').spec.template
+    assert.deepEqual(template('replicas=9'), template())
+    assert.notDeepEqual(template('config.node.log.level=warn'), template())
+    const names = render().all.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
+    assert.doesNotMatch(names.join(), /Secret|founding/)
+    assert.ok(render('replicas=9').find('Service', 'slotcast-pod-8'))
+  })
+
+  test('a wrong value renders nothing, and the error names it', () => {
+    const wrong = {
+      'image=': /image is missing/,
+      'image=a b': /image.*does not match/,
+      'replicasPerShard=2': /replicasPerShard is 2, but must be 1, 3 or 5/,
+      'replicas=2': /replicas is 2, but each shard has 3 replicas/,
+      'replicasPerShard=5': /replicas is 3, but each shard has 5/,
+      'replicas=0': /replicas.*minimum/,
+      'replica=5': /'replica' not allowed/,
+      'resources.limits.memory=200M': /memory is 200M, but a node needs at least 256Mi/,
+      'resources.limits.memory=512': /memory is 512, but a node needs/,
+      'resources.limits.memory=512m': /memory.*'512m' does not match/,
+      'resources.requests.memory=2.5Gi': /more than resources.limits.memory/,
+      'storage.size=10Mi': /storage.size is 10Mi/,
+      'external.enabled=true': /needs external.domain/,
+      'backup.enabled=true': /needs either backup.store or backup.existingClaim/,
+      'noSlots.enabled=true,replicasPerShard=1': /standalone node/,
+      'config.node.log.levle=info': /'levle' not allowed/,
+      'config.node.log.level=loud': /level.*must be one of/,
+      'config.cluster.replicas_per_shard=2': /'replicas_per_shard' not allowed/,
+      'config.cluster.raft.tick_ms=1': /tick_ms.*minimum/,
+      'fullnameOverride=My.Broker': /cannot name the pods/,
+    }
+    for (const [value, error] of Object.entries(wrong)) {
+      const { status, stdout, stderr } = helm(['template', 'slotcast'], [value])
+      assert.deepEqual([status, stdout], [1, ''], value)
+      assert.match(stderr, error)
+    }
+  })
+
+  test('two releases in one namespace share no name and no selector', () => {
+    const other = objectsOf(helm(['template', 'billing'], EVERYTHING).stdout)
+    const words = JSON.stringify(other.all.filter(({ kind }) => kind !== 'PrometheusRule'))
+    assert.doesNotMatch(words, /"(name|secretName|[\w./]+\/(pod-)?name)":"slotcast-/)
+    for (const { metadata } of other.all) assert.match(metadata.name, /^billing-slotcast/)
+    assert.doesNotMatch(words, /kubernetes.io\/name":"slotcast"/)
+  })
+
+  test('the backup agent and the test are as confined as a node, and no Service leads to them', () => {
+    const objects = render(...EVERYTHING)
+    const agent = objects.find('Deployment', 'slotcast-backup').spec.template
+    for (const { metadata, spec } of [agent, objects.find('Pod', 'slotcast-test')]) {
+      assert.notEqual(metadata.labels['app.kubernetes.io/name'], 'slotcast')
+      assert.equal(spec.automountServiceAccountToken, false)
+      assert.deepEqual(spec.securityContext, objects.pod.securityContext)
+      assert.deepEqual(
+        spec.containers[0].securityContext,
+        objects.pod.containers[0].securityContext,
+      )
+      assert.deepEqual(spec.volumes[0].secret.items, [{ key: 'password', path: 'password' }])
+    }
+    const { value } = agent.spec.containers[0].env.find(({ name }) => name === 'SLOTCAST_ADDRESS')
+    assert.deepEqual(
+      parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')).slice(0, 4),
+      [...configOf(objects, 0, 3).node.seeds.map(({ host }) => `${host}:7101`), 'slotcast-0.slotcast-pods.shop.svc:7101'],
+    )
+  })
+
+  test('Prometheus gets the alerts, and the labels that they need', () => {
+    const { find } = render(...EVERYTHING)
+    const alerts = parse(readFileSync(join(ROOT, 'cluster/monitoring/alerts.yaml'), 'utf8'))
+    assert.deepEqual(find('PrometheusRule').spec, alerts)
+    for (const job of ['slotcast', 'slotcast-backup']) {
+      const [{ relabelings }] = find('PodMonitor', job).spec.podMetricsEndpoints
+      const labels = Object.fromEntries(
+        relabelings.map(each => [each.targetLabel, each.replacement]),
+      )
+      assert.deepEqual([labels.job, labels.cluster], [job, 'shop/slotcast'])
+    }
+  })
