@@ -40,7 +40,7 @@ export interface Api {
   /** @returns null: there is no such object @throws ApiError */
   get(kind: Kind, name: string): Promise<ApiObject | null>
   /**
-   * Sets `fields`, and creates the object if it is missing. Fields that `manager` has set earlier and omits are removed.
+   * Sets `fields`, and creates the object if it is missing. Fields that `manager` no longer gives are removed.
    *
    * @returns false: nothing has changed, because another manager has given one of the fields another value
    * @throws ApiError

@@ -118,18 +118,21 @@ function validate(yaml: string): { status: number | null; output: string } {
   return { status, output: `${stdout}${stderr}` }
 }
 
-  test('helm lint passes, and the plain manifests are what the chart renders', () => {
-    for (const values of [[], EVERYTHING]) {
-      const { status, stdout } = helm(['lint', '--strict'], values)
-      assert.equal(status, 0, stdout)
-    }
-    const env = { ...process.env, HELM }
-    execFileSync(process.execPath, ['scripts/manifests.mjs', '--check'], { cwd: ROOT, env })
-  })
+test('helm lint passes, and the plain manifests are what the chart renders', () => {
+  for (const values of [[], EVERYTHING]) {
+    const { status, stdout } = helm(['lint', '--strict'], values)
+    assert.equal(status, 0, stdout)
+  }
+  const env = { ...process.env, HELM }
+  execFileSync(process.execPath, ['scripts/manifests.mjs', '--check'], { cwd: ROOT, env })
+})
 
-  anyTest('all objects are valid, and a misspelt field would not be', {
+anyTest(
+  'all objects are valid, and a misspelt field would not be',
+  {
     skip: HELM_MISSING || (!hasValidator() && 'pip does not get kubernetes-validate'),
-  }, () => {
+  },
+  () => {
     const objects = [render('noSlots.enabled=true'), render(...EVERYTHING), plain('external')]
       .flatMap(({ all }) => all)
       // The validator lacks the schemas of the Prometheus Operator, and needs long for each of the equal Services.
@@ -142,129 +145,128 @@ function validate(yaml: string): { status: number | null; output: string } {
     const misspelt = validate(stringify(render().find('StatefulSet')).replace('resizeP', 'resizep'))
     assert.notEqual(misspelt.status, 0)
     assert.match(misspelt.output, /resizepolicy/)
-  })
+  },
+)
 
-  test('each address that a node advertises leads to a port of its pod, also before it is ready', () => {
-    const clusters = [render(), render(...EVERYTHING), render('noSlots.enabled=true')]
-    for (const objects of [...clusters, ...['kubernetes', 'external', 'no-slots'].map(plain)]) {
-      const last = objects.find('StatefulSet').spec.replicas - 1
-      const { node, cluster } = configOf(objects, last)
-      const shift = cluster.replicaPortOffset || cluster.sentinelPortOffset
-      const second = {
-        listen: { port: 7001 + shift },
-        advertise: { ...node.resp.advertise, port: 7001 + shift },
-      }
-      const doors = [node.resp, node.grpc, node.peer, node.admin, second, ...(node.listeners ?? [])]
-      for (const { listen, advertise } of doors) {
-        const { spec } = objects.find('Service', advertise.host.split('.')[0])
-        assert.deepEqual(Object.values(spec.selector), [`slotcast-${last}`])
-        assert.equal(spec.publishNotReadyAddresses, true)
-        const { port, targetPort = port } = spec.ports.find(each => each.port === advertise.port)
-        assert.equal(targetPort, listen.port)
-      }
-      assert.equal(objects.pod.terminationGracePeriodSeconds, node.stopWaitMs / 1000 + 10)
-      assert.equal(configOf(objects, 0, 3).node.seeds.length, 3)
+test('each address that a node advertises leads to a port of its pod, also before it is ready', () => {
+  const clusters = [render(), render(...EVERYTHING), render('noSlots.enabled=true')]
+  for (const objects of [...clusters, ...['kubernetes', 'external', 'no-slots'].map(plain)]) {
+    const last = objects.find('StatefulSet').spec.replicas - 1
+    const { node, cluster } = configOf(objects, last)
+    const shift = cluster.replicaPortOffset || cluster.sentinelPortOffset
+    const second = {
+      listen: { port: 7001 + shift },
+      advertise: { ...node.resp.advertise, port: 7001 + shift },
     }
-  })
-
-  test('values reach the nodes', () => {
-    const { node, cluster } = configOf(render(...EVERYTHING), 0)
-    assert.deepEqual(
-      [node.log.level, node.tls?.clientCertificates, node.listeners?.[0]?.advertise.host],
-      ['debug', 'required', 'slotcast-0.example.org'],
-    )
-    assert.deepEqual([cluster.limits.memoryBytesMax, cluster.backup.ageMsMax], [1e9, 60_000])
-    for (const objects of [render('noSlots.enabled=true'), plain('no-slots')])
-      assert.equal(configOf(objects, 2, 3).cluster.mode, 'no-slots')
-    assert.equal(render('image.repository=acme/broker,image.tag=7').pod.containers[0].image, 'acme/broker:7')
-    assert.equal(configOf(render('replicas=1'), 0, 1).cluster.replicasPerShard, 1)
-    assert.equal(configOf(render('development=true'), 0, 3).node.hostLabel, 'n1')
-  })
-
-  test('the pods insist on three machines unless they are told otherwise', () => {
-    const machines = (...values: string[]) =>
-      render(...values).pod.topologySpreadConstraints[0].minDomains
-    assert.deepEqual([machines(), machines('replicas=5')], [3, 3])
-    for (const value of ['spread=preferred', 'development=true', 'replicas=1'])
-      assert.equal(machines(value), undefined, value)
-  })
-
-  test('rendering again or scaling changes no pod, and an option changes all', () => {
-    const template = (...values: string[]) => render(...values).find('StatefulSet').spec.template
-    assert.deepEqual(template('replicas=9'), template())
-    assert.notDeepEqual(template('config.node.log.level=warn'), template())
-    const names = render().all.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
-    assert.doesNotMatch(names.join(), /Secret|founding/)
-    assert.ok(render('replicas=9').find('Service', 'slotcast-pod-8'))
-  })
-
-  test('a wrong value renders nothing, and the error names it', () => {
-    const wrong = {
-      'image=': /image is missing/,
-      'image=a b': /image.*does not match/,
-      'replicasPerShard=2': /replicasPerShard is 2, but must be 1, 3 or 5/,
-      'replicas=2': /replicas is 2, but each shard has 3 replicas/,
-      'replicasPerShard=5': /replicas is 3, but each shard has 5/,
-      'replicas=0': /replicas.*minimum/,
-      'replica=5': /'replica' not allowed/,
-      'resources.limits.memory=200M': /memory is 200M, but a node needs at least 256Mi/,
-      'resources.limits.memory=512': /memory is 512, but a node needs/,
-      'resources.limits.memory=512m': /memory.*'512m' does not match/,
-      'resources.requests.memory=2.5Gi': /more than resources.limits.memory/,
-      'storage.size=10Mi': /storage.size is 10Mi/,
-      'external.enabled=true': /needs external.domain/,
-      'backup.enabled=true': /needs either backup.store or backup.existingClaim/,
-      'noSlots.enabled=true,replicasPerShard=1': /standalone node/,
-      'config.node.log.levle=info': /'levle' not allowed/,
-      'config.node.log.level=loud': /level.*must be one of/,
-      'config.cluster.replicas_per_shard=2': /'replicas_per_shard' not allowed/,
-      'config.cluster.raft.tick_ms=1': /tick_ms.*minimum/,
-      'fullnameOverride=My.Broker': /cannot name the pods/,
+    const doors = [node.resp, node.grpc, node.peer, node.admin, second, ...(node.listeners ?? [])]
+    for (const { listen, advertise } of doors) {
+      const { spec } = objects.find('Service', advertise.host.split('.')[0])
+      assert.deepEqual(Object.values(spec.selector), [`slotcast-${last}`])
+      assert.equal(spec.publishNotReadyAddresses, true)
+      const { port, targetPort = port } = spec.ports.find(each => each.port === advertise.port)
+      assert.equal(targetPort, listen.port)
     }
-    for (const [value, error] of Object.entries(wrong)) {
-      const { status, stdout, stderr } = helm(['template', 'slotcast'], [value])
-      assert.deepEqual([status, stdout], [1, ''], value)
-      assert.match(stderr, error)
-    }
-  })
+    assert.equal(objects.pod.terminationGracePeriodSeconds, node.stopWaitMs / 1000 + 10)
+    assert.equal(configOf(objects, 0, 3).node.seeds.length, 3)
+  }
+})
 
-  test('two releases in one namespace share no name and no selector', () => {
-    const other = objectsOf(helm(['template', 'billing'], EVERYTHING).stdout)
-    const words = JSON.stringify(other.all.filter(({ kind }) => kind !== 'PrometheusRule'))
-    assert.doesNotMatch(words, /"(name|secretName|[\w./]+\/(pod-)?name)":"slotcast-/)
-    for (const { metadata } of other.all) assert.match(metadata.name, /^billing-slotcast/)
-    assert.doesNotMatch(words, /kubernetes.io\/name":"slotcast"/)
-  })
+test('values reach the nodes', () => {
+  const { node, cluster } = configOf(render(...EVERYTHING), 0)
+  assert.deepEqual(
+    [node.log.level, node.tls?.clientCertificates, node.listeners?.[0]?.advertise.host],
+    ['debug', 'required', 'slotcast-0.example.org'],
+  )
+  assert.deepEqual([cluster.limits.memoryBytesMax, cluster.backup.ageMsMax], [1e9, 60_000])
+  for (const objects of [render('noSlots.enabled=true'), plain('no-slots')])
+    assert.equal(configOf(objects, 2, 3).cluster.mode, 'no-slots')
+  assert.equal(
+    render('image.repository=acme/broker,image.tag=7').pod.containers[0].image,
+    'acme/broker:7',
+  )
+  assert.equal(configOf(render('replicas=1'), 0, 1).cluster.replicasPerShard, 1)
+  assert.equal(configOf(render('development=true'), 0, 3).node.hostLabel, 'n1')
+})
 
-  test('the backup agent and the test are as confined as a node, and no Service leads to them', () => {
-    const objects = render(...EVERYTHING)
-    const agent = objects.find('Deployment', 'slotcast-backup').spec.template
-    for (const { metadata, spec } of [agent, objects.find('Pod', 'slotcast-test')]) {
-      assert.notEqual(metadata.labels['app.kubernetes.io/name'], 'slotcast')
-      assert.equal(spec.automountServiceAccountToken, false)
-      assert.deepEqual(spec.securityContext, objects.pod.securityContext)
-      assert.deepEqual(
-        spec.containers[0].securityContext,
-        objects.pod.containers[0].securityContext,
-      )
-      assert.deepEqual(spec.volumes[0].secret.items, [{ key: 'password', path: 'password' }])
-    }
-    const { value } = agent.spec.containers[0].env.find(({ name }) => name === 'SLOTCAST_ADDRESS')
-    assert.deepEqual(
-      parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')).slice(0, 4),
-      [...configOf(objects, 0, 3).node.seeds.map(({ host }) => `${host}:7101`), 'slotcast-0.slotcast-pods.shop.svc:7101'],
-    )
-  })
+test('the pods insist on three machines unless they are told otherwise', () => {
+  const machines = (...values: string[]) =>
+    render(...values).pod.topologySpreadConstraints[0].minDomains
+  assert.deepEqual([machines(), machines('replicas=5')], [3, 3])
+  for (const value of ['spread=preferred', 'development=true', 'replicas=1'])
+    assert.equal(machines(value), undefined, value)
+})
 
-  test('Prometheus gets the alerts, and the labels that they need', () => {
-    const { find } = render(...EVERYTHING)
-    const alerts = parse(readFileSync(join(ROOT, 'cluster/monitoring/alerts.yaml'), 'utf8'))
-    assert.deepEqual(find('PrometheusRule').spec, alerts)
-    for (const job of ['slotcast', 'slotcast-backup']) {
-      const [{ relabelings }] = find('PodMonitor', job).spec.podMetricsEndpoints
-      const labels = Object.fromEntries(
-        relabelings.map(each => [each.targetLabel, each.replacement]),
-      )
-      assert.deepEqual([labels.job, labels.cluster], [job, 'shop/slotcast'])
-    }
-  })
+test('rendering again or scaling changes no pod, and an option changes all', () => {
+  const template = (...values: string[]) => render(...values).find('StatefulSet').spec.template
+  assert.deepEqual(template('replicas=9'), template())
+  assert.notDeepEqual(template('config.node.log.level=warn'), template())
+  const names = render().all.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
+  assert.doesNotMatch(names.join(), /Secret|founding/)
+  assert.ok(render('replicas=9').find('Service', 'slotcast-pod-8'))
+})
+
+test('a wrong value renders nothing, and the error names it', () => {
+  const wrong = {
+    'image=': /image is missing/,
+    'image=a b': /image.*does not match/,
+    'replicasPerShard=2': /replicasPerShard is 2, but must be 1, 3 or 5/,
+    'replicas=2': /replicas is 2, but each shard has 3 replicas/,
+    'replicasPerShard=5': /replicas is 3, but each shard has 5/,
+    'replicas=0': /replicas.*minimum/,
+    'replica=5': /'replica' not allowed/,
+    'resources.limits.memory=200M': /memory is 200M, but a node needs at least 256Mi/,
+    'resources.limits.memory=512': /memory is 512, but a node needs/,
+    'resources.limits.memory=512m': /memory.*'512m' does not match/,
+    'resources.requests.memory=2.5Gi': /more than resources.limits.memory/,
+    'storage.size=10Mi': /storage.size is 10Mi/,
+    'external.enabled=true': /needs external.domain/,
+    'backup.enabled=true': /needs either backup.store or backup.existingClaim/,
+    'noSlots.enabled=true,replicasPerShard=1': /standalone node/,
+    'config.node.log.levle=info': /'levle' not allowed/,
+    'config.node.log.level=loud': /level.*must be one of/,
+    'config.cluster.replicas_per_shard=2': /'replicas_per_shard' not allowed/,
+    'config.cluster.raft.tick_ms=1': /tick_ms.*minimum/,
+    'fullnameOverride=My.Broker': /cannot name the pods/,
+  }
+  for (const [value, error] of Object.entries(wrong)) {
+    const { status, stdout, stderr } = helm(['template', 'slotcast'], [value])
+    assert.deepEqual([status, stdout], [1, ''], value)
+    assert.match(stderr, error)
+  }
+})
+
+test('two releases in one namespace share no name and no selector', () => {
+  const other = objectsOf(helm(['template', 'billing'], EVERYTHING).stdout)
+  const words = JSON.stringify(other.all.filter(({ kind }) => kind !== 'PrometheusRule'))
+  assert.doesNotMatch(words, /"(name|secretName|[\w./]+\/(pod-)?name)":"slotcast-/)
+  for (const { metadata } of other.all) assert.match(metadata.name, /^billing-slotcast/)
+  assert.doesNotMatch(words, /kubernetes.io\/name":"slotcast"/)
+})
+
+test('the backup agent and the test are as confined as a node, and no Service leads to them', () => {
+  const objects = render(...EVERYTHING)
+  const agent = objects.find('Deployment', 'slotcast-backup').spec.template
+  for (const { metadata, spec } of [agent, objects.find('Pod', 'slotcast-test')]) {
+    assert.notEqual(metadata.labels['app.kubernetes.io/name'], 'slotcast')
+    assert.equal(spec.automountServiceAccountToken, false)
+    assert.deepEqual(spec.securityContext, objects.pod.securityContext)
+    assert.deepEqual(spec.containers[0].securityContext, objects.pod.containers[0].securityContext)
+    assert.deepEqual(spec.volumes[0].secret.items, [{ key: 'password', path: 'password' }])
+  }
+  const { value } = agent.spec.containers[0].env.find(({ name }) => name === 'SLOTCAST_ADDRESS')
+  assert.deepEqual(parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')).slice(0, 4), [
+    ...configOf(objects, 0, 3).node.seeds.map(({ host }) => `${host}:7101`),
+    'slotcast-0.slotcast-pods.shop.svc:7101',
+  ])
+})
+
+test('Prometheus gets the alerts, and the labels that they need', () => {
+  const { find } = render(...EVERYTHING)
+  const alerts = parse(readFileSync(join(ROOT, 'cluster/monitoring/alerts.yaml'), 'utf8'))
+  assert.deepEqual(find('PrometheusRule').spec, alerts)
+  for (const job of ['slotcast', 'slotcast-backup']) {
+    const [{ relabelings }] = find('PodMonitor', job).spec.podMetricsEndpoints
+    const labels = Object.fromEntries(relabelings.map(each => [each.targetLabel, each.replacement]))
+    assert.deepEqual([labels.job, labels.cluster], [job, 'shop/slotcast'])
+  }
+})
