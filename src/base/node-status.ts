@@ -55,6 +55,8 @@ export type NodeStatus = DiskStatus & {
   readonly problems: readonly NodeProblem[]
   /** Shards in which it lacks a block of an extent that another replica may have. */
   readonly unrepaired: readonly ShardId[]
+  /** Shards whose replicas on it have not caught up (control/catch-up.ts). */
+  readonly behind: readonly ShardId[]
   /** It has clients to which replays give way. */
   readonly hasClients: boolean
 }

@@ -5,6 +5,7 @@ import { META_SHARD, NO_NODE, type NodeId, type ShardId } from '../base/types.ts
 import type { Conditions } from '../replica/conditions.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
+import type { CatchUp } from './catch-up.ts'
 import type { PeerRuns } from './peer-runs.ts'
 import { noticeOf } from './recovery-mark.ts'
 import type { SlowApplyLogger } from './slow-apply-logger.ts'
@@ -24,6 +25,7 @@ export type HealthPorts = {
   readonly leaderOf: (shard: ShardId) => NodeId
   readonly conditions: Pick<Conditions, 'warnings'>
   readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
+  readonly catchUp: Pick<CatchUp, 'obstacle' | 'excusesLeaderless'>
   /** Absent: the node has none. */
   readonly extents?: { readonly obstacle: string | null; readonly warnings: readonly string[] }
   readonly networkWarnings?: () => readonly string[]
@@ -65,7 +67,7 @@ export class Health {
   }
 
   get #obstacle(): string | null {
-    const { isStopping, peerRuns, replicas, map, leaderOf, lacksUsers } = this.#ports
+    const { isStopping, peerRuns, replicas, map, leaderOf, lacksUsers, catchUp } = this.#ports
     if (isStopping()) return 'stopping'
     const { estrangement } = peerRuns
     if (estrangement !== null) return estrangement
@@ -78,9 +80,9 @@ export class Health {
         : 'the cluster has not formed yet: waiting for all seeds'
     for (const { shard, isVoter } of replicas())
       if (shard !== META_SHARD && isVoter && leaderOf(shard) === NO_NODE)
-        return `shard ${shard} has no leader`
+        if (!catchUp.excusesLeaderless(shard)) return `shard ${shard} has no leader`
     if (lacksUsers()) return 'waiting for the users, which shard 0 has'
-    return this.isShut ? OPEN_TO_NONE : null
+    return this.isShut ? OPEN_TO_NONE : catchUp.obstacle
   }
 
   /** Null when this node serves and every shard has a leader, otherwise what a start still waits for. */

@@ -18,6 +18,7 @@ export type MemberChangesPorts = SuccessorPorts & {
     Pick<Replica<unknown>, 'shard' | 'raft' | 'machine' | 'isStopped' | 'transferLeader'>
   >
   readonly isUp: (peer: NodeId) => boolean
+  readonly isCaughtUp: (peer: NodeId, shard: ShardId) => boolean
   readonly schedule: () => void
   readonly ask: AskMeta
 }
@@ -76,6 +77,7 @@ export class MemberChanges {
     const membership = new Membership(replica.raft, {
       ...this.#ports,
       awaitsRepair: () => replica.machine.awaitsRepair === true,
+      isCaughtUp: peer => this.#ports.isCaughtUp(peer, shard),
       rank: eligible => successorsOf(this.#ports, replica, eligible),
       handOver: node => replica.transferLeader(node, 'replica-move'),
       report: ({ voters, learners }, index, ended) =>

@@ -2,15 +2,17 @@
 
 import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
-import { PAUSE_LEVEL } from '../base/level.ts'
+import { type Level, PAUSE_LEVEL } from '../base/level.ts'
 import type { NodeStatus } from '../base/node-status.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
+import { type Conditions, REPLAYING, UNKNOWN } from '../replica/conditions.ts'
 import type { Reports } from '../replica/loop/status-exchange.ts'
 import type { Lead, ShardReport } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClusterView, ShardView } from '../topology/cluster-view.ts'
 import type { ShardRecord, SlotMap } from '../topology/slot-map.ts'
+import { LAG_MAX } from './backlog.ts'
 
 type Led = Pick<Replica<unknown>, 'shard' | 'raft' | 'isLeader' | 'applied' | 'commands' | 'damage'>
 
@@ -33,6 +35,15 @@ export type ShardReportsPorts = {
   readonly freeBytes: () => number
   readonly freeDiskBytes: () => number
   readonly ownStatus: () => NodeStatus
+  /** The shards in which this node has not caught up. */
+  readonly behind: () => readonly ShardId[]
+  /** The cluster version, which a node that has just started knows before it has its map. */
+  readonly level: () => Level
+  readonly conditions: Pick<Conditions, 'rankOf'>
+  /** Asks for a turn. */
+  readonly schedule: () => void
+  /** Tells all peers of this node's shards in the next turn. */
+  readonly announce: () => void
   /** An announcement counts for so long, and a node without one is silent. */
   readonly validMs: Ms
 }
@@ -44,10 +55,11 @@ type Sample = {
   readonly load: number
 }
 
+/** `at` is monotonic. It is minus infinity if the sender may have restarted since. */
+type Announcement = { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
+
 type Estimate = { readonly until: Ms; readonly applied: Index; readonly size: Size }
 
-/** Committed entries that a member may lack and still be in sync. */
-const LAG_MAX = 1_000
 const SAMPLE_MS: Ms = 2_000
 /** An estimate of bytes takes longer with more keys. So it is used for a millisecond per key, and at most so long. */
 const ESTIMATE_MS_MAX: Ms = 15_000
@@ -57,10 +69,7 @@ const FREE_BYTES_MAX = 2 ** 48
 export class ShardReports implements Reports {
   readonly #ports: ShardReportsPorts
   readonly #startedAt: Ms
-  readonly #announced = new Map<
-    ShardId,
-    { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
-  >()
+  readonly #announced = new Map<ShardId, Announcement>()
   readonly #freeBytes = new Map<NodeId, number>()
   readonly #freeDiskBytes = new Map<NodeId, number>()
   readonly #statuses = new Map<NodeId, NodeStatus>()
@@ -85,7 +94,8 @@ export class ShardReports implements Reports {
       if (raft.isSuspended(id)) paused.push(nodeOf(id))
       const follows = isUp(nodeOf(id)) && raft.hears(id) && state === 'replicate'
       const list = learner ? learnersInSync : inSync
-      if (id === raft.id || (follows && raft.committed - match <= LAG_MAX)) list.push(nodeOf(id))
+      const hasLog = id === raft.id || (follows && raft.committed - match <= LAG_MAX)
+      if (hasLog && this.isCaughtUp(nodeOf(id), shard)) list.push(nodeOf(id))
     }
     const { load } = this.#sample(replica)
     const lostExtents = this.#ports.lostExtentsOf(shard)
@@ -94,9 +104,43 @@ export class ShardReports implements Reports {
     return { ...members, ...size, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 
+  /** Whether `node` says that it has caught up in `shard`. One that has said nothing over its present link has not. */
+  isCaughtUp(node: NodeId, shard: ShardId): boolean {
+    const { self, behind, conditions } = this.#ports
+    if (node === self) return !behind().includes(shard)
+    const status = this.#statuses.get(node)
+    if (status !== undefined) return !status.behind.includes(shard)
+    // Below cluster version 10 nodes announce only their condition.
+    const rank = conditions.rankOf(node)
+    return rank !== REPLAYING && rank !== UNKNOWN
+  }
+
+  /** Whether `node` is this one, or has a link and has spoken lately. */
+  isHeard(node: NodeId): boolean {
+    const { clock, self, isUp, lastHeard, validMs } = this.#ports
+    if (node === self) return true
+    return isUp(node) && clock.monotonic() - (lastHeard(node) ?? this.#startedAt) <= validMs
+  }
+
+  /** Whether another leader has lately reported `node` as in sync, which shows that it is alive. */
+  isInSyncElsewhere(node: NodeId): boolean {
+    const since = this.#ports.clock.monotonic() - this.#ports.validMs
+    return [...this.#announced.values()].some(
+      ({ lead: { report }, at }) =>
+        at >= since && (report?.inSync.includes(node) || report?.learnersInSync.includes(node)),
+    )
+  }
+
+  forget(peer: NodeId): void {
+    this.#statuses.delete(peer)
+    for (const [shard, last] of this.#announced)
+      if (last.from === peer) this.#announced.set(shard, { ...last, at: Number.NEGATIVE_INFINITY })
+  }
+
   onLead(from: NodeId, lead: Lead): void {
-    const { clock, map } = this.#ports
+    const { clock, map, behind, schedule } = this.#ports
     if (map().shard(lead.shard) === undefined) return
+    if (behind().includes(lead.shard)) schedule()
     if ((this.#announced.get(lead.shard)?.lead.term ?? 0) > lead.term) return
     this.#announced.set(lead.shard, { from, lead, at: clock.monotonic() })
   }
@@ -129,14 +173,16 @@ export class ShardReports implements Reports {
   }
 
   status(): NodeStatus | undefined {
-    const { self, ownStatus, map } = this.#ports
+    const { self, ownStatus, level } = this.#ports
     const status = ownStatus()
     this.#statuses.set(self, status)
     // A peer's status proves the level too. A full node may have no room for the map that would tell it.
-    return map().level >= PAUSE_LEVEL || this.#statuses.size > 1 ? status : undefined
+    return level() >= PAUSE_LEVEL || this.#statuses.size > 1 ? status : undefined
   }
 
   onStatus(from: NodeId, status: NodeStatus): void {
+    // The reports of this node's shards say who has caught up.
+    if (this.#statuses.get(from)?.behind.length !== status.behind.length) this.#ports.announce()
     this.#statuses.set(from, status)
   }
 
@@ -161,6 +207,11 @@ export class ShardReports implements Reports {
   /** The newest report of another node on `shard`, however old. */
   lastReport(shard: ShardId): ShardReport | undefined {
     return this.#announced.get(shard)?.lead.report
+  }
+
+  /** The newest announcement of another node on `shard`, however old. */
+  lastLead(shard: ShardId): Announcement | undefined {
+    return this.#announced.get(shard)
   }
 
   view(): ClusterView {
@@ -188,13 +239,19 @@ export class ShardReports implements Reports {
   }
 
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {
-    const { self, replicas, validMs } = this.#ports
+    const { self, replicas, isUp, validMs } = this.#ports
     if (replicas.get(shard.id)?.isLeader === true) return { leader: self, ...this.make(shard.id) }
     const announced = this.#announced.get(shard.id)
     if (announced === undefined || now - announced.at > validMs) return null
+    const report = announced.lead.report ?? this.#guess(shard, announced.lead)
+    // The report may be older than a member's restart, or from a build that goes by the logs alone.
+    const counts = (node: NodeId): boolean =>
+      (node !== self && !isUp(node)) || this.isCaughtUp(node, shard.id)
     return {
       leader: announced.from,
-      ...(announced.lead.report ?? this.#guess(shard, announced.lead)),
+      ...report,
+      inSync: report.inSync.filter(counts),
+      learnersInSync: report.learnersInSync.filter(counts),
     }
   }
 

@@ -38,7 +38,7 @@ export class SlowApplyLogger {
   }
 
   /** Whether a shard has lately been a second or more behind. It takes two samples to see that again. */
-  get isBehind(): boolean {
+  get isBusy(): boolean {
     return this.#sampledAt - this.#behindAt < 3 * SAMPLE_EVERY_MS
   }
 

@@ -21,6 +21,7 @@ export function afterTurn(node: NodeParts): void {
   node.youngCollection.collectIfDue()
   node.memory.check(node.replicas.shards)
   node.logSlowApplies()
+  node.catchUp.reconcile()
   node.handover.reconcile()
   node.balancer.reconcile()
 }

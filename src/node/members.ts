@@ -1,6 +1,7 @@
 // Joins the parts of a node that copy replicas, change the members of shards, and tell other nodes of them.
 
 import type { Clock } from '../base/clock.ts'
+import type { Level } from '../base/level.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { NodeStatus } from '../base/node-status.ts'
@@ -41,6 +42,8 @@ export type MembersPorts = {
   readonly restoreMemory: BackupPort['restoreMemory']
   readonly collectGarbage: () => void
   readonly ownStatus: () => NodeStatus
+  readonly behind: () => readonly ShardId[]
+  readonly level: () => Level
   /** Longest time between two announcements of a leader. */
   readonly announceMs: Ms
 }
@@ -114,6 +117,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     copyOf: shard => sender.copyOf(shard),
     freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
     freeDiskBytes: () => storage.freeBytes,
+    announce: () => turn.announce(),
     validMs: MISSED_ANNOUNCEMENTS * ports.announceMs,
   })
   const parts = { snapshots, taker, sender, reports }
@@ -138,6 +142,9 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
       extentBytes: cluster.storage.extentBytes,
     },
     rounds: new SnapshotRounds(clock, taker, replicas),
-    changes: new MemberChanges(common),
+    changes: new MemberChanges({
+      ...common,
+      isCaughtUp: (peer, shard) => reports.isCaughtUp(peer, shard),
+    }),
   }
 }

@@ -19,6 +19,7 @@ import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
+import { CatchUp } from '../control/catch-up.ts'
 import { NodeExtents } from '../control/extents/node-extents.ts'
 import type { ExtentPorts, MemoryUse } from '../control/extents/ports.ts'
 import { Health } from '../control/health.ts'
@@ -97,6 +98,7 @@ export class Node {
   readonly #balancer: Balancer
   readonly #handover: Handover
   readonly #conditions: Conditions
+  readonly #catchUp: CatchUp
   readonly #members: NodeMembers
   readonly #memory: NodeMemory
   readonly #smallNodes: SmallNodes
@@ -130,6 +132,7 @@ export class Node {
     // The loop that drives the replicas, and what watches them.
     this.leaderChanges = this.#makeLeaderChangeLogger()
     this.leaders = this.#makeKnownLeaders()
+    this.#catchUp = this.#makeCatchUp()
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     this.#slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
@@ -169,6 +172,7 @@ export class Node {
       ...leading,
       logger,
       replicas: () => this.replicas(),
+      catchUp: this.#catchUp,
       transferTimeoutMs: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
     this.moves = this.#makeMoves()
@@ -178,8 +182,7 @@ export class Node {
     this.leaders.onChange(() => this.moves.leadersChanged())
     this.#parts = this.#listParts(this.#slowApplies)
     this.turn.useChannels(peerChannels(this.#parts))
-    this.#replicas.reconcile()
-    this.#reconciler.reconcile()
+    for (const part of [this.#replicas, this.#reconciler, this.#catchUp]) part.reconcile()
     this.broker.queues.start()
   }
 
@@ -381,12 +384,26 @@ export class Node {
     return new KnownLeaders(this.#faults.guarded(log, 'the log of leader changes'))
   }
 
+  #makeCatchUp(): CatchUp {
+    return new CatchUp({
+      clock: this.#ports.clock,
+      self: this.facts.id,
+      map: () => this.map(),
+      replicas: this.#replicas.all,
+      reports: () => this.#members.reports,
+      isUp: peer => this.turn.isUp(peer),
+      isHalfUp: peer => this.#network?.isHalfUp?.(peer) === true,
+      announce: () => this.turn.announce(),
+    })
+  }
+
   #makeConditions(ports: NodePorts): Conditions {
     const { storage } = this
     const signs = {
       writing: () => storage.writing,
       written: () => storage.written,
-      behind: () => this.#slowApplies.isBehind,
+      busy: () => this.#slowApplies.isBusy,
+      replaying: () => this.#catchUp.lagging.length > 0,
       diskFull: () => storage.full,
       shut: () => this.#health.isShut || this.extents.obstacle !== null,
     }
@@ -409,6 +426,9 @@ export class Node {
         conditions: this.#conditions,
         reports: () => this.#members.reports,
         factsFor: (peer, facts) => nodeInfoAt(this.#peers.runs.levelsOf(peer)?.max ?? 0, facts),
+        statusFor: (peer, status) =>
+          this.#catchUp.statusAt(this.#peers.runs.levelsOf(peer)?.max ?? 0, status),
+        yields: shard => this.#catchUp.yields(shard),
         afterTurn: () => afterTurn(this.#parts),
         network: listener => {
           this.#network = network(listener, this.#peers.runs)
@@ -466,6 +486,7 @@ export class Node {
       leaderOf: shard => this.leaders.of(shard),
       conditions: this.#conditions,
       slowApplies,
+      catchUp: this.#catchUp,
       extents: this.extents,
       networkWarnings: () => this.#network?.warnings ?? [],
       // Without slots, load balancers must go on finding the leader, or nobody could delete data.
@@ -516,7 +537,8 @@ export class Node {
         'memory-full': () => [this.#fullCause ?? []].flat(),
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
-        applying: () => this.#slowApplies.sentences,
+        applying: () =>
+          (this.#catchUp.lagging.length > 0 ? this.#catchUp : this.#slowApplies).sentences,
         extents: () => [this.extents.obstacle ?? [], this.extents.warnings].flat(),
         resolver: () => this.#network?.warnings ?? [],
       },
@@ -528,6 +550,7 @@ export class Node {
       memoryBytesMax: Math.floor(Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER)),
       problems: problems.all,
       unrepaired: shardsWhere(({ shard }) => this.extents.awaitsRepair(shard)),
+      behind: this.#catchUp.behind,
       hasClients: this.map().level >= PACED_REPLAYS_LEVEL && this.broker.hasClients,
     })
   }
@@ -542,9 +565,14 @@ export class Node {
       collectGarbage: () => this.#ports.process.collect(),
       restoreMemory: () => this.#memory.forRestores,
     }
-    const conditions = this.#conditions
+    const own = {
+      conditions: this.#conditions,
+      ownStatus,
+      behind: () => this.#catchUp.behind,
+      level: () => Math.max(this.map().level, this.#peers.runs.roster.level),
+    }
     return joinMembers(
-      { ...ports, ...memory, metrics, conditions, ownStatus, ask: this.control.requestMeta },
+      { ...ports, ...memory, ...own, metrics, ask: this.control.requestMeta },
       this.#config,
     )
   }
@@ -711,6 +739,7 @@ export class Node {
         releaseEntries: () => this.#replicas.releaseEntries(),
       }),
       logSlowApplies: this.#faults.guarded(() => slowApplies.flush(), 'the log of slow entries'),
+      catchUp: this.#catchUp,
       handover: this.#handover,
       balancer: this.#balancer,
     }

@@ -3,6 +3,7 @@
 import type { Broker } from '../broker/broker.ts'
 import type { NodeMemory } from '../broker/memory/node-memory.ts'
 import type { YoungCollection } from '../broker/memory/young-collection.ts'
+import type { CatchUp } from '../control/catch-up.ts'
 import type { FullDisks } from '../control/disks/full-disks.ts'
 import type { NodeExtents } from '../control/extents/node-extents.ts'
 import type { Balancer } from '../control/leadership/balancer.ts'
@@ -36,6 +37,7 @@ export type NodeParts = {
   readonly memory: NodeMemory
   readonly youngCollection: YoungCollection
   readonly logSlowApplies: () => void
+  readonly catchUp: CatchUp
   readonly handover: Handover
   readonly balancer: Balancer
 }

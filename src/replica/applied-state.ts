@@ -78,6 +78,11 @@ export class AppliedState<R> {
     return this.#bytesSinceSnapshot
   }
 
+  /** How long all entries since the start took to apply. */
+  get applyMs(): Ms {
+    return this.#applier.spentMs
+  }
+
   /** How long the entries since the last snapshot took to apply. */
   get msSinceSnapshot(): Ms {
     return this.#applier.spentMs - this.#spentAtSnapshot

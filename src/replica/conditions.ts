@@ -19,18 +19,24 @@ import type { Ms, NodeId } from '../base/types.ts'
 
 /**
  * From the best to the worst. A node with several problems has the worst of them as its condition. The last one is
- * only announced, so that peers do not wait for the disk of a node that is shut.
+ * only announced, so that peers do not wait for the disk of a node that is shut. So is `replaying`, because a node
+ * gives up only those shards whose logs it replays.
  */
 export const CONDITIONS = [
   'fit',
   'recovering',
   'disk-full',
   'slow',
+  'replaying',
   'stuck',
   'shut',
   'shut-and-stuck',
 ] as const
 export type Condition = (typeof CONDITIONS)[number]
+/** The rank of a node that has not caught up. */
+export const REPLAYING = CONDITIONS.indexOf('replaying')
+/** The rank of a peer that has told nothing yet. */
+export const UNKNOWN = CONDITIONS.length
 type Problem = 'disk-full' | 'slow'
 
 /** What is looked at once a tick. */
@@ -41,7 +47,9 @@ export type Signs = {
   readonly written: () => number
   readonly diskFull: () => boolean
   /** Committed entries wait to be applied. As a leader it would make clients wait for them. */
-  readonly behind?: () => boolean
+  readonly busy?: () => boolean
+  /** This node has not caught up (control/catch-up.ts). */
+  readonly replaying?: () => boolean
   /** This node refuses all clients on other machines. */
   readonly shut: () => boolean
 }
@@ -62,7 +70,7 @@ const REST_MAX_MS: Ms = 300_000
 /** A problem that returns within this time after its last sign counts for twice as long as before. */
 const RELAPSE_MS: Ms = 600_000
 
-const UNWELCOME: readonly (Condition | undefined)[] = ['recovering', 'slow', 'stuck']
+const UNWELCOME: readonly (Condition | undefined)[] = ['recovering', 'slow', 'replaying', 'stuck']
 
 const WORDS: Readonly<Record<Problem, string>> = {
   slow: 'the log cannot be written in time: the disk or the machine is slow or stuck',
@@ -138,7 +146,11 @@ export class Conditions {
    * then passes for a fitter one only because it notices a little later.
    */
   get announced(): Condition {
-    return this.#announced
+    // This cannot wait for a tick: the first word of a node that has started must say it.
+    const isReplaying = this.#signs.replaying?.() === true
+    return isReplaying && CONDITIONS.indexOf(this.#announced) < REPLAYING
+      ? 'replaying'
+      : this.#announced
   }
 
   /** Whether this node is slow, or was lately. */
@@ -170,7 +182,7 @@ export class Conditions {
   /** Position of the condition of `peer` in CONDITIONS; 0: fit. A peer that has told nothing yet ranks after all. */
   rankOf(peer: NodeId): number {
     const condition = this.#peers.get(peer)
-    return condition === undefined ? CONDITIONS.length : CONDITIONS.indexOf(condition)
+    return condition === undefined ? UNKNOWN : CONDITIONS.indexOf(condition)
   }
 
   /** What `peer` has announced last. */
@@ -225,7 +237,7 @@ export class Conditions {
     if (isStuck) return 'stuck'
     if (this.#lost > half || this.#wasJustAcute('slow')) return 'slow'
     if (this.#wasJustAcute('disk-full')) return 'disk-full'
-    return this.#own === 'fit' && this.#signs.behind?.() === true ? 'recovering' : this.#own
+    return this.#own === 'fit' && this.#signs.busy?.() === true ? 'recovering' : this.#own
   }
 
   /** The time of the write in flight, or of the last one, as a part of what makes a node stuck. */

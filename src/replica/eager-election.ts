@@ -4,6 +4,9 @@
 // leader. An early campaign is always safe. It begins with a pre-vote, which every voter refuses that still hears a
 // leader. The campaign is repeated until there is a leader, because other voters may learn of the death later.
 //
+// A replica that has not caught up leaves the election to a voter that has. It campaigns late, in case its longer log
+// keeps that voter from winning.
+//
 // A vote is a write of the log. If disks take longer for it than a candidate waits, each election would be ended by
 // the next one, and no node would ever lead. So each election without a result doubles the time of the next one. The
 // next one also gets time for some writes that are as slow as the last vote.
@@ -18,6 +21,8 @@ import type { ReplicaOptions } from './replica-options.ts'
 const STRETCH_MAX = 32
 /** Writes in a row that an election waits for: one that is in flight, the candidate's, and a voter's. */
 const ELECTION_WRITES = 3
+/** The part of an election timeout for which a replica yields. A node that is unfit waits for half of one. */
+const YIELD_PART = 0.8
 
 export class EagerElection {
   readonly #clock: Clock
@@ -26,6 +31,10 @@ export class EagerElection {
   /** Campaigns are spread over this time, so that two seldom meet. */
   readonly #within: Ms
   readonly #schedule: () => void
+  readonly #yields: () => boolean
+  readonly #yieldMs: Ms
+  /** The time for which campaigns were put off since there was a leader. */
+  #yieldedMs: Ms = 0
   /** The next campaign; null: none is planned. */
   #timer: Timer | null = null
   /** The leader whose process died last, or NO_NODE: no election waits for its vote. */
@@ -41,17 +50,21 @@ export class EagerElection {
   /** Ticks of this term in which the term or the vote was not durable yet. */
   #voteTicks = 0
 
+  /** @param yields whether this replica has not caught up, while another voter has */
   constructor(
     ports: { readonly clock: Clock; readonly random: Random; schedule(): void },
     raft: Raft,
-    { campaignWithin, raft: { electionTicks } }: Pick<ReplicaOptions, 'campaignWithin' | 'raft'>,
+    options: Pick<ReplicaOptions, 'campaignWithin' | 'inDoubtAfter' | 'raft'>,
+    yields: () => boolean,
   ) {
     this.#clock = ports.clock
     this.#random = ports.random
     this.#schedule = () => ports.schedule()
     this.#raft = raft
-    this.#within = campaignWithin
-    this.#electionTicks = electionTicks
+    this.#within = options.campaignWithin
+    this.#yields = yields
+    this.#yieldMs = YIELD_PART * options.inDoubtAfter
+    this.#electionTicks = options.raft.electionTicks
     this.#term = raft.term
   }
 
@@ -77,7 +90,7 @@ export class EagerElection {
       this.#voteTicks = 0
     }
     this.#term = term
-    this.#raft.tick(isReluctant, this.#stretch, isLast)
+    this.#raft.tick(isReluctant || this.#yields(), this.#stretch, isLast)
   }
 
   #lengthen(): void {
@@ -93,9 +106,15 @@ export class EagerElection {
   begin(delay: Ms, dead: NodeId = this.#dead): void {
     this.#dead = dead
     if (this.#timer !== null || this.#stopped) return
-    this.#timer = this.#clock.after(delay + this.#random.below(this.#within), () => {
+    const waitMs = delay + this.#random.below(this.#within)
+    this.#timer = this.#clock.after(waitMs, () => {
       this.#timer = null
       if (this.#raft.leader !== NO_NODE) return
+      this.#yieldedMs += waitMs
+      if (this.#yieldedMs < this.#yieldMs && this.#yields()) {
+        this.begin(this.#within)
+        return
+      }
       // An election that is under way may go on, because a slow disk is no reason to begin another one. The exception
       // is an election that cannot be won any more without the vote of the dead node.
       const isLeft =
@@ -108,6 +127,7 @@ export class EagerElection {
 
   /** There is a leader. */
   end(): void {
+    this.#yieldedMs = 0
     this.#timer?.cancel()
     this.#timer = null
   }

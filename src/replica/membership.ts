@@ -40,6 +40,8 @@ export type MembershipPorts = {
   readonly schedule: () => void
   /** Whether the leader lacks data, of which a voter that leaves may have the last sound copy. */
   readonly awaitsRepair?: () => boolean
+  /** Whether the replica on `peer` has applied its log. */
+  readonly isCaughtUp: (peer: NodeId) => boolean
   /** Sorts the nodes that could lead next, best first (control/leadership/successor.ts). */
   readonly rank: (eligible: readonly NodeId[]) => readonly NodeId[]
   /** Begins the transfer of the leadership to the replica on `node`. */
@@ -130,10 +132,12 @@ export class Membership {
     const isLiveFirst = removed.some(id => this.#lives(id)) && !staying.every(id => this.#lives(id))
     if (isMoving || isLiveFirst) return
     if (removed.length > 0 && this.#ports.awaitsRepair?.() === true) return
+    const isCaughtUp = (id: ReplicaId): boolean => this.#ports.isCaughtUp(nodeOf(id))
+    if (!added.every(isCaughtUp)) return
     const current = this.#keptUp(change.id, staying, added)
     if (current === null) return
     if (removed.includes(self)) {
-      this.#handOver(staying.filter(id => current.includes(id)))
+      this.#handOver(staying.filter(id => current.includes(id) && isCaughtUp(id)))
       return
     }
     this.#propose([
@@ -188,10 +192,7 @@ export class Membership {
     if (this.raft.status().transferee !== NO_NODE) return
     const ranked = this.#ports.rank(eligible.map(nodeOf))
     const successor = ranked.find(node => node !== this.#tried) ?? ranked[0]
-    assert(
-      successor !== undefined,
-      'a majority of the new voters has kept up, so one that stays has',
-    )
+    if (successor === undefined) return
     this.#tried = successor
     this.#ports.handOver(successor)
   }

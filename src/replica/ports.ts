@@ -392,6 +392,8 @@ export interface Network {
   part?(peer: NodeId, reason: string): void
   /** The peers or their addresses have changed: makes and closes links accordingly. */
   follow?(): void
+  /** Whether the link to `peer` works in one direction only. Absent: links never do. */
+  isHalfUp?(peer: NodeId): boolean
   /** Problems that operators should know of, one sentence each. */
   readonly warnings?: readonly string[]
 }

@@ -111,7 +111,7 @@ export class Replica<R> {
     this.#state = new AppliedState(ports, applied, options.applyMsMax)
     const { hardState } = log.initialState()
     this.#persistence = new Persistence(host, shard, hardState, messages => this.#release(messages))
-    this.#eagerElection = new EagerElection(host, this.raft, options)
+    this.#eagerElection = new EagerElection(host, this.raft, options, () => host.yields(shard))
     this.#fastFollowers = new FastFollowers(raft, host.clock)
     this.#commitBatches = new CommitBatches(host.clock)
     const voteTicks = 2 * options.raft.electionTicks
@@ -216,6 +216,11 @@ export class Replica<R> {
   /** How much log a restart would replay, in bytes of payload. */
   get bytesSinceSnapshot(): number {
     return this.#state.bytesSinceSnapshot
+  }
+
+  /** How long all entries since the start took to apply. */
+  get applyMs(): Ms {
+    return this.#state.applyMs
   }
 
   /** How long the log since the last snapshot took to apply. */

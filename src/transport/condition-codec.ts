@@ -11,12 +11,15 @@ const NUMBERED: readonly Condition[] = [
   'recovering',
   'stuck',
   'shut-and-stuck',
+  'replaying',
 ]
-/** What builds up to level 9 are told in place of the conditions that they do not know. */
+/** What earlier builds are told in place of the conditions that they do not know. */
 const NEAREST: Partial<Record<Condition, Condition>> = {
   recovering: 'disk-full',
   stuck: 'slow',
   'shut-and-stuck': 'shut',
+  // A slow leader of an earlier build would hand its shards to a node in any better condition.
+  replaying: 'shut',
 }
 
 /** The field `condition`, which all builds read. */

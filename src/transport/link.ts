@@ -128,6 +128,11 @@ export class PeerLink {
     return this.#state === 'up'
   }
 
+  /** Whether only one of the two streams is open. */
+  get isHalfUp(): boolean {
+    return this.#isReceiving !== (this.#outbound !== null)
+  }
+
   /** Whether another process than the sender of `hello` is connected as this peer now. */
   isTaken({ run }: Hello): boolean {
     return this.#isReceiving && run !== '' && this.#run !== '' && run !== this.#run

@@ -20,7 +20,7 @@ type Name = {
   readonly host: string
   /** Of the last answer, in the order in which they are tried. */
   addresses: readonly string[]
-  /** Where the peer's last connection came from. It is tried while there is no fresh answer. */
+  /** Where the peer's last connection came from. It is always tried, since a name server may cache an old address. */
   source: string | null
   /** Of the last lookup. */
   error: NodeJS.ErrnoException | null
@@ -124,12 +124,12 @@ export class Resolver {
       Object.assign(name, { error, begunAt: null, endedAt, tookMs: endedAt - begunAt })
       if (error === null) {
         const fresh = found.map(({ address }) => address)
-        const kept = name.addresses.filter(address => fresh.includes(address))
+        const kept = name.addresses.filter(each => fresh.includes(each) || each === name.source)
         name.addresses = [...new Set([...kept, ...fresh])]
       }
       const [next] = this.#failing.delete(name) ? this.#failing : []
       if (next !== undefined) this.#begin(next)
-      answer(name, error === null ? name.addresses : knownOf(name))
+      answer(name, knownOf(name))
     })
   }
 }

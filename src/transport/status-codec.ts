@@ -107,6 +107,7 @@ export function encodeStatus(status: NodeStatus): Uint8Array {
       })),
       problems: [...status.problems],
       unrepaired: [...status.unrepaired],
+      behind: [...status.behind],
     }).finish()
   encoded.set(status, bytes)
   return bytes

@@ -166,6 +166,10 @@ export class PeerTransport implements Network {
     return this.#links.get(to)?.room ?? 0
   }
 
+  isHalfUp(peer: NodeId): boolean {
+    return this.#links.get(peer)?.isHalfUp === true
+  }
+
   part(peer: NodeId, reason: string): void {
     this.#links.get(peer)?.part(reason)
   }

@@ -1,5 +1,5 @@
 // Hands leaderships of this node to others: all of them when it stops, and those that a fitter node can
-// take when its own condition is bad.
+// take when its own condition is bad or it is replaying their logs.
 //
 // The transfer ends with a Raft message that needs no disk write here. So it also works for a leader whose
 // disk hangs: entries go to the followers in parallel with its own write.
@@ -8,10 +8,11 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
 import { nodeOf, type ReplicaId } from '../../base/replica-id.ts'
 import { type Index, type Ms, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
-import { CONDITIONS, type Conditions } from '../../replica/conditions.ts'
+import { CONDITIONS, type Conditions, REPLAYING, UNKNOWN } from '../../replica/conditions.ts'
 import type { HandoverReason } from '../../replica/takeover.ts'
 import { stays } from '../../topology/map-queries.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
+import type { CatchUp } from '../catch-up.ts'
 import { successorsOf } from './successor.ts'
 
 type Follower = {
@@ -47,6 +48,7 @@ export type HandoverPorts = {
   readonly isUp: (peer: NodeId) => boolean
   readonly map: () => SlotMap
   readonly conditions: Pick<Conditions, 'own' | 'ownRank' | 'rankOf'>
+  readonly catchUp: Pick<CatchUp, 'behind' | 'isReplaying'>
   /** After this time an attempt has failed, and another successor is tried. */
   readonly transferTimeoutMs: Ms
 }
@@ -58,8 +60,6 @@ const STOP_MS: Ms = 2_000
 const STOP_POLL_MS: Ms = 20
 const SLOW = CONDITIONS.indexOf('slow')
 const STUCK = CONDITIONS.indexOf('stuck')
-/** Rank of a peer that has told nothing yet. */
-const UNKNOWN = CONDITIONS.length
 
 export class Handover {
   readonly #ports: HandoverPorts
@@ -75,15 +75,15 @@ export class Handover {
 
   /** If this node is not fit, hands over the shards that fitter nodes can lead. Runs every turn. */
   reconcile(): void {
-    const { conditions, replicas, clock, logger, transferTimeoutMs } = this.#ports
-    if (conditions.own === 'fit') {
+    const { conditions, catchUp, replicas, clock, logger, transferTimeoutMs } = this.#ports
+    if (conditions.own === 'fit' && catchUp.behind.length === 0) {
       if (this.#tried.size > 0) this.#tried.clear()
       return
     }
     const now = clock.monotonic()
     const shards: ShardId[] = []
     for (const replica of replicas()) {
-      if (!replica.isLeader) {
+      if (!replica.isLeader || this.#ownRankIn(replica) === 0) {
         this.#tried.delete(replica.shard)
         continue
       }
@@ -103,8 +103,14 @@ export class Handover {
       else replica.transferLeader(successor, 'unfit')
     }
     if (shards.length === 0) return
-    const fields = { condition: conditions.own, shards: shards.join() }
+    const condition = conditions.own === 'fit' ? 'replaying' : conditions.own
+    const fields = { condition, shards: shards.join() }
     logger.warn(fields, 'this node hands its shards to nodes that are eligible to lead')
+  }
+
+  #ownRankIn({ shard }: Leading): number {
+    const { conditions, catchUp } = this.#ports
+    return Math.max(conditions.ownRank, catchUp.isReplaying(shard) ? REPLAYING : 0)
   }
 
   /** Whether a transfer would wait for this node's sick disk, which has entries that the successors lack. */
@@ -118,14 +124,15 @@ export class Handover {
 
   /**
    * Whether a majority can vote soon. Each vote needs a write to the log. If most disks are slow, an election
-   * takes longer than a candidate waits, and the shard would have no leader at all. A leader that is stuck is no better
-   * than none, so it counts on slow disks too.
+   * takes longer than a candidate waits, and the shard would have no leader at all. A leader that is stuck or replays
+   * is no better than none, so it counts on slow disks too.
    */
   #isElectable(replica: Leading): boolean {
     const { self, isUp, conditions } = this.#ports
     let voters = 1
+    const isUseless = conditions.own === 'stuck' || this.#ownRankIn(replica) === REPLAYING
     const votesSoon = (rank: number): boolean =>
-      rank === SLOW ? conditions.own === 'stuck' : rank !== STUCK && rank !== UNKNOWN
+      rank === SLOW ? isUseless : rank !== STUCK && rank !== UNKNOWN
     let ready = votesSoon(conditions.ownRank) ? 1 : 0
     for (const [id, { learner, recentActive }] of replica.raft.status().progress) {
       const peer = nodeOf(id)
@@ -183,17 +190,29 @@ export class Handover {
   /** Voters that are fitter than this node. One that is being removed would hand the shard back at once. */
   #fitterVoters(replica: Leading): readonly NodeId[] {
     const { conditions, map } = this.#ports
+    const own = this.#ownRankIn(replica)
     return this.#reachableVoters(replica, true).filter(
-      peer => conditions.rankOf(peer) < conditions.ownRank && stays(map(), replica.shard, peer),
+      peer => conditions.rankOf(peer) < own && stays(map(), replica.shard, peer),
     )
   }
 
-  /** @param mustBeRecent leaves out those that have not answered since the last quorum check */
+  /**
+   * The voters that could lead next. One that has not caught up is left out while a better one answers.
+   *
+   * @param mustBeRecent leaves out those that have not answered since the last quorum check
+   */
   #reachableVoters(replica: Leading, mustBeRecent = false): readonly NodeId[] {
-    const { self, isUp } = this.#ports
-    return [...replica.raft.status().progress]
-      .filter(([, { learner, recentActive }]) => !learner && (recentActive || !mustBeRecent))
+    const { self, isUp, conditions } = this.#ports
+    const { raft } = replica
+    const voters = [...raft.status().progress].filter(
+      ([id, { learner }]) => !learner && nodeOf(id) !== self && isUp(nodeOf(id)),
+    )
+    const hasBetter = voters.some(
+      ([id]) => raft.hears(id) && conditions.rankOf(nodeOf(id)) < REPLAYING,
+    )
+    return voters
+      .filter(([, { recentActive }]) => recentActive || !mustBeRecent)
       .map(([id]) => nodeOf(id))
-      .filter(peer => peer !== self && isUp(peer))
+      .filter(peer => !hasBetter || conditions.rankOf(peer) !== REPLAYING)
   }
 }

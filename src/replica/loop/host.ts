@@ -24,6 +24,8 @@ export interface Host {
   readonly ticks: number
   /** When `peer` last said something, or when its process was seen to end; null: never. Monotonic. */
   lastHeard(peer: NodeId): Ms | null
+  /** Whether the replica of `shard` has not caught up, while another voter has. */
+  yields(shard: ShardId): boolean
   /** There is work: run a turn soon. */
   schedule(): void
   /** The replica has become ready: runs a turn soon, with the stages that it needs. */

@@ -39,6 +39,8 @@ export interface Reports {
   /** Undefined: the cluster version has none. */
   status(): NodeStatus | undefined
   onStatus(from: NodeId, status: NodeStatus): void
+  /** Drops what `peer` has announced. */
+  forget(peer: NodeId): void
 }
 
 export type StatusPorts = {
@@ -51,6 +53,8 @@ export type StatusPorts = {
   readonly conditions: Conditions
   /** What the build of `peer` may get of this node's facts. Absent: all. */
   readonly factsFor?: (peer: NodeId, facts: Uint8Array) => Uint8Array
+  /** This node's status as the build of `peer` understands it. Absent: as it is. */
+  readonly statusFor?: (peer: NodeId, status: NodeStatus) => NodeStatus
 }
 
 /** What is exchanged of a replica, whatever its machine answers. */
@@ -141,6 +145,9 @@ export class StatusExchange {
   /** The link to `peer` works. */
   linked(peer: NodeId): void {
     this.#up.add(peer)
+    // The peer may have restarted. It repeats at once what still holds.
+    this.#ports.conditions.forget(peer)
+    this.#ports.reports?.().forget(peer)
     if (this.#facts.length > 0) this.#sendFacts(peer)
     this.#sendLogStates(peer, [...this.#replicas.values()])
     this.#outbox.to(peer).condition = this.#ports.conditions.announced
@@ -233,7 +240,7 @@ export class StatusExchange {
       envelope.wall = wall
       envelope.freeBytes = freeBytes
       envelope.freeDiskBytes = freeDiskBytes
-      if (status) envelope.status = status
+      if (status) envelope.status = this.#ports.statusFor?.(peer, status) ?? status
       envelope.leads = leads
       this.#sendLogStates(peer, orphans)
       if (this.#hasNewFacts) this.#sendFacts(peer)

@@ -63,6 +63,8 @@ export type TurnPorts = StatusPorts & {
   readonly network: (listener: NetworkListener) => Network
   /** Runs at the end of each whole turn, and when the turn is stopped (node/after-turn.ts). */
   readonly afterTurn: () => void
+  /** See `Host.yields`. Absent: no replica does. */
+  readonly yields?: (shard: ShardId) => boolean
   /** Ends the process: the disk cannot be trusted any more. */
   readonly exit: (code: number, reason: string) => void
 }
@@ -176,6 +178,10 @@ export class Turn implements Host, NetworkListener {
 
   get isFit(): boolean {
     return this.#ports.conditions.own === 'fit'
+  }
+
+  yields(shard: ShardId): boolean {
+    return this.#ports.yields?.(shard) === true
   }
 
   get diskBusy(): boolean {

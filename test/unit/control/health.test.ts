@@ -42,6 +42,7 @@ function healthOf(
     leaderOf: () => leader,
     conditions: { warnings: [{ what: 'the disk is slow', since: 0 }] },
     slowApplies: { sentences: ['shard 1 applies entry 3 of 9'] },
+    catchUp: { obstacle: null, excusesLeaderless: () => false },
     lacksUsers: () => facts.lacksUsers === true,
     openTo: () => facts.openTo ?? 'nobody',
     isExposed: facts.isExposed ?? true,

@@ -46,6 +46,7 @@ export class ReplicaRig implements Host {
   readonly replica: Replica<Reply>
   diskFull = false
   isFit = true
+  yields = (): boolean => false
   ticks = 0
   diskBusy = false
   /** Messages that left this node, in order. */

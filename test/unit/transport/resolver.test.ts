@@ -69,6 +69,18 @@ test('the address that has worked comes first, and one where another node answer
   )
 })
 
+test('the address from which a peer has connected is tried although a cache answers with its old one', t => {
+  const { resolver, answer, ask } = rig(t)
+  const askCache = () => ask('n', () => answer([A]))
+  resolver.noteSource('n', B)
+  assert.deepEqual(askCache(), [A, B])
+  // Another process has got the old address.
+  resolver.demote('n', A)
+  assert.deepEqual(askCache(), [B, A])
+  resolver.noteSource('n', C)
+  assert.deepEqual(askCache(), [A, C])
+})
+
 test('names that fail slowly share one thread', t => {
   const { open, answer, ask } = rig(t)
   for (const host of ['x', 'y']) ask(host, () => answer(null, 10_000))

@@ -52,6 +52,7 @@ function ill(own: Condition = 'slow', leaving: NodeId = 0) {
     map: () => map,
     isUp: peer => peers.get(peer)?.up === true,
     conditions: { own, ownRank: CONDITIONS.indexOf(own), rankOf },
+    catchUp: { behind: [], isReplaying: () => false },
     transferTimeoutMs: TIMEOUT_MS,
   })
   /** Acts every 20 ms, as turns do. */

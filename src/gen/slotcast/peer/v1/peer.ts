@@ -51,6 +51,11 @@ export const Condition = {
   CONDITION_STUCK: 6,
   /** CONDITION_SHUT_AND_STUCK - Both CONDITION_SHUT and CONDITION_STUCK. It ranks last. Only in `exact_condition`. */
   CONDITION_SHUT_AND_STUCK: 7,
+  /**
+   * CONDITION_REPLAYING - The node has not caught up. It ranks between CONDITION_SLOW and CONDITION_STUCK. Only in `exact_condition`;
+   * builds up to level 14 take it for CONDITION_SHUT.
+   */
+  CONDITION_REPLAYING: 8,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -65,6 +70,7 @@ export namespace Condition {
   export type CONDITION_RECOVERING = typeof Condition.CONDITION_RECOVERING;
   export type CONDITION_STUCK = typeof Condition.CONDITION_STUCK;
   export type CONDITION_SHUT_AND_STUCK = typeof Condition.CONDITION_SHUT_AND_STUCK;
+  export type CONDITION_REPLAYING = typeof Condition.CONDITION_REPLAYING;
   export type UNRECOGNIZED = typeof Condition.UNRECOGNIZED;
 }
 
@@ -94,6 +100,9 @@ export function conditionFromJSON(object: any): Condition {
     case 7:
     case "CONDITION_SHUT_AND_STUCK":
       return Condition.CONDITION_SHUT_AND_STUCK;
+    case 8:
+    case "CONDITION_REPLAYING":
+      return Condition.CONDITION_REPLAYING;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -119,6 +128,8 @@ export function conditionToJSON(object: Condition): string {
       return "CONDITION_STUCK";
     case Condition.CONDITION_SHUT_AND_STUCK:
       return "CONDITION_SHUT_AND_STUCK";
+    case Condition.CONDITION_REPLAYING:
+      return "CONDITION_REPLAYING";
     case Condition.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -578,6 +589,8 @@ export interface NodeStatus {
   capacity: bigint;
   /** Whether the node has clients to which reads of old entries give way. Set from level 13 on. */
   hasClients: boolean;
+  /** The shards whose replicas on the node have not caught up. Builds up to level 14 find them in `unrepaired`. */
+  behind: number[];
 }
 
 /** What a leader needs to decide whether a replica has room to catch up. */
@@ -2937,6 +2950,7 @@ function createBaseNodeStatus(): NodeStatus {
     unrepaired: [],
     capacity: 0n,
     hasClients: false,
+    behind: [],
   };
 }
 
@@ -2987,6 +3001,13 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.hasClients !== false) {
       writer.uint32(80).bool(message.hasClients);
+    }
+    if (message.behind.length !== 0) {
+      writer.uint32(90).fork();
+      for (const v of message.behind) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -3094,6 +3115,24 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.hasClients = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag === 88) {
+              message.behind.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 90) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.behind.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3144,6 +3183,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         : isSet(object.has_clients)
         ? globalThis.Boolean(object.has_clients)
         : false,
+      behind: globalThis.Array.isArray(object?.behind)
+        ? object.behind.map((e: any) => globalThis.Number(e))
+        : [],
     };
   },
 
@@ -3179,6 +3221,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.hasClients !== false) {
       obj.hasClients = message.hasClients;
     }
+    if (message.behind?.length) {
+      obj.behind = message.behind.map((e) => Math.round(e));
+    }
     return obj;
   },
 
@@ -3199,6 +3244,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     message.unrepaired = object.unrepaired?.map((e) => e) || [];
     message.capacity = (object.capacity !== undefined && object.capacity !== null) ? BigInt(object.capacity) : 0n;
     message.hasClients = object.hasClients ?? false;
+    message.behind = object.behind?.map((e) => e) || [];
     return message;
   },
 };
