@@ -205,12 +205,16 @@ for (const from of ['this build', '0.4']) {
     },
   }
   for (const [trouble, cause] of Object.entries(TROUBLES))
-    test(`a leader of ${from} that ${trouble} hands nothing to a node that replays`, options, () => {
-      const story = replaying(trouble)
-      story.pass(1_000)
-      cause(story, 2, 3)
-      story.whileReplaying(() => assert.deepEqual(story.ledBy(1), []))
-    })
+    test(
+      `a leader of ${from} that ${trouble} hands nothing to a node that replays`,
+      options,
+      () => {
+        const story = replaying(trouble)
+        story.pass(1_000)
+        cause(story, 2, 3)
+        story.whileReplaying(() => assert.deepEqual(story.ledBy(1), []))
+      },
+    )
 }
 
 for (const how of ['stop', 'kill', 'power'] as const)

@@ -27,6 +27,7 @@ import type { Replica } from '../../src/replica/replica.ts'
 import type { ShardLog } from '../../src/storage/shard-log.ts'
 import type { MetaMachine } from '../../src/topology/meta-machine.ts'
 import { levelsOf } from '../../src/transport/hello.ts'
+import { BacklogInvariant } from './backlog-invariant.ts'
 import { formatConf, hasQuorum } from './conf-history.ts'
 import { Counts, fail } from './findings.ts'
 import { Ledger } from './ledger.ts'
@@ -89,6 +90,7 @@ export class Invariants {
   readonly #nodes = new Map<NodeId, Node>()
   /** Nodes whose disks were damaged or emptied. They may lack what they acknowledged, and must know it. */
   readonly #worn = new Set<NodeId>()
+  readonly #backlogs = new BacklogInvariant()
   #isMute = false
   readonly counts = new Counts()
   readonly members = new MemberInvariants({
@@ -135,6 +137,7 @@ export class Invariants {
 
   /** A node was started. */
   began(id: NodeId, node: Node): void {
+    this.#backlogs.began(id, [...this.#nodes.values()])
     this.#nodes.set(id, node)
     this.#downSince.delete(id)
     this.#views.set(id, new Map())
@@ -475,6 +478,7 @@ export class Invariants {
   /** Looks at what a node says to another. */
   sent(from: NodeId, to: NodeId, envelope: Envelope): void {
     if (this.#isMute) return
+    if (envelope.status) this.#backlogs.announced(from, this.#nodes.get(from), envelope.status)
     for (const { shard, message } of envelope.messages) {
       if (nodeOf(message.to) !== to) fail(from, shard, `sends n${to} what is for ${message.to}`)
       this.#sentMessage(from, shard, message)
