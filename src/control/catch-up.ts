@@ -151,7 +151,7 @@ export class CatchUp {
     tracked.backlog.sample(now, last?.lead)
   }
 
-  /** A new copy of a shard is not needed yet. A damaged or paused replica, and a shard without a leader, may stay so. */
+  /** A learner is not needed yet. A damaged or paused replica, or one without a leader, may stay behind for good. */
   #counts(tracked: Tracked): boolean {
     const { shard, isDamaged, requests } = tracked.replica
     const { map, self } = this.#ports

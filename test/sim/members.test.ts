@@ -342,7 +342,7 @@ test('an old copy waits for a voter that was added after it was made', () => {
   s.end()
 })
 
-test('each node knows which others can stop, and is ready whatever becomes of the shards of others', () => {
+test('each node knows which others can stop, and is ready although a shard has lost its majority', () => {
   const s = new Members('can stop')
   const needed = (): string => s.running.filter(id => s.node(5).canStop(id).length > 0).join()
   s.until('any can stop', () => needed() === '')
@@ -351,8 +351,8 @@ test('each node knows which others can stop, and is ready whatever becomes of th
   s.until('the other voters are needed', () => needed() === '1,2')
   assert.deepEqual(s.node(5).canStop(2), ['shard 1 would have 1 of 3 voters in sync without n2'])
   s.cluster.crash(1, 'kill')
-  s.until('n2 is not ready', () => s.node(2).ready() !== null && s.node(5).awaited() !== null)
-  assert.equal(s.node(5).ready(), null)
+  s.until('the shard has no leader', () => [2, 5].every(id => s.node(id).awaited() !== null))
+  assert.deepEqual([s.node(2).ready(), s.node(5).ready()], [null, null])
   for (const id of [1, 3]) s.cluster.start(id)
   s.until('any can stop again', () => needed() === '')
 })
