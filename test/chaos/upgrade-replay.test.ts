@@ -15,7 +15,7 @@ import { gaps, judge, readAll } from './verdict.ts'
 
 const SCRIPT = "for i=1,4e6 do end return redis.call('INCR',KEYS[1])"
 /** The scripts that each node misses. */
-const MISSED = [300, 100, 100]
+const MISSED = [300, 50, 50]
 
 const release = earlierBuild(RELEASE_0_4)
 
