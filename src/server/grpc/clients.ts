@@ -19,7 +19,7 @@ import { refuse } from '../grpc-connections.ts'
 import { GrpcListener } from '../grpc-listener.ts'
 import { listenerOf } from '../listener-port.ts'
 import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
-import { statusOf } from './status.ts'
+import { invalid, statusOf } from './status.ts'
 
 /** Memory of a connection without calls, as measured. */
 const CONNECTION_BYTES = 6 * 1024
@@ -172,7 +172,7 @@ export class Clients {
       refuse(stream, { code: codes.UNIMPLEMENTED, details: `unknown method ${path}` })
     } else if (database === null || (database !== 0 && this.#broker.self.mode === 'cluster')) {
       const details = `${DATABASE_METADATA} must be 0 to ${DATABASE_COUNT - 1}, and 0 in a cluster with slots`
-      refuse(stream, { code: codes.INVALID_ARGUMENT, details })
+      refuse(stream, invalid(details))
     } else {
       const call = new ServerCall(stream, headers, served.method, client)
       call.database = database
