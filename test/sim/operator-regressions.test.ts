@@ -129,7 +129,7 @@ test('refused-by-the-removed: the last voter is elected although it forgot that 
   scenario.until('the voter knows that it has left', () => raftOn(leaves)?.conf.voters.length === 1)
   const durable = () => scenario.node(stays).storage.shard(META_SHARD).lastIndex()
   scenario.until('its log is the longer one', () => (raftOn(leaves)?.lastIndex ?? 0) > durable())
-  cluster.crash(stays, 'power')
+  cluster.crash(stays, 'power-hard')
   faults.latency = latency
   scenario.pass(100)
   cluster.start(stays)
