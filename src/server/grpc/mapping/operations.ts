@@ -62,7 +62,7 @@ const getHealth: Mapping<admin.AdminServiceGetHealthRequest, admin.AdminServiceG
     ...slotcast(admin.AdminServiceGetHealthResponse, 'HEALTH'),
     answer(reply, _request, caller) {
       const health = admin.AdminServiceGetHealthResponse.fromJSON(plainOf(reply))
-      // An earlier `ctl health --wait` waits for `healthy`, and would hold up the restart that adds memory or disk space.
+      // An earlier `ctl health --wait` waits for `healthy`, and would hold up a restart that adds memory or disk.
       return caller?.isEarlierCtl === true
         ? { ...health, healthy: health.settled === true }
         : health
