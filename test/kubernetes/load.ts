@@ -76,6 +76,9 @@ export class Load {
       const library = await start(name, ...command, `${space.service}:7101`)
       load.#libraries.push(library)
       for (const tag of load.#tags) library.work(keyOf(library, tag))
+      // The first calls of a JVM load its classes, which takes seconds on a busy machine.
+      await library.add('warm-up', 0, { id: name })
+      await library.ask('get', 'warm-up', { id: name })
     }
     let round = 0
     load.#timer = setInterval(() => load.#makeCalls(round++), CALL_EVERY_MS)
