@@ -35,7 +35,7 @@ test('with one pod down, a rollout to a misspelt image waits', { skip: NO_KUBERN
   const before = await space.podIds()
   await load.whileUnhealthy('misspelt image', async () => {
     await release.upgrade(`image=${image}-misspelt`)
-    await complains(/n3 was told to stop and waits, because .*n1/)
+    await complains(/n3 was told to stop and waits, because .* 1 of 3 voters/)
     await sleep(STUCK_MS)
   })
   assert.deepEqual(await space.podIds(), before)
