@@ -12,7 +12,7 @@ const helm = process.env.HELM ?? (existsSync(INSTALLED) ? INSTALLED : 'helm')
 const COMMON = [
   'image=slotcast',
   'auth.generate=false',
-  'spread=preferred',
+  'spread=even',
   'resources.requests.cpu=1',
   'resources.requests.memory=2Gi',
 ]

@@ -30,8 +30,9 @@ storage:
   accessMode: ReadWriteOnce
 
 # required:  the pods need three machines, and wait for them. An autoscaler then adds some.
-# preferred: the pods spread evenly over the machines that exist.
-# auto:      required, unless Helm sees fewer than three machines at the installation.
+# even:      the pods spread evenly over the machines that exist, and wait for room on them.
+# preferred: the pods spread as far as there is room.
+# auto:      required, or preferred if Helm sees fewer than three usable machines at the installation.
 spread: auto
 # The pods may share a machine, and `slotcast ctl health` does not warn about it.
 development: false

@@ -9,8 +9,9 @@ kind: Role
 metadata:
   name: slotcast
 rules:
-  # The pods record the founding of the cluster, so that empty volumes never start a second one.
-  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ slotcast-founding ], verbs: [ get, create, patch ] }
+  # The pods record the founding of the cluster, so that empty volumes never start a second one. Some clusters
+  # let only those who may delete an object change its owners.
+  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ slotcast-founding ], verbs: [ get, create, patch, delete ] }
   # That record lasts as long as any of the claims.
   - { apiGroups: [ "" ], resources: [ persistentvolumeclaims ], verbs: [ get ] }
   # A pod that is told to stop looks whether it is scaled away.

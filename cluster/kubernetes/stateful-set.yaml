@@ -83,10 +83,13 @@ spec:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs hears no signal, and must not get the time of one that waits.
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2

@@ -5,9 +5,9 @@ import { OPTIONS } from '../../src/config/table.ts'
 
 type Schema = Record<string, unknown>
 
-/** The options that the chart or the pod sets, from other values. */
+/** The options that the chart or the pod sets, from other values. The memory follows the limit of the container. */
 const TAKEN =
-  /^cluster\.(enabled|shards|replicas_per_shard|join_token.*|sentinel_port_offset)$|^node\.(id|seeds|join.*|host_label|data_dir|stop_wait_ms|\w+\.(listen|advertise)|peer\.secret.*|security\.password.*|tls\.(certificate|key))$/
+  /^cluster\.(enabled|shards|replicas_per_shard|join_token.*|sentinel_port_offset)$|^node\.(id|seeds|join.*|host_label|data_dir|memory_bytes|stop_wait_ms|\w+\.(listen|advertise)|peer\.secret.*|security\.password.*|tls\.(certificate|key))$/
 
 const text = { type: 'string' }
 const flag = { type: 'boolean' }
@@ -95,7 +95,7 @@ const VALUES = fields({
     { size: bytes, className: name, accessMode: { enum: ['ReadWriteOnce', 'ReadWriteOncePod'] } },
     ['size'],
   ),
-  spread: { enum: ['auto', 'required', 'preferred'] },
+  spread: { enum: ['auto', 'required', 'even', 'preferred'] },
   development: flag,
   auth: fields({
     existingSecret: name,

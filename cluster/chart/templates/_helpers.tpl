@@ -42,9 +42,17 @@ labels:
 {{- toJson $ports -}}
 {{- end -}}
 
-{{/* Helm shows this name if the lookup is forbidden. */}}
+{{/* The machines that surely take the pods, or 3 if Helm sees none. Helm shows this name if it may not look. */}}
 {{- define "slotcast.set-the-value-spread-if-you-may-not-list-nodes" -}}
-{{- lookup "v1" "Node" "" "" | dig "items" list | len -}}
+{{- $nodes := lookup "v1" "Node" "" "" | dig "items" list -}}
+{{- $usable := ternary 3 0 (empty $nodes) -}}
+{{- range $node := $nodes -}}
+  {{- $takesPods := not (or $node.spec.unschedulable $.Values.affinity) -}}
+  {{- range $node.spec.taints }}{{ if ne .effect "PreferNoSchedule" }}{{ $takesPods = false }}{{ end }}{{ end -}}
+  {{- range $label, $value := $.Values.nodeSelector }}{{ if ne (get $node.metadata.labels $label) $value }}{{ $takesPods = false }}{{ end }}{{ end -}}
+  {{- if $takesPods }}{{ $usable = add1 $usable }}{{ end -}}
+{{- end -}}
+{{- $usable -}}
 {{- end -}}
 
 {{/* How many machines the pods insist on. Empty: any number will do. */}}
@@ -56,8 +64,7 @@ labels:
     {{- /* An upgrade keeps the choice, since volumes may tie the pods to their machines. */ -}}
     {{- range .spec.template.spec.topologySpreadConstraints }}{{ if .minDomains }}{{ $isRequired = true }}{{ end }}{{ end -}}
   {{- else -}}
-    {{- $seen := include "slotcast.set-the-value-spread-if-you-may-not-list-nodes" . | int -}}
-    {{- $isRequired = or (eq $seen 0) (ge $seen 3) -}}
+    {{- $isRequired = ge (include "slotcast.set-the-value-spread-if-you-may-not-list-nodes" . | int) 3 -}}
   {{- end -}}
 {{- end -}}
 {{- if and $isRequired (gt $wanted 1) }}{{ $wanted }}{{ end -}}

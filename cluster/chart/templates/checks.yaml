@@ -26,6 +26,15 @@
 {{- else if gt (include "slotcast.bytes" $request | int64) (include "slotcast.bytes" $limit | int64) -}}
   {{- $faults = append $faults (printf "resources.requests.memory is %v, which is more than resources.limits.memory, %v" $request $limit) -}}
 {{- end -}}
+{{- with .Values.config | dig "cluster" "limits" "memory_bytes_max" "" -}}
+  {{- /* A node reads 1gb as 1Gi, and 1g as 1G. */ -}}
+  {{- $text := ternary . (printf "%.0f" (float64 .)) (kindIs "string" .) | upper -}}
+  {{- $unit := regexFind "[KMGT]" $text -}}
+  {{- $unit = ternary (printf "%si" $unit) (replace "K" "k" $unit) (regexMatch "[KMGT]I?B" $text) -}}
+  {{- if gt (include "slotcast.bytes" (printf "0%s%s" (regexFind "^[0-9.]+" $text) $unit) | float64) (mulf 0.8 (include "slotcast.bytes" $limit)) -}}
+    {{- $faults = append $faults (printf "config.cluster.limits.memory_bytes_max is %v, over 80%% of resources.limits.memory, so a node would be killed before it refuses writes" .) -}}
+  {{- end -}}
+{{- end -}}
 {{- if lt (include "slotcast.bytes" .Values.storage.size | int64) 1000000000 -}}
   {{- $faults = append $faults (printf "storage.size is %v, but a node needs at least 1Gi" .Values.storage.size) -}}
 {{- end -}}

@@ -41,8 +41,9 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: {{ ternary "ScheduleAnyway" "DoNotSchedule" (and .Values.development (ne .Values.spread "required")) }}
-          {{- with include "slotcast.machines" . }}
+          {{- $machines := include "slotcast.machines" . }}
+          whenUnsatisfiable: {{ if or $machines (eq .Values.spread "even") }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
+          {{- with $machines }}
           # Without this, only machines that exist would count, and no autoscaler would add one.
           minDomains: {{ . }}
           {{- end }}
@@ -116,10 +117,13 @@ spec:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs hears no signal, and must not get the time of one that waits.
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2

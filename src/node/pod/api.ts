@@ -56,6 +56,11 @@ export class ApiError extends OperationalError {
     super('CONFIG', `the API of Kubernetes ${message}`)
     this.status = status
   }
+
+  /** Whether the API is down or overloaded, and has not refused the request itself. */
+  get mayPass(): boolean {
+    return this.status === 0 || this.status === TOO_MANY_REQUESTS || this.status >= 500
+  }
 }
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
@@ -64,6 +69,7 @@ const REQUEST_MS: Ms = 3_000
 const PATIENCE_MS: Ms = 30_000
 const NOT_FOUND = 404
 const CONFLICT = 409
+const TOO_MANY_REQUESTS = 429
 
 /** The API as the pod's service account sees it. */
 export class PodApi implements Api {

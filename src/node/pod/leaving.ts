@@ -33,7 +33,7 @@ const DRAIN: StateChange = {
 }
 const UNAUTHORIZED = 401
 const POLL_MS: Ms = 1_000
-/** A cluster that does not take up the drain for so long has no majority, and no drain would end. */
+/** The API and the cluster get so long to answer. A slower cluster has no majority, so no drain would end. */
 const REQUEST_MS: Ms = 60_000
 
 export class Leaving {
@@ -56,14 +56,20 @@ export class Leaving {
   async leaveIfScaledAway(node: LeavingNode, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#ports
     const begunAt = clock.monotonic()
-    let pods = await this.#wantedPods()
+    const isLate = (): boolean => clock.monotonic() - begunAt > REQUEST_MS
+    let pods: number | null = null
     let isDraining = false
-    for await (const turn of attempts(clock, { deadlineMs: Infinity, pauseMs: POLL_MS, signal })) {
-      // A drain goes on while the API does not answer.
-      if (turn > 1) pods = await this.#wantedPods().catch(() => pods)
+    for await (const _ of attempts(clock, { deadlineMs: Infinity, pauseMs: POLL_MS, signal })) {
+      try {
+        pods = await this.#wantedPods()
+      } catch (error) {
+        // A drain that has begun goes on while the API does not answer.
+        if (pods === null && (isLate() || !(error instanceof ApiError && error.mayPass)))
+          throw error
+      }
+      if (pods === null) continue
       const map = node.map()
-      const own = map.nodes.get(node.facts.id)
-      if (node.isRemoved || own === undefined) return
+      if (node.isRemoved) return
       // With fewer pods than a shard has replicas, the replicas have nowhere to go.
       if (this.#pod.ordinal < pods || pods < map.settings.replicas) {
         if (this.#drained !== null)
@@ -73,10 +79,12 @@ export class Leaving {
       if (this.#drained === null)
         logger.info({ pods }, 'this pod is scaled away, so its node drains and leaves')
       this.#drained = node
-      if (own.removeWhenEmpty === true) isDraining = true
+      const own = map.nodes.get(node.facts.id)
+      if (own?.removeWhenEmpty === true) isDraining = true
       // An operator has activated the node, or the cluster takes no requests.
-      else if (isDraining || clock.monotonic() - begunAt > REQUEST_MS) return
-      else await setState(node, DRAIN)
+      else if (isDraining || isLate()) return
+      // A node that has just started has yet to find itself in its map.
+      else if (own !== undefined) await setState(node, DRAIN)
     }
   }
 

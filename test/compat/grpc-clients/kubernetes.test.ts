@@ -167,6 +167,7 @@ test('each address that a node advertises leads to a port of its pod, also befor
       assert.equal(targetPort, listen.port)
     }
     assert.equal(objects.pod.terminationGracePeriodSeconds, node.stopWaitMs / 1000 + 10)
+    assert.equal(objects.pod.containers[0].livenessProbe.terminationGracePeriodSeconds, 10)
     assert.equal(configOf(objects, 0, 3).node.seeds.length, 3)
   }
 })
@@ -218,6 +219,8 @@ test('a wrong value renders nothing, and the error names it', () => {
     'resources.limits.memory=512': /memory is 512, but a node needs/,
     'resources.limits.memory=512m': /memory.*'512m' does not match/,
     'resources.requests.memory=2.5Gi': /more than resources.limits.memory/,
+    'config.cluster.limits.memory_bytes_max=8GiB': /over 80% of resources.limits.memory/,
+    'config.node.memory_bytes=8gb': /'memory_bytes' not allowed/,
     'storage.size=10Mi': /storage.size is 10Mi/,
     'external.enabled=true': /needs external.domain/,
     'backup.enabled=true': /needs either backup.store or backup.existingClaim/,

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { ApiError } from '../../../../src/node/pod/api.ts'
 import { Leaving, type LeavingNode } from '../../../../src/node/pod/leaving.ts'
 import { podOf } from '../../../../src/node/pod/pod.ts'
+import { SlotMap } from '../../../../src/topology/slot-map.ts'
 import { LogLines } from '../../../support/logger.ts'
 import { skippingClock } from '../../../support/skipping-clock.ts'
 import { after, mapOf, onThree, state } from '../../topology/rig.ts'
@@ -58,16 +59,28 @@ async function stop(
 test('a pod that is replaced, or whose whole cluster stops, asks for nothing', async () => {
   const nothing = { asked: [], seconds: 0, hasLeft: false }
   for (const pods of [5, 2, 0]) assert.deepEqual(await stop(pods, {}), nothing)
-  const uninstalled = new ApiError(401, 'answers 401')
-  assert.deepEqual(await stop(3, { 0: ({ api }) => (api.failure = uninstalled) }), nothing)
+  assert.deepEqual(await stop(3, { 0: ({ api }) => api.fail(401) }), nothing)
 })
 
 test('a pod that is scaled away stays until its node is removed, also while the API is down', async () => {
   const result = await stop(3, {
-    10: ({ api }) => (api.failure = new ApiError(0, 'cannot be reached')),
+    10: ({ api }) => api.fail(0),
     500: rig => (rig.isRemoved = true),
   })
   assert.deepEqual(result, { asked: ['draining'], seconds: 500, hasLeft: true })
+})
+
+test('a pod drains although the API or its own map is late', async () => {
+  const { map } = setUp()
+  const result = await stop(3, {
+    0: rig => Object.assign(rig, { map: new SlotMap(0, '', [], []) }).api.fail(503),
+    5: ({ api }) => (api.failure = null),
+    20: rig => (rig.map = map),
+    90: rig => (rig.isRemoved = true),
+  })
+  assert.deepEqual(result, { asked: ['draining'], seconds: 90, hasLeft: true })
+  for (const status of [0, 403])
+    await assert.rejects(stop(3, { 0: ({ api }) => api.fail(status) }), ApiError)
 })
 
 test('scaling up again, or an operator, calls the drain off', async () => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
-import type { Api, ApiObject, Kind } from '../../../../src/node/pod/api.ts'
+import { type Api, ApiError, type ApiObject, type Kind } from '../../../../src/node/pod/api.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'slotcast-pods-'))
 after(() => rmSync(scratch, { recursive: true }))
@@ -34,6 +34,10 @@ export class MemoryApi implements Api {
         if (other !== manager && key in data && data[key] !== value) return false
     this.#objects.set(`${kind}/${name}`, parts.set(manager, fields))
     return true
+  }
+
+  fail(status: number): void {
+    this.failure = new ApiError(status, `answers ${status}`)
   }
 
   scale(replicas: number): Promise<boolean> {
