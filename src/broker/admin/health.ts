@@ -30,7 +30,9 @@ export const showHealth: Operate = operation => {
 
 function listOf(problems: readonly ClusterProblem[]): Reply {
   return array(
-    problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
+    problems.map(({ text, advice = '', node = '', kind = '' }) =>
+      record({ text, advice, node_id: node, kind }),
+    ),
   )
 }
 
@@ -41,6 +43,7 @@ function refusalsOf({ map, cluster, ports }: AdminOperation): readonly ClusterPr
   const load = runningLoad(map)
   if (load?.isExclusive === true)
     problems.push({
+      kind: 'exclusive-load',
       text: `load ${load.id} is ${load.state}, so clients cannot write`,
       advice: 'Wait until the migration or restore has ended: `slotcast ctl load` shows it',
     })

@@ -6,4 +6,6 @@ export type ClusterProblem = {
   readonly advice?: string
   /** The name of the node that is down. */
   readonly node?: string
+  /** Only the problems that hold up no restart have one (operations.proto). */
+  readonly kind?: string
 }

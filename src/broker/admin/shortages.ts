@@ -28,7 +28,7 @@ export function shortages(
   const announced = [...(view.statuses ?? [])]
     .sort(([a], [b]) => a - b)
     .flatMap(([, status]) => status.problems.filter(problem => isShortage(problem, status)))
-    .map(({ text, cure }) => ({ text, advice: cure }))
+    .map(({ kind, text, cure }) => ({ kind, text, advice: cure }))
   return [...announced, ...otherFullDisks(map, view), ...otherFullShards(map, view, isMemoryFull)]
 }
 
@@ -42,7 +42,11 @@ function otherFullDisks(map: SlotMap, view: ClusterView): readonly ClusterProble
   return [...map.nodes.values()]
     .filter(({ id }) => !view.silent.has(id) && view.freeDiskBytes?.get(id) === 0)
     .filter(({ id }) => !has(view.statuses?.get(id), 'disk-full'))
-    .map(({ name }) => ({ text: `the disk of ${name} is full`, advice: CURES['disk-full'] }))
+    .map(({ name }) => ({
+      kind: 'disk-full',
+      text: `the disk of ${name} is full`,
+      advice: CURES['disk-full'],
+    }))
 }
 
 /** Leaders refuse data before a node's next announcement, and earlier builds never announce a full memory. */
@@ -56,5 +60,5 @@ function otherFullShards(
   const full = [...map.shards.keys()].filter(isMemoryFull)
   if (full.length === 0) return []
   const text = `${shardsText(full)}: the memory of a node is full`
-  return [{ text, advice: CURES['memory-full'] }]
+  return [{ kind: 'memory-full', text, advice: CURES['memory-full'] }]
 }

@@ -21,6 +21,11 @@ export interface Problem {
   advice: string;
   /** The name of the node that is down; empty for other problems. */
   nodeId: string;
+  /**
+   * For a problem that leaves the cluster `settled`: "memory-full", "small-memory", "disk-full", "paused", "slow",
+   * "extents" or "exclusive-load". Empty for other problems.
+   */
+  kind: string;
 }
 
 /** A node, as seen by the node that answers. */
@@ -168,7 +173,7 @@ export interface ClusterSettings {
 }
 
 function createBaseProblem(): Problem {
-  return { text: "", advice: "", nodeId: "" };
+  return { text: "", advice: "", nodeId: "", kind: "" };
 }
 
 export const Problem: MessageFns<Problem> = {
@@ -181,6 +186,9 @@ export const Problem: MessageFns<Problem> = {
     }
     if (message.nodeId !== "") {
       writer.uint32(26).string(message.nodeId);
+    }
+    if (message.kind !== "") {
+      writer.uint32(34).string(message.kind);
     }
     return writer;
   },
@@ -222,6 +230,14 @@ export const Problem: MessageFns<Problem> = {
             message.nodeId = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -243,6 +259,7 @@ export const Problem: MessageFns<Problem> = {
         : isSet(object.node_id)
         ? globalThis.String(object.node_id)
         : "",
+      kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
     };
   },
 
@@ -257,6 +274,9 @@ export const Problem: MessageFns<Problem> = {
     if (message.nodeId !== "") {
       obj.nodeId = message.nodeId;
     }
+    if (message.kind !== "") {
+      obj.kind = message.kind;
+    }
     return obj;
   },
 
@@ -268,6 +288,7 @@ export const Problem: MessageFns<Problem> = {
     message.text = object.text ?? "";
     message.advice = object.advice ?? "";
     message.nodeId = object.nodeId ?? "";
+    message.kind = object.kind ?? "";
     return message;
   },
 };

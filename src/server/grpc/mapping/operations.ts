@@ -57,15 +57,20 @@ function slotcast<Q, A>(
   }
 }
 
+/** The kinds of problems with which 0.4 calls a cluster healthy. */
+const NOTES_IN_0_4: readonly string[] = ['memory-full', 'exclusive-load']
+
 const getHealth: Mapping<admin.AdminServiceGetHealthRequest, admin.AdminServiceGetHealthResponse> =
   {
     ...slotcast(admin.AdminServiceGetHealthResponse, 'HEALTH'),
     answer(reply, _request, caller) {
       const health = admin.AdminServiceGetHealthResponse.fromJSON(plainOf(reply))
-      // An earlier `ctl health --wait` waits for `healthy`, and would hold up a restart that adds memory or disk.
-      return caller?.isEarlierCtl === true
-        ? { ...health, healthy: health.settled === true }
-        : health
+      if (caller?.isEarlierCtl !== true) return health
+      // Its `health --wait` waits for `healthy`, and would hold up a restart that adds memory.
+      return {
+        ...health,
+        healthy: health.problems.every(({ kind }) => NOTES_IN_0_4.includes(kind)),
+      }
     },
   }
 
