@@ -71,6 +71,7 @@ import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/electi
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
 import { StalledCommand, type Steps } from './stream/extents/stalled-command.ts'
+import { undecided } from './stream/jobs/definition.ts'
 import { prefetchStreams } from './stream/prefetch.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 
@@ -692,8 +693,9 @@ export class EntryApplier implements TransactionSteps {
   ): void {
     // Other commands meet these refusals before the log, and may be sent again under their number.
     if (this.scripts.isRefusal(outcome)) return
-    // Clients repeat it under its number too, and would get this reply forever.
+    // Clients repeat these under their number too, and would get the same reply forever.
     if (outcome === outOfMemory && this.#at.level >= OOM_RETRY_LEVEL) return
+    if (outcome === undecided) return
     if (outcome instanceof Wait) sessions.noteWait(producer, sequence, slot)
     else sessions.remember(producer, sequence, outcome, slot)
     this.#ownership.exporter?.afterOutcome(producer, sequence, slot, outcome)

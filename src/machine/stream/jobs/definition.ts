@@ -48,7 +48,7 @@ const FIELDS = {
 /** A node renews the leases of its workers' jobs at least this often (broker/jobs/work/work-session.ts). */
 const RENEWAL_MS_MAX: Ms = 3_500
 
-const undecided = fail(
+export const undecided = fail(
   'TRYAGAIN it is not known yet whether the worker that gave an option is still running',
 )
 

@@ -9,6 +9,7 @@ import { Prng } from '../../../../sim/prng.ts'
 import { mapOf } from '../../../../support/delivery/answers.ts'
 import { Followers } from '../../../../support/delivery/followers.ts'
 import { commandOf, Leader, shown } from '../../../../support/delivery/leader.ts'
+import { markOf } from '../../run.ts'
 
 class Queue extends Leader {
   readonly followers = new Followers(this, new Prng('definition'), 0.3)
@@ -71,6 +72,28 @@ test('a change that is refused leaves no part behind', () => {
   assert.deepEqual(q.join('workers'), [0, '{}'])
   q.grant = { bytes: 0, isShort: true }
   assert.deepEqual(q.join('workers', { leaseMs: 5 }), [0, '{}'])
+})
+
+test("a producer's worker that was held up joins when it repeats its command", () => {
+  const q = new Queue()
+  q.join('workers', { leaseMs: 500 })
+  const join = doubtful => {
+    const { buffer, start, end } = Argv.of(
+      'XJOB',
+      'JOIN',
+      'q',
+      'workers',
+      '',
+      '{}',
+      'HELD',
+      '0',
+      doubtful,
+    )
+    const mark = markOf({ id: 'p', epoch: 1, sequence: 1 })
+    return shown(q.apply([Buffer.concat([mark, buffer.subarray(start, end)])])[0])
+  }
+  assert.match(join('63'), /^!TRYAGAIN/)
+  assert.deepEqual(join('0'), [0, '{}'])
 })
 
 test('an option in doubt holds a worker up only if it would be reset', () => {
