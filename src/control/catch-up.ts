@@ -41,6 +41,8 @@ type Tracked = {
 const SAMPLE_EVERY_MS: Ms = 100
 /** A shard that has had no leader for so long is not merely electing one. */
 const ELECTION_MS: Ms = 5_000
+/** Name servers forget an old address sooner. A link that is missing for longer may be the peer's fault. */
+const LINKS_MS: Ms = 45_000
 
 export class CatchUp {
   readonly #ports: CatchUpPorts
@@ -49,6 +51,8 @@ export class CatchUp {
   #lagging: readonly ShardId[] = []
   /** Peers that are alive, and to which the start has yet to make a link. */
   #unlinked: readonly NodeId[] = []
+  /** When such a peer was first seen. Monotonic. */
+  #unlinkedSince: Ms | null = null
   /** Whether this node has once been caught up, among leaders that could serve. */
   #hasStarted = false
   #sampledAt: Ms = Number.NEGATIVE_INFINITY
@@ -126,7 +130,7 @@ export class CatchUp {
     this.#sampledAt = now
     for (const shard of this.#tracked.keys()) if (!replicas.has(shard)) this.#tracked.delete(shard)
     for (const replica of replicas.values()) this.#sample(replica, now)
-    if (!this.#hasStarted) this.#unlinked = this.#findUnlinked()
+    if (!this.#hasStarted) this.#unlinked = this.#findUnlinked(now)
     const all = [...this.#tracked.values()].filter(
       ({ backlog }) => !backlog.isCaughtUp || this.#unlinked.length > 0,
     )
@@ -164,11 +168,13 @@ export class CatchUp {
     return tracked !== undefined && this.#sampledAt - tracked.ledAt < ELECTION_MS
   }
 
-  #findUnlinked(): readonly NodeId[] {
+  #findUnlinked(now: Ms): readonly NodeId[] {
     const { map, self, isUp, isHalfUp, reports } = this.#ports
-    return [...map().nodes.keys()].filter(
+    const unlinked = [...map().nodes.keys()].filter(
       peer => peer !== self && !isUp(peer) && (isHalfUp(peer) || reports().isInSyncElsewhere(peer)),
     )
+    if (unlinked.length > 0) this.#unlinkedSince ??= now
+    return now - (this.#unlinkedSince ?? now) < LINKS_MS ? unlinked : []
   }
 
   /** A shard whose leader has applied no entry of its own term, and so answers no write yet. Null: there is none. */

@@ -61,9 +61,14 @@ export class Health {
 
   /** Null when this node serves, otherwise why not. Shards in which it has no vote do not count. */
   get refusal(): string | null {
-    const own = this.#obstacle
+    const own = this.#obstacle ?? this.#ports.catchUp.obstacle
     const { estrangement, rejection = null } = this.#ports.peerRuns
     return own === null || own === estrangement || rejection === null ? own : `${own}; ${rejection}`
+  }
+
+  /** Whether clients should come here if this node leads. They have no other node, even if it has not caught up. */
+  get servesAsLeader(): boolean {
+    return this.#obstacle === null
   }
 
   get #obstacle(): string | null {
@@ -82,7 +87,7 @@ export class Health {
       if (shard !== META_SHARD && isVoter && leaderOf(shard) === NO_NODE)
         if (!catchUp.excusesLeaderless(shard)) return `shard ${shard} has no leader`
     if (lacksUsers()) return 'waiting for the users, which shard 0 has'
-    return this.isShut ? OPEN_TO_NONE : catchUp.obstacle
+    return this.isShut ? OPEN_TO_NONE : null
   }
 
   /** Null when this node serves and every shard has a leader, otherwise what a start still waits for. */

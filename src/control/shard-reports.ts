@@ -55,8 +55,14 @@ type Sample = {
   readonly load: number
 }
 
-/** `at` is monotonic. It is minus infinity if the sender may have restarted since. */
-type Announcement = { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
+type Announcement = {
+  readonly from: NodeId
+  readonly lead: Lead
+  /** Monotonic. */
+  readonly at: Ms
+  /** The sender may have restarted since. */
+  readonly isStale?: true
+}
 
 type Estimate = { readonly until: Ms; readonly applied: Index; readonly size: Size }
 
@@ -134,7 +140,7 @@ export class ShardReports implements Reports {
   forget(peer: NodeId): void {
     this.#statuses.delete(peer)
     for (const [shard, last] of this.#announced)
-      if (last.from === peer) this.#announced.set(shard, { ...last, at: Number.NEGATIVE_INFINITY })
+      if (last.from === peer) this.#announced.set(shard, { ...last, isStale: true })
   }
 
   onLead(from: NodeId, lead: Lead): void {
@@ -242,7 +248,7 @@ export class ShardReports implements Reports {
     const { self, replicas, isUp, validMs } = this.#ports
     if (replicas.get(shard.id)?.isLeader === true) return { leader: self, ...this.make(shard.id) }
     const announced = this.#announced.get(shard.id)
-    if (announced === undefined || now - announced.at > validMs) return null
+    if (announced === undefined || announced.isStale || now - announced.at > validMs) return null
     const report = announced.lead.report ?? this.#guess(shard, announced.lead)
     // The report may be older than a member's restart, or from a build that goes by the logs alone.
     const counts = (node: NodeId): boolean =>

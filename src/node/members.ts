@@ -117,7 +117,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     copyOf: shard => sender.copyOf(shard),
     freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
     freeDiskBytes: () => storage.freeBytes,
-    announce: () => turn.announce(),
+    announce: () => turn.announceAtNextTick(),
     validMs: MISSED_ANNOUNCEMENTS * ports.announceMs,
   })
   const parts = { snapshots, taker, sender, reports }

@@ -223,7 +223,8 @@ export class Node {
   /** Without slots: tells whether this node serves and leads, once a majority has confirmed it. */
   leads(done: (leads: boolean) => void): void {
     const view = this.broker.noSlots?.view
-    if (this.ready() !== null || view === undefined) done(this.ready() === null)
+    if (view === undefined) done(this.ready() === null)
+    else if (!this.#health.servesAsLeader) done(false)
     else view.confirm(leader => done(leader === this.facts.id))
   }
 
@@ -393,7 +394,7 @@ export class Node {
       reports: () => this.#members.reports,
       isUp: peer => this.turn.isUp(peer),
       isHalfUp: peer => this.#network?.isHalfUp?.(peer) === true,
-      announce: () => this.turn.announce(),
+      announce: () => this.turn.announceAtNextTick(),
     })
   }
 

@@ -320,6 +320,24 @@ test('a node that has started is not ready while it has no link to a peer that i
   story.until('it is ready', () => story.node(first).ready() === null, 5_000)
 })
 
+test('a peer that stays out of reach keeps no node unready, and no leader from its clients', () => {
+  const story = new Story('firewall', { shards: 1, noSlots: 'refuse' })
+  const leader = story.leader(story.keys.get(1))
+  const [first, second] = NODES.filter(id => id !== leader)
+  story.cluster.crash(first, 'kill')
+  story.cluster.network.partition([first], [second])
+  story.cluster.start(first)
+  story.pass(5_000)
+  const led = story.replicasOf(leader)[0]
+  led.transferLeader(first, 'stop')
+  story.until('it leads', () => story.ledBy(first).length > 0, 5_000)
+  let leads = null
+  story.node(first).leads(answer => (leads = answer))
+  story.until('it answers', () => leads !== null, 5_000)
+  assert.deepEqual([leads, story.node(first).ready() === null], [true, false])
+  story.until('it is ready', () => story.node(first).ready() === null, 45_000)
+})
+
 for (const how of ['kill', 'power'] as const)
   test(`the ${how} of two nodes of five leaves the others ready, also after their restart`, () => {
     const story = new Story(`two of five ${how}`, { nodes: 5, shards: 5 })

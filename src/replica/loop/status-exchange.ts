@@ -129,6 +129,10 @@ export class StatusExchange {
     this.#isDue = true
   }
 
+  announceAtNextTick(): void {
+    this.#ticks = this.#ticksMax
+  }
+
   /** @param elapsed ticks since the last call: more than one when the event loop stalled */
   tick(elapsed: number): void {
     this.#hasStalled = elapsed > STALL_TICKS

@@ -233,6 +233,12 @@ export class Turn implements Host, NetworkListener {
     this.schedule()
   }
 
+  /** For news that may come once for each shard, since every announcement has all shards in it. */
+  announceAtNextTick(): void {
+    this.#status.announceAtNextTick()
+    this.schedule()
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#commit.stop()
