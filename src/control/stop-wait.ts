@@ -185,7 +185,7 @@ export class StopWait {
     const now = clock.monotonic()
     if (now - this.#loggedAt < LOG_EVERY_MS) return
     this.#loggedAt = now
-    logger.warn({ leftMs }, text)
+    logger.warn({ leftMs: Math.round(leftMs) }, text)
   }
 
   #tell(notice: StopNotice): void {

@@ -27,11 +27,23 @@ const conditions: readonly Planted[] = [
     edits: [
       {
         file: 'src/control/leadership/handover.ts',
-        from: "if (conditions.own === 'fit') {",
+        from: "if (conditions.own === 'fit' && catchUp.behind.length === 0) {",
         to: "if (conditions.own !== '') {",
       },
     ],
     caughtBy: { tests: 'test/sim/ill-leader.test.ts' },
+  },
+  {
+    name: 'replaying-node-in-sync',
+    what: 'a node that is replaying its log counts as in sync',
+    edits: [
+      {
+        file: 'src/control/shard-reports.ts',
+        from: 'if (hasLog && this.isCaughtUp(nodeOf(id), shard))',
+        to: 'if (hasLog)',
+      },
+    ],
+    caughtBy: { tests: 'test/sim/catching-up.test.ts' },
   },
   {
     name: 'ill-leader-returns',
