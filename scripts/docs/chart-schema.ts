@@ -20,6 +20,10 @@ const integer = (minimum: number, maximum: number): Schema => ({
   minimum,
   maximum,
 })
+const labels = {
+  type: 'object',
+  additionalProperties: matching('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'),
+}
 const fields = (properties: Record<string, Schema>, required?: readonly string[]): Schema => ({
   type: 'object',
   additionalProperties: false,
@@ -129,7 +133,7 @@ const VALUES = fields({
     enabled: flag,
     // The alerts need a sample every 30 seconds.
     interval: matching('^([1-9]|[12][0-9]|30)s$'),
-    labels: texts,
+    labels,
     existingSecret: name,
     rules: text,
   }),
@@ -138,8 +142,8 @@ const VALUES = fields({
   podServices: integer(3, 100),
   clusterDomain: name,
   podAnnotations: texts,
-  podLabels: texts,
-  nodeSelector: texts,
+  podLabels: labels,
+  nodeSelector: labels,
   tolerations: list,
   affinity: map,
   priorityClassName: name,

@@ -37,6 +37,11 @@ export class Release {
     await this.#helm('upgrade')
   }
 
+  /** An upgrade whose values do not last. */
+  attempt(values: string): Promise<string> {
+    return this.#helm('upgrade', '--set', values)
+  }
+
   /** The manifests without hooks, as a tool that only renders the chart would apply them. */
   template(): Promise<string> {
     return this.#helm('template', '--no-hooks', '--set', 'spread=preferred')

@@ -52,13 +52,25 @@
   {{- $faults = append $faults "metrics.rules must be the text of a file of rules: use --set-file metrics.rules=cluster/monitoring/alerts.yaml" -}}
 {{- end -}}
 
-{{- /* A Secret may be made later, as by cert-manager. One that exists must have its keys. */ -}}
-{{- range $wanted := list (list "tls" .Values.tls.existingSecret "tls.crt" "tls.key" "ca.crt") (list "auth" .Values.auth.existingSecret .Values.auth.passwordKey) -}}
-  {{- with and (index $wanted 1) (lookup "v1" "Secret" $.Release.Namespace (index $wanted 1)) -}}
-    {{- $data := .data | default dict -}}
-    {{- range slice $wanted 2 -}}
-      {{- if not (get $data .) -}}
-        {{- $faults = append $faults (printf "%s.existingSecret is %s, which lacks the key %s" (first $wanted) (index $wanted 1) .) -}}
+{{- /* Every namespace has this ConfigMap, so Helm sees the cluster. A parent chart may make the objects itself. */ -}}
+{{- $mustExist := and .Chart.IsRoot (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") -}}
+{{- $backup := ternary .Values.backup dict .Values.backup.enabled -}}
+{{- range $wanted := list
+  (list "tls.existingSecret" "Secret" .Values.tls.existingSecret "tls.crt" "tls.key" "ca.crt")
+  (list "auth.existingSecret" "Secret" .Values.auth.existingSecret .Values.auth.passwordKey)
+  (list "metrics.existingSecret" "Secret" (and .Values.metrics.enabled .Values.metrics.existingSecret) "username" "password")
+  (list "backup.existingSecret" "Secret" $backup.existingSecret)
+  (list "backup.existingClaim" "PersistentVolumeClaim" $backup.existingClaim) -}}
+  {{- with $object := index $wanted 2 -}}
+    {{- with $found := lookup "v1" (index $wanted 1) $.Release.Namespace $object -}}
+      {{- range slice $wanted 3 -}}
+        {{- if not (get ($found.data | default dict) .) -}}
+          {{- $faults = append $faults (printf "%s is %s, which lacks the key %s" (first $wanted) $object .) -}}
+        {{- end -}}
+      {{- end -}}
+    {{- else -}}
+      {{- if $mustExist -}}
+        {{- $faults = append $faults (printf "%s is %s, but the namespace has no such %s" (first $wanted) $object (index $wanted 1)) -}}
       {{- end -}}
     {{- end -}}
   {{- end -}}
@@ -81,6 +93,18 @@
   {{- end -}}
   {{- if and $cluster.name (ne (toString $cluster.name) ($.Values.config | dig "cluster" "name" "slotcast" | toString)) -}}
     {{- $faults = append $faults (printf "config.cluster.name cannot change from %v" $cluster.name) -}}
+  {{- end -}}
+  {{- $hadPerShard := int $cluster.replicas_per_shard -}}
+  {{- if and (lt $perShard $hadPerShard) (lt $replicas $hadPerShard) -}}
+    {{- $faults = append $faults (printf "replicas is %d, but the cluster keeps %d replicas of each shard: first run `slotcast ctl set replicas %d` and lower replicasPerShard alone, and then lower replicas" $replicas $hadPerShard $perShard) -}}
+  {{- end -}}
+{{- else -}}
+  {{- /* Under another name the upgrade would delete the pods, and start an empty cluster. */ -}}
+  {{- range ternary (lookup "apps/v1" "StatefulSet" .Release.Namespace "" | dig "items" list) list .Release.IsUpgrade -}}
+    {{- $labels := .metadata.labels | default dict -}}
+    {{- if and $.Chart.IsRoot (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (hasPrefix "slotcast-" (get $labels "helm.sh/chart")) -}}
+      {{- $faults = append $faults (printf "fullnameOverride cannot change: the pods and their volumes are named after %s" .metadata.name) -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 

@@ -221,6 +221,7 @@ test('a wrong value renders nothing, and the error names it', () => {
     'resources.requests.memory=2.5Gi': /more than resources.limits.memory/,
     'config.cluster.limits.memory_bytes_max=8GiB': /over 80% of resources.limits.memory/,
     'config.node.memory_bytes=8gb': /'memory_bytes' not allowed/,
+    'podLabels.team=a/b': /podLabels\/team.*does not match/,
     'storage.size=10Mi': /storage.size is 10Mi/,
     'external.enabled=true': /needs external.domain/,
     'backup.enabled=true': /needs either backup.store or backup.existingClaim/,
