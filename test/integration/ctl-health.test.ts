@@ -117,10 +117,14 @@ test('health of three nodes on one machine', patience, t =>
     })
 
     await t.test(
-      'nor does it hold up the ctl of 0.4',
+      'the ctl of 0.4 keeps its verdict: a small node is a problem, and equally full ones are not',
       { skip: earlier === null && NO_EARLIER_BUILD },
       async () => {
         const program = [process.execPath, join(earlier ?? '', 'src/main.ts')]
+        await awaitProblem(/its memory is full, so its shards answer OOM/)
+        assert.equal((await run([...program, 'ctl', 'health'], environment)).code, 10)
+        for (const node of [1, 3])
+          await askAt(cluster.respPort(node), ['CONFIG', 'SET', 'maxmemory', '1'])
         const { code, stdout } = await run(
           [...program, 'ctl', 'health', '--timeout', '30s'],
           environment,
