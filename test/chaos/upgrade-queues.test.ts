@@ -18,6 +18,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_4,
 } from '../support/earlier-build.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { slotcast } from './operator.ts'
@@ -162,7 +163,7 @@ async function raiseLevel(cluster: LocalCluster): Promise<void> {
   await until(() => cluster.nodes.every(hasRisen), 'the level', WITHIN_MS, 50)
 }
 
-const skip = Object.values(ROOTS).includes(null) && NO_EARLIER_BUILD
+const skip = ONLY_FULL || (Object.values(ROOTS).includes(null) && NO_EARLIER_BUILD)
 
 test('releases share queues during and after an upgrade', { skip, timeout: 400_000 }, t =>
   LocalCluster.run({ main: programIn(ROOTS['0.4']) }, async cluster => {

@@ -258,22 +258,26 @@ test(
   },
 )
 
-test('services in three languages start in every order while a primary is killed', {
-  ...patience,
-  skip: skip || missingLanguage(),
-}, async t => {
-  await allReady()
-  using topics = new SharedTopics()
-  await topics.begin('127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103')
-  for (const [i, node] of containersOf('node').entries()) {
-    await awaitPrimary(i)
-    assertNoExit(containersOf('node'))
-    const killed = runDocker('kill', node)
-    await topics.start(i).finally(() => killed.then(() => runDocker('start', node)))
+fullTest(
+  'services in three languages start in every order while a primary is killed',
+  {
+    ...patience,
+    skip: skip || missingLanguage(),
+  },
+  async t => {
     await allReady()
-  }
-  t.diagnostic(`${await topics.judge()} jobs`)
-})
+    using topics = new SharedTopics()
+    await topics.begin('127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103')
+    for (const [i, node] of containersOf('node').entries()) {
+      await awaitPrimary(i)
+      assertNoExit(containersOf('node'))
+      const killed = runDocker('kill', node)
+      await topics.start(i).finally(() => killed.then(() => runDocker('start', node)))
+      await allReady()
+    }
+    t.diagnostic(`${await topics.judge()} jobs`)
+  },
+)
 
 test('the profile `grow` adds two nodes, which lead clients to all data', patience, async () => {
   compose('--profile', 'grow', 'up', '-d')
