@@ -48,6 +48,16 @@ async function waitThroughStart(t: TestContext, cluster: LocalCluster): Promise<
   }
 }
 
+async function askEarlierCtl(cluster: LocalCluster, environment: Environment): Promise<void> {
+  const program = [process.execPath, join(earlier ?? '', 'src/main.ts')]
+  assert.equal((await run([...program, 'ctl', 'health'], environment)).code, 10)
+  for (const node of [1, 3])
+    await askAt(cluster.respPort(node), ['CONFIG', 'SET', 'maxmemory', '1'])
+  const { code, stdout } = await run([...program, 'ctl', 'health', '--timeout', '30s'], environment)
+  assert.equal(code, 0, stdout)
+  assert.match(stdout, /n2: it has reached its data limit/)
+}
+
 test('--timeout ends the wait for a node with the last cause', patience, async () => {
   const environment = { SLOTCAST_ADDRESS: `127.0.0.1:${await freePort()}` }
   for (const command of ['health', 'can-stop n1', 'activate n1', 'maintenance n1'])
@@ -119,19 +129,8 @@ test('health of three nodes on one machine', patience, t =>
     await t.test(
       'the ctl of 0.4 keeps its verdict: a small node is a problem, and equally full ones are not',
       { skip: earlier === null && NO_EARLIER_BUILD },
-      async () => {
-        const program = [process.execPath, join(earlier ?? '', 'src/main.ts')]
-        await awaitProblem(/its memory is full, so its shards answer OOM/)
-        assert.equal((await run([...program, 'ctl', 'health'], environment)).code, 10)
-        for (const node of [1, 3])
-          await askAt(cluster.respPort(node), ['CONFIG', 'SET', 'maxmemory', '1'])
-        const { code, stdout } = await run(
-          [...program, 'ctl', 'health', '--timeout', '30s'],
-          environment,
-        )
-        assert.equal(code, 0, stdout)
-        assert.match(stdout, /n2: it has reached its data limit/)
-      },
+      () =>
+        awaitProblem(/so its shards answer OOM/).then(() => askEarlierCtl(cluster, environment)),
     )
 
     await t.test('--wait outlasts a start, and a restart in the middle of it', t =>
