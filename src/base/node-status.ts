@@ -60,3 +60,7 @@ export type NodeStatus = DiskStatus & {
   /** It has clients to which replays give way. */
   readonly hasClients: boolean
 }
+
+export function hasProblem(status: NodeStatus | undefined, kind: keyof typeof CURES): boolean {
+  return status?.problems.some(problem => problem.kind === kind) === true
+}

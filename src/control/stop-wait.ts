@@ -12,7 +12,7 @@
 import type { Clock, Timer } from '../base/clock.ts'
 import { PAUSE_LEVEL } from '../base/level.ts'
 import type { Logger } from '../base/log.ts'
-import type { NodeStatus } from '../base/node-status.ts'
+import { hasProblem, type NodeStatus } from '../base/node-status.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import { refusalOf } from '../topology/can-stop.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
@@ -107,7 +107,7 @@ export class StopWait {
     const view = this.#ports.view()
     const shards = this.#areAllTold(map, view) ? [] : this.#protectable(map, view)
     const claimants = [...(view.statuses ?? [])]
-      .filter(([node, status]) => node !== self && has(status, 'stopping'))
+      .filter(([node, status]) => node !== self && hasProblem(status, 'stopping'))
       .map(([node]) => node)
     const earlier = claimants.filter(node => node < self)
     const need = this.#need(shards, view, earlier)
@@ -125,7 +125,7 @@ export class StopWait {
   #areAllTold(map: SlotMap, { silent }: ClusterView): boolean {
     const { self, lastStatusOf } = this.#ports
     const isTold = (status: NodeStatus | undefined): boolean =>
-      has(status, 'stopping') || has(status, 'stop-waits')
+      hasProblem(status, 'stopping') || hasProblem(status, 'stop-waits')
     return (
       map.epoch > 0 &&
       [...map.nodes.keys()].every(
@@ -193,10 +193,6 @@ export class StopWait {
     this.#notice = notice
     if (isNews) this.#ports.announce()
   }
-}
-
-function has(status: NodeStatus | undefined, kind: StopNotice['kind']): boolean {
-  return status?.problems.some(problem => problem.kind === kind) === true
 }
 
 /** One or two voters are all needed however long a node waits, unless a third is on its way. */

@@ -1,7 +1,7 @@
 // Where memory or disk space has run out. Commands that add data are refused there, or a replica is paused.
 
 import { EXTENTS_LEVEL } from '../../base/level.ts'
-import { CURES, type NodeProblem, type NodeStatus } from '../../base/node-status.ts'
+import { CURES, hasProblem, type NodeProblem, type NodeStatus } from '../../base/node-status.ts'
 import type { NodeId, ShardId } from '../../base/types.ts'
 import type { ClusterView } from '../../topology/cluster-view.ts'
 import { shardsText } from '../../topology/shards-text.ts'
@@ -15,7 +15,8 @@ const EFFECTS_OF_FULL_DISK: readonly string[] = ['slow', 'extents']
 /** Whether a node's problem ends when it gets more memory or disk space. */
 export function isShortage({ kind }: NodeProblem, status: NodeStatus): boolean {
   return (
-    SHORTAGES.includes(kind) || (EFFECTS_OF_FULL_DISK.includes(kind) && has(status, 'disk-full'))
+    SHORTAGES.includes(kind) ||
+    (EFFECTS_OF_FULL_DISK.includes(kind) && hasProblem(status, 'disk-full'))
   )
 }
 
@@ -32,16 +33,12 @@ export function shortages(
   return [...announced, ...otherFullDisks(map, view), ...otherFullShards(map, view, isMemoryFull)]
 }
 
-function has(status: NodeStatus | undefined, kind: keyof typeof CURES): boolean {
-  return status?.problems.some(problem => problem.kind === kind) === true
-}
-
 /** Earlier builds announce only their free bytes, and the earliest one figure for both memory and disk space. */
 function otherFullDisks(map: SlotMap, view: ClusterView): readonly ClusterProblem[] {
   if (map.level < EXTENTS_LEVEL) return []
   return [...map.nodes.values()]
     .filter(({ id }) => !view.silent.has(id) && view.freeDiskBytes?.get(id) === 0)
-    .filter(({ id }) => !has(view.statuses?.get(id), 'disk-full'))
+    .filter(({ id }) => !hasProblem(view.statuses?.get(id), 'disk-full'))
     .map(({ name }) => ({
       kind: 'disk-full',
       text: `the disk of ${name} is full`,
@@ -55,7 +52,7 @@ function otherFullShards(
   { statuses }: ClusterView,
   isMemoryFull: (shard: ShardId) => boolean,
 ): readonly ClusterProblem[] {
-  const isAnnounced = (node: NodeId): boolean => has(statuses?.get(node), 'memory-full')
+  const isAnnounced = (node: NodeId): boolean => hasProblem(statuses?.get(node), 'memory-full')
   if ([...map.nodes.keys()].some(isAnnounced)) return []
   const full = [...map.shards.keys()].filter(isMemoryFull)
   if (full.length === 0) return []

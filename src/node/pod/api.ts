@@ -1,6 +1,6 @@
 // The two kinds of requests that a pod sends to the API of Kubernetes.
 //
-// The official library would stay in the memory of every node, for three objects.
+// The official library would stay in the memory of every node, for a few small requests.
 
 import { readFileSync } from 'node:fs'
 import { request } from 'node:https'

@@ -39,7 +39,7 @@ const REQUEST_MS: Ms = 60_000
 export class Leaving {
   readonly #ports: LeavingPorts
   readonly #pod: Pod
-  /** The node whose drain this pod has asked for. */
+  /** The node, once its pod is known to be scaled away. */
   #drained: LeavingNode | null = null
 
   constructor(ports: LeavingPorts, pod: Pod) {
@@ -59,6 +59,7 @@ export class Leaving {
     const isLate = (): boolean => clock.monotonic() - begunAt > REQUEST_MS
     let pods: number | null = null
     let isDraining = false
+    let hasAsked = false
     for await (const _ of attempts(clock, { deadlineMs: Infinity, pauseMs: POLL_MS, signal })) {
       try {
         pods = await this.#wantedPods()
@@ -72,7 +73,8 @@ export class Leaving {
       if (node.isRemoved) return
       // With fewer pods than a shard has replicas, the replicas have nowhere to go.
       if (this.#pod.ordinal < pods || pods < map.settings.replicas) {
-        if (this.#drained !== null)
+        // A removal that an operator has ordered goes on.
+        if (hasAsked)
           await setState(node, { state: 'active', reason: 'its pod has called off its drain' })
         return
       }
@@ -84,7 +86,10 @@ export class Leaving {
       // An operator has activated the node, or the cluster takes no requests.
       else if (isDraining || isLate()) return
       // A node that has just started has yet to find itself in its map.
-      else if (own !== undefined) await setState(node, DRAIN)
+      else if (own !== undefined) {
+        hasAsked = true
+        await setState(node, DRAIN)
+      }
     }
   }
 

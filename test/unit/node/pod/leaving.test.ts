@@ -90,6 +90,15 @@ test('scaling up again, or an operator, calls the drain off', async () => {
   assert.deepEqual(activated, { asked: ['draining'], seconds: 5, hasLeft: false })
 })
 
+test('scaling up again leaves a removal alone that an operator has ordered', async () => {
+  const removal = { ...state(5, 'draining'), removeWhenEmpty: true }
+  const result = await stop(3, {
+    0: rig => (rig.map = after(rig.map, removal)),
+    5: ({ api }) => api.scale(5),
+  })
+  assert.deepEqual(result, { asked: [], seconds: 5, hasLeft: false })
+})
+
 test('a pod gives up on a cluster that takes no requests', async () => {
   const result = await stop(3, { 0: rig => (rig.hasMajority = false) })
   assert.deepEqual(result, { asked: ['draining'], seconds: 61, hasLeft: false })
