@@ -25,7 +25,7 @@ import { doubleKeys } from '../support/log-lines.ts'
 import { type Exit, expectExit, onUnexpectedExit } from '../support/node-exits.ts'
 import { freePortBase } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
-import { askAt, listOf, type Plain, Refused } from './connection.ts'
+import { askAt, fieldOf, listOf, type Plain, Refused } from './connection.ts'
 import { Switchboard } from './switchboard.ts'
 
 const POLL_MS = 50
@@ -362,7 +362,10 @@ export class LocalCluster {
     return performance.now() - since
   }
 
-  /** The node that leads the shard of `key`, as a running node knows it. */
+  /**
+   * The node that leads the shard of `key`, as a running node knows it. It passes the shard on within seconds if the
+   * shard's home is another node. So a test that relies on the answer calls `awaitHome` before its faults.
+   */
   async leaderOf(key: string): Promise<number> {
     const slot = slotOf(Buffer.from(key, 'latin1'))
     const end = performance.now() + READY_MS_MAX
@@ -394,20 +397,23 @@ export class LocalCluster {
     return Array.isArray(address) ? Number(address[1]) : null
   }
 
-  /** Waits until every node leads a shard, as all do once leaders that came back are at home again. */
+  /** Waits until every node leads a shard, and every shard is led by its home. Then no leader has a reason to move. */
   async awaitHome(): Promise<void> {
     const end = performance.now() + READY_MS_MAX
     for (;;) {
       const slots = await this.#ask(1, ['CLUSTER', 'SLOTS'])
       const leaders = new Set(listOf(slots).map(range => String(listOf(listOf(range)[2] ?? [])[1])))
-      if (leaders.size === this.nodes.length) return
-      if (performance.now() > end) throw new Error(`only ${[...leaders]} lead`)
+      const away = shardsAwayIn(await this.#ask(1, ['SLOTCAST', 'SHARDS']))
+      if (leaders.size === this.nodes.length && away.length === 0) return
+      if (performance.now() > end)
+        throw new Error(`the ports ${[...leaders]} lead, and the shards [${away}] are not at home`)
       await sleep(POLL_MS)
     }
   }
 
-  /** For each node a key that it leads. */
+  /** For each node a key that it leads, and is the home of. */
   async keyOfEach(prefix: string): Promise<string[]> {
+    await this.awaitHome()
     const keys: string[] = []
     for (let i = 0; keys.filter(Boolean).length < this.nodes.length; i += 1) {
       const key = `${prefix}${i}`
@@ -471,4 +477,12 @@ function leaderIn(slots: Plain, slot: number): number | null {
     }
   }
   return null
+}
+
+/** The shards that are not led by their home, in an answer of SLOTCAST SHARDS. Release 0.1 does not tell them. */
+function shardsAwayIn(answer: Plain): Plain[] {
+  return listOf(fieldOf(answer, 'shards')).flatMap(shard => {
+    const home = fieldOf(shard, 'home_node_id')
+    return home && home !== fieldOf(shard, 'leader_node_id') ? [fieldOf(shard, 'shard_id')] : []
+  })
 }

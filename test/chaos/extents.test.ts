@@ -143,7 +143,11 @@ test('two nodes go on with a block that only the third has whole', {
 }, async () => {
   const storage = { extent_bytes: 64 * KiB, log_tail_bytes: 64 * KiB }
   await LocalCluster.run({ settings: { storage } }, async cluster => {
-    const ask = async (...args) => askAt(cluster.respPort(await cluster.leaderOf(KEY)), args)
+    // The shard may return to its home at any moment.
+    const ask = async (...args) => {
+      const reply = await askAt(cluster.respPort(await cluster.leaderOf(KEY)), args)
+      return reply?.word === 'MOVED' ? ask(...args) : reply
+    }
     const [behind, damaged, third] = cluster.nodes
     await behind.kill()
     for (let i = 1; i <= 60; i += 1)

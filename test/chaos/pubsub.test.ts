@@ -109,6 +109,7 @@ test('a sharded channel stays at its leader, and its subscribers learn when it g
     await stopped
     cluster.node(leader).start()
     await cluster.awaitReady()
+    await cluster.awaitHome()
 
     // A kill: the connection ends.
     const next = await cluster.leaderOf(channel)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumeResponse } from '../../src/gen/slotcast/v1/consume.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { until } from '../support/until.ts'
 import { Consumer } from './consumer.ts'
@@ -24,7 +24,7 @@ const open = (consumer: string) => ({
 test('a consumer of many streams gets what is there and what comes, and never again what it acknowledged', {
   timeout: 120_000,
 }, async () => {
-  await LocalCluster.run({}, async cluster => {
+  await LocalCluster.run({ settings: PATIENT }, async cluster => {
     const keys = await cluster.keyOfEach('orders')
     const [key = '', other = ''] = keys
     const leader = await cluster.leaderOf(key)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NackMode } from '../../src/gen/slotcast/v1/consume.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { slotcast } from '../chaos/operator.ts'
 import { until } from '../support/until.ts'
@@ -17,7 +17,7 @@ const HOSTILE = '\x1b]0;owned\x07\x9b2J'
 test('entries survive a new leader uncounted, and ctl shows and redrives their dead letters', {
   timeout: 180_000,
 }, async () => {
-  await LocalCluster.run({}, async cluster => {
+  await LocalCluster.run({ settings: PATIENT }, async cluster => {
     await cluster.awaitHome()
     const old = await cluster.leaderOf(KEY)
     const resp = await Connection.open(cluster.respPort(old))

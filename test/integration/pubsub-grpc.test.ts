@@ -196,8 +196,6 @@ test('a sharded channel belongs to its leader, and its subscribers are told wher
     const last = new StreamSubscriber(cluster.grpcAddress(next))
     await last.subscribe(SHARDED, channel)
     assert.equal(last.events[0]?.$case, 'started')
-    cluster.node(leader).start()
-    await cluster.awaitReady()
     await cluster.node(next).kill()
     await last.ended
     assert.equal(last.failure?.code, codes.UNAVAILABLE)

@@ -25,6 +25,7 @@ test('a node that is needed serves on after SIGTERM', { timeout: 180_000 }, asyn
   await LocalCluster.run({ node: DAY }, async cluster => {
     const [n1, n2, n3] = [cluster.node(1), cluster.node(2), cluster.node(3)]
     const waits = 'was told to stop and waits, because'
+    await cluster.awaitHome()
     await n1.kill()
     await tell(n3, waits)
     const health = [SLOTCAST, 'ctl', '--address', cluster.grpcAddress(2), 'health']
