@@ -1,7 +1,7 @@
 // The time at which the last bytes came from a node, also of an incomplete message.
 //
 // gRPC only reports complete messages. A reply of 16 MB takes 8 s at 2 MB/s. While a large write is sent, a PING waits
-// behind it, and the node only sends HTTP/2 window updates, one for each 32 KiB. The socket sees both.
+// behind it, and the node only sends HTTP/2 window updates or pings (server/upload-window.ts). The socket sees both.
 
 import type { Socket } from 'node:net'
 

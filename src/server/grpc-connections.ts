@@ -17,6 +17,8 @@ import { AHEAD_MAX, ClientLiveness } from './client-liveness.ts'
 export type GrpcConnectionsOptions<C> = {
   /** Calls of one connection at a time. */
   readonly streamsMax: number
+  /** The connection of a client that was admitted has begun HTTP/2, and has no call yet. */
+  opened?(client: C, session: ServerHttp2Session): void
   /** The connection of a client that was admitted is gone. */
   left?(client: C): void
   call(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, client: C): void
@@ -93,7 +95,7 @@ export class GrpcConnections<C> {
 
   /** Serves `socket` until it closes. @param plain the socket under TLS, or `socket` itself */
   add(socket: Socket, plain: Socket, admit: AdmitClient<C>): void {
-    const { left, call, streamsMax, pingMs, silenceMs = 0 } = this.#options
+    const { opened, left, call, streamsMax, pingMs, silenceMs = 0 } = this.#options
     socket.on('error', () => {})
     const liveness: ClientLiveness = new ClientLiveness(
       plain,
@@ -112,6 +114,7 @@ export class GrpcConnections<C> {
       ...SESSION_LIMITS,
     })
     session.on('error', () => {})
+    opened?.(client, session)
     session.on('stream', (stream, headers) => {
       stream.on('error', () => {})
       const { ':method': method, 'content-type': type = '' } = headers

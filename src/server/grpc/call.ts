@@ -27,17 +27,13 @@ import { internalError } from '../../machine/replies/reply.ts'
 import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
 import { refuse } from '../grpc-connections.ts'
 import { MessagePermit } from '../message-permit.ts'
+import { type UploadWindow, WINDOW_BYTES } from '../upload-window.ts'
 import { TooManyParts } from './field-limit.ts'
 import { inflate } from './inflate.ts'
 import { inPieces } from './pieces.ts'
 import { invalid, statusOf } from './status.ts'
 import { timeoutMs } from './timeout.ts'
 
-/**
- * Bytes that HTTP/2 lets a client send to a call that is not read. A larger window would save no CPU, and clients take
- * its updates for signs of life (grpc/arrivals.ts).
- */
-const WINDOW_BYTES = 64 * 1024
 /** A message keeps alive all that was read from its connection at once. */
 const READ_BYTES = 64 * 1024
 /** Memory of a call without messages and long headers, as measured. */
@@ -77,6 +73,8 @@ export type CallClient = {
   readonly share: Pick<BudgetShare, 'take'>
   /** Absent: messages need no permit. */
   readonly intake?: Intake
+  /** Absent: the windows of HTTP/2 keep their size. */
+  readonly window?: UploadWindow
   readonly messageBytesMax: number
   readonly faults: Pick<Faults, 'survive'>
   /** Paces large output. Null: it is written at once. */
@@ -161,6 +159,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
       if (this.#isEnded) return
       this.#reader.add(bytes)
       this.#read()
+      if (this.#account !== null) client.window?.arrived(bytes.length)
     })
     stream.on('end', () => {
       this.#isHalfClosed = true
@@ -276,7 +275,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   pause(): void {
     if (this.#isPaused) return
     this.#isPaused = true
-    this.#stream.pause()
+    this.#stopReading()
     this.#count()
   }
 
@@ -301,6 +300,11 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     if (permit !== null) this.#client.intake?.release(permit)
   }
 
+  #stopReading(): void {
+    this.#stream.pause()
+    this.#client.window?.watch(this.#stream)
+  }
+
   #endPermits(): void {
     this.#permit?.close()
     this.releasePermit()
@@ -318,7 +322,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#permit ??= new MessagePermit(intake, () => this.#readOn())
     if (this.#permit.allows(bytes, this.isUrgent)) return true
     // The end of a stream would leave its earlier messages in doubt.
-    if (this.#method.requestStream || !intake.isCrowded) this.#stream.pause()
+    if (this.#method.requestStream || !intake.isCrowded) this.#stopReading()
     else this.#giveUp(statusOf(crowded, null))
     return false
   }
@@ -380,7 +384,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
 
   #inflate(message: Buffer): void {
     this.#isInflating = true
-    this.#stream.pause()
+    this.#stopReading()
     const grow = (bytes: number): boolean => {
       this.#keptBytes += bytes
       return !this.isOver && this.#count()

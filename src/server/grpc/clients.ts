@@ -18,6 +18,7 @@ import type { Descriptors } from '../descriptors.ts'
 import { refuse } from '../grpc-connections.ts'
 import { GrpcListener } from '../grpc-listener.ts'
 import { listenerOf } from '../listener-port.ts'
+import { UploadWindow } from '../upload-window.ts'
 import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
 import { invalid, statusOf } from './status.ts'
 
@@ -61,6 +62,7 @@ type AnyCall = ServerCall<unknown, unknown>
 
 type Client = CallClient & {
   readonly share: BudgetShare
+  window?: UploadWindow
   /** Wrong logins that were not refused yet. */
   lateLogins: number
 }
@@ -79,6 +81,7 @@ export class Clients {
     const { host, port, descriptors, logger, metrics, tls } = options
     const { keepaliveMs, keepaliveTimeoutMs, streamsMax } = options.limits
     const rejected = metrics.counter('grpc_rejected_total', 'Connections over the limit')
+    const windows = { budget: broker.received, bytes: 0 }
     this.#port = new GrpcListener({
       ...{ host, port, streamsMax },
       ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
@@ -87,6 +90,9 @@ export class Clients {
         const hasRoom = descriptors.take()
         if (!hasRoom) rejected.add()
         return hasRoom ? this.#enter(socket, end, liveness) : null
+      },
+      opened: (client, session) => {
+        client.window = new UploadWindow(session, client.share, windows)
       },
       left: client => this.#leave(client),
       call: (stream, headers, client) => this.#answer(stream, headers, client),
