@@ -132,6 +132,14 @@ export const ERROR_TABLE = {
     retry: 'later',
     advice: `This user has reached a quota on this node (ACL QUOTA). ${WAIT}`,
   },
+  OUT_OF_ORDER: {
+    word: 'TRYAGAIN',
+    text: 'TRYAGAIN the batch that this one follows ',
+    grpc: 'ABORTED',
+    retry: 'later',
+    advice:
+      'The shard has not answered the sequence that AFTER names, and nothing was added. Send the batches again, oldest first.',
+  },
   TRYAGAIN: {
     word: 'TRYAGAIN',
     grpc: 'RESOURCE_EXHAUSTED',

@@ -23,7 +23,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'queues have partitions',
   'delayed entries move from memory to disk',
   'a producer can repeat a command that found no memory for its delivery',
-  'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys',
+  'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch',
 ]
 
 /** The only level of builds that name none. */
@@ -76,6 +76,8 @@ export const PACED_REPLAYS_LEVEL: Level = 13
 export const OOM_RETRY_LEVEL: Level = 14
 /** From this level on several services can share a queue. It has all changes of release 0.5. */
 export const SHARED_QUEUES_LEVEL: Level = 15
+/** From this level on one command appends a batch of entries (machine/stream/commands/xaddmany.ts). */
+export const BATCH_LEVEL: Level = 15
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -107,6 +107,8 @@ export const limits = {
   deliveryTasksMax: 1_000,
   /** The bytes that these tasks copy or search. The last task may exceed it. */
   deliveryBytesMax: 4 * MiB,
+  /** Entries of one XADDMANY. With ids, they hold a shard for about 10 ms. */
+  batchEntriesMax: 1_000,
   /** Managed groups of one stream. Its alarm looks at each of them. */
   managedGroupsMax: 1_000,
   /** Entries that ORDERBY has passed over in one group. */

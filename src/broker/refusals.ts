@@ -126,3 +126,4 @@ export function notAtReplicaPort(name: string): ErrorReply {
     `ERR '${name}' is not served at the replica port, which stands for replicas of several leaders. Send it to each leader`,
   )
 }
+export const needsProducer = fail('ERR AFTER needs a producer mark, which only gRPC calls can have')

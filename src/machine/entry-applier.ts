@@ -50,6 +50,7 @@ import { blockingPop, scriptPop } from './pops.ts'
 import { Prng } from './prng.ts'
 import {
   isKnown,
+  outOfOrder,
   type ProducerSessions,
   type ProducerState,
   sequenceTooLarge,
@@ -67,6 +68,7 @@ import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { setBlockEntries } from './stream/commands/block-entries.ts'
 import { ARRIVE, foreseeStep } from './stream/commands/due.ts'
+import { predecessorOf, xaddmany } from './stream/commands/xaddmany.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
@@ -154,6 +156,8 @@ export class EntryApplier implements TransactionSteps {
   }
   /** The context for commands of producers. Their replies are kept, so they must be complete on every replica. */
   #keptAt: ApplyContext | null = null
+  /** The producer of the last command that had one. */
+  #producer: ProducerState | null = null
 
   constructor(ownership: Ownership, queries: Queries, env: MachineEnv) {
     this.#ownership = ownership
@@ -479,7 +483,14 @@ export class EntryApplier implements TransactionSteps {
       return this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
     if (spec.apply === undefined) return this.#executeScript(spec, at)
     if (spec === closeBlocks) return this.#whenWritten(() => this.#write(spec, at))
+    if (spec === xaddmany && at.kept && !this.#isInOrder()) return outOfOrder
     return this.#mayRead(spec) ? this.#writeWhenLoaded(spec, at) : this.#write(spec, at)
+  }
+
+  /** Whether the producer's batch in `#argv` may be applied. `apply` does not ask, since a move repeats it unmarked. */
+  #isInOrder(): boolean {
+    const before = predecessorOf(this.#argv)
+    return before === 0 || (this.#producer as ProducerState).isPast(before)
   }
 
   /** Whether the write in `#argv` may read extents. @param args if they are known */
@@ -658,6 +669,7 @@ export class EntryApplier implements TransactionSteps {
       this.#skip(payload, end)
       return known
     }
+    this.#producer = known
     this.#keptAt ??= { ...this.#at, asked: true, kept: true }
     this.#keyspace.lastSlot = NO_SLOT
     const outcome = this.#applyOne(payload, end, this.#keptAt)
@@ -695,7 +707,7 @@ export class EntryApplier implements TransactionSteps {
     if (this.scripts.isRefusal(outcome)) return
     // Clients repeat these under their number too, and would get the same reply forever.
     if (outcome === outOfMemory && this.#at.level >= OOM_RETRY_LEVEL) return
-    if (outcome === undecided) return
+    if (outcome === undecided || outcome === outOfOrder) return
     if (outcome instanceof Wait) sessions.noteWait(producer, sequence, slot)
     else sessions.remember(producer, sequence, outcome, slot)
     this.#ownership.exporter?.afterOutcome(producer, sequence, slot, outcome)

@@ -73,6 +73,7 @@ function isNamed(spec: CommandSpec, name: string): boolean {
   if (spec.name === 'xjob|drop' && (name === 'del' || name === 'unlink')) return true
   // These do the work of XCFGSET for queues, and so may have deleted finished jobs.
   if (name === 'xcfgset' && ['xjob|define', 'xjob|join'].includes(spec.name)) return true
+  if (name === 'xadd' && spec.name === 'xaddmany') return true
   return spec.name === name || spec.name.startsWith(`${name}|`)
 }
 

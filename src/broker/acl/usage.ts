@@ -41,9 +41,9 @@ export class Usage {
     return waits > 0 && this.waits >= waits
   }
 
-  /** Counts a command of `bytes`. Only for limits that there are: time does not make up for anything else. */
-  take({ commands, bytes: bytesMax }: Quotas, bytes: number): void {
-    if (commands > 0) this.#commands.take(1)
+  /** Counts `count` commands of `bytes` in all. Only for limits that there are: time does not make up for anything else. */
+  take({ commands, bytes: bytesMax }: Quotas, bytes: number, count = 1): void {
+    if (commands > 0) this.#commands.take(count)
     if (bytesMax > 0) this.#bytes.take(bytes)
   }
 

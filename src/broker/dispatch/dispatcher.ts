@@ -22,6 +22,7 @@ import {
   syntaxError,
 } from '../../machine/replies/reply.ts'
 import { isFcall } from '../../machine/scripts/commands/scripts.ts'
+import { type Batch, predecessorOf, xaddmany } from '../../machine/stream/commands/xaddmany.ts'
 import type { Announcement } from '../../machine/stream/commands/xjob-definition.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
@@ -460,6 +461,11 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
+    if (command.spec === xaddmany) {
+      if (request.producer === null && predecessorOf(argv) > 0)
+        return this.#badArguments(command, refusals.needsProducer)
+      this.#context.tally.commands += (parsed as Batch).count - 1
+    }
     let bounded = command.isScript
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)

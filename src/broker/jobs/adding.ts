@@ -6,10 +6,12 @@ import type { ProducerMark } from '../../base/producer-mark.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
+import { unfoldRuns } from '../../machine/stream/commands/reply-runs.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { JOB_FIELDS, REMEMBER_DEFAULT } from '../../machine/stream/jobs/format.ts'
 import { rangeFault } from '../../machine/stream/jobs/queue-settings.ts'
 import { Batch } from './batch.ts'
+import { type Appended, batchWords, runsOf } from './batch-words.ts'
 import { type Done, isWrongType, type JobCommands, onSuccess, type Word } from './commands.ts'
 import { declare, queueDeleted, recreatePartition } from './configuring.ts'
 import { inEach } from './fan-out.ts'
@@ -45,12 +47,14 @@ export type AddRequest = {
   readonly producer?: ProducerMark | undefined
   readonly partitions?: number | undefined
   readonly wasPartitioned?: boolean | undefined
+  /** Jobs with the same options share a command, and the sequence of the first of them. */
+  readonly isBatch?: boolean
 }
 
 export type AddedJob = { readonly entry: string; readonly duplicate: boolean } | ErrorReply
 
-/** `words` follow the key of XADD, and `index` is the job's position in the request. */
-type Valid = { readonly job: NewJob; readonly words: readonly Word[]; readonly index: number }
+/** `index` is the job's position in the request. */
+type Valid = Appended & { readonly job: NewJob; readonly index: number }
 
 const missingPartition = fail(
   'ERR the job was not added, because its partition was missing. Add it again, with a new sequence if it has one',
@@ -87,7 +91,10 @@ function faultOf({
   )
 }
 
-function wordsOf({ rememberMs = REMEMBER_DEFAULT }: AddRequest, job: NewJob): Word[] | ErrorReply {
+function wordsOf(
+  { rememberMs = REMEMBER_DEFAULT }: AddRequest,
+  job: NewJob,
+): Appended | ErrorReply {
   const words: Word[] = []
   const add = (name: string, value: string | number | undefined): void => {
     if (value !== undefined && value !== '') words.push(name, String(value))
@@ -97,14 +104,16 @@ function wordsOf({ rememberMs = REMEMBER_DEFAULT }: AddRequest, job: NewJob): Wo
   add('AT', job.at)
   if (job.every) words.push('EVERY', job.every.name, job.every.rule)
   if (job.skipIfWaiting) words.push('SKIP')
-  words.push('*', JOB_FIELDS.data, job.data)
+  const firstField = words.push('*')
+  words.push(JOB_FIELDS.data, job.data)
   add(JOB_FIELDS.id, job.id)
   add(JOB_FIELDS.order, job.order)
   add(JOB_FIELDS.timeout, job.timeoutMs)
   if (job.keepResult) add(JOB_FIELDS.keepResult, 1)
   for (const { name, value } of job.fields ?? []) words.push(name, value)
   const fits = words.every(word => Buffer.byteLength(word) <= limits.valueBytesMax)
-  return fits ? words : fail(`ERR each field of a job has at most ${limits.valueBytesMax} bytes`)
+  if (fits) return { words, firstField }
+  return fail(`ERR each field of a job has at most ${limits.valueBytesMax} bytes`)
 }
 
 function addedBy(reply: Reply, { delayMs, at, every }: NewJob): AddedJob {
@@ -135,7 +144,7 @@ export function addJobs(
   for (const [index, job] of jobs.entries()) {
     const words = faultOf(job) ?? wordsOf(request, job)
     if (isError(words)) added[index] = words
-    else valid.push({ job, words, index })
+    else valid.push({ ...words, job, index })
   }
   const bytes = valid
     .flatMap(({ words }) => words)
@@ -143,7 +152,7 @@ export function addJobs(
   if (bytes + valid.length * (HEAD_BYTES + Buffer.byteLength(queue)) > limits.transactionBytesMax)
     return tooLarge
   const attempt = (layout: Layout, end: Done<null>): void =>
-    new Adding(commands, layout, producer, added).send(valid, end)
+    new Adding(commands, layout, request, added).send(valid, end)
   const finish: Done<null> = error => {
     if (error !== null) for (const { index } of valid) added[index] = error
     done(added)
@@ -164,18 +173,20 @@ class Adding {
   readonly #commands: JobCommands
   readonly #layout: Layout
   readonly #producer: ProducerMark | undefined
+  readonly #isBatch: boolean
   readonly #added: AddedJob[]
 
   /** @param added gets the outcome of each job */
   constructor(
     commands: JobCommands,
     layout: Layout,
-    producer: ProducerMark | undefined,
+    { producer, isBatch = false }: AddRequest,
     added: AddedJob[],
   ) {
     this.#commands = commands
     this.#layout = layout
     this.#producer = producer
+    this.#isBatch = isBatch
     this.#added = added
   }
 
@@ -205,15 +216,7 @@ class Adding {
   #sendTo(partition: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
     const [commands, layout] = [this.#commands, this.#layout]
     const key = layout.keys[partition] as string
-    const isPlain = layout.partitions === 0
-    const head = isPlain ? ['XADD', key] : ['XADD', key, 'NOMKSTREAM']
-    // Builds without partitions know only consecutive sequences.
-    const all = jobs.map(({ job, words, index }, i) => ({
-      words: [...head, ...words],
-      offset: isPlain ? i : index,
-      order: job.order ?? '',
-    }))
-    new Batch(commands, all, this.#producer, replies => {
+    this.#append(key, jobs, replies => {
       const missed = jobs.filter((_, i) => replies[i]?.kind === 'null')
       for (const [i, { job, index }] of jobs.entries()) {
         const added = addedBy(replies[i] as Reply, job)
@@ -231,6 +234,32 @@ class Adding {
           this.#sendTo(partition, jobs, done, true)
         else done()
       })
-    }).send()
+    })
+  }
+
+  /** @param done gets the reply of XADD for each job */
+  #append(key: string, jobs: readonly Valid[], done: (replies: Reply[]) => void): void {
+    const isPlain = this.#layout.partitions === 0
+    const options = isPlain ? [] : ['NOMKSTREAM']
+    if (!this.#isBatch) {
+      // Builds without partitions know only consecutive sequences.
+      const all = jobs.map(({ job, words, index }, i) => ({
+        words: ['XADD', key, ...options, ...words],
+        offset: isPlain ? i : index,
+        order: job.order ?? '',
+      }))
+      new Batch(this.#commands, all, this.#producer, done).send()
+      return
+    }
+    const runs = runsOf(jobs)
+    // The commands share one order, so that none overtakes a refused one.
+    const all = runs.map(run => ({
+      words: batchWords(key, options, run),
+      offset: (run[0] as Valid).index,
+      order: key,
+    }))
+    new Batch(this.#commands, all, this.#producer, replies =>
+      done(runs.flatMap((run, i) => unfoldRuns(replies[i] as Reply, run.length))),
+    ).send()
   }
 }

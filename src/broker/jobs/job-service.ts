@@ -1,7 +1,7 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { BATCH_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
@@ -97,8 +97,10 @@ export class JobService {
   }
 
   add(caller: JobCaller, request: AddRequest, done: Done<AddedJob[]>): Cancel {
-    const badCount = countFault(request.queue, request.partitions, this.#level)
-    return this.#call(caller, request, badCount, done, (commands, end) => {
+    const refusal =
+      (request.isBatch ? levelFault(this.#level, BATCH_LEVEL) : null) ??
+      countFault(request.queue, request.partitions, this.#level)
+    return this.#call(caller, request, refusal, done, (commands, end) => {
       const fault = addJobs(commands, request, end)
       if (fault !== null) commands.soon(() => end(fault))
     })

@@ -1,6 +1,8 @@
 // Statistics of each command: calls, time of execution, errors.
 
 import type { CommandInfo } from '../../machine/command.ts'
+import { xadd } from '../../machine/stream/commands/xadd.ts'
+import { xaddmany } from '../../machine/stream/commands/xaddmany.ts'
 import { LatencyHistogram } from './latency-histogram.ts'
 
 export class CommandStats {
@@ -59,10 +61,12 @@ export class StatsTable {
   of(command: CommandInfo): CommandStats {
     // Clients often repeat a command.
     if (this.#lastStats !== null && this.#last === command) return this.#lastStats
-    let stats = this.#stats.get(command)
+    // A batch counts as its XADDs, so that figures do not depend on how a library sends them.
+    const counted = command === xaddmany ? xadd : command
+    let stats = this.#stats.get(counted)
     if (stats === undefined) {
-      stats = new CommandStats(command)
-      this.#stats.set(command, stats)
+      stats = new CommandStats(counted)
+      this.#stats.set(counted, stats)
     }
     this.#last = command
     this.#lastStats = stats

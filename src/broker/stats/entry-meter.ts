@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Ms } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
-import type { CommandInfo } from '../../machine/command.ts'
+import type { CommandSpec } from '../../machine/command.ts'
 import type { Observer } from '../../machine/observer.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { askedWords } from '../../machine/scripts/script-run.ts'
@@ -32,6 +32,8 @@ export class EntryMeter implements Observer {
   #bytes: Buffer = EMPTY
   #since: Ms = 0
   #current: CommandStats | null = null
+  /** Set while the current command is a batch, which is timed alone. */
+  #countsAs: CommandSpec['countsAs']
   #position = 0
   #isAlone = false
   /** Slow commands of the entry whose clients are not known yet. */
@@ -48,11 +50,16 @@ export class EntryMeter implements Observer {
     this.#withoutClient = []
   }
 
-  begin(command: CommandInfo, position: number): void {
+  begin(command: CommandSpec, position: number): void {
     const stats = this.#meter.stats.of(command)
     this.#current = stats
+    this.#countsAs = command.countsAs
     this.#position = position
-    if (this.#runLength > 0 && (this.#isAlone || !stats.brief)) this.#endRun()
+    if (this.#runLength > 0 && this.#endsRuns(stats)) this.#endRun()
+  }
+
+  #endsRuns({ brief }: CommandStats): boolean {
+    return this.#isAlone || !brief || this.#countsAs !== undefined
   }
 
   end(argv: Argv, outcome: Reply | Wait): void {
@@ -61,15 +68,16 @@ export class EntryMeter implements Observer {
     this.#current = null
     // A command that waits is counted when it is served.
     if (outcome instanceof Wait) return
-    stats.calls += 1
-    if (outcome.kind === 'error') stats.failed += 1
+    const calls = this.#countsAs?.(argv) ?? 1
+    stats.calls += calls
+    if (outcome.kind === 'error') stats.failed += calls
     this.#bytes = argv.buffer
     const at = this.#runLength
     this.#starts[at] = argv.start
     this.#positions[at] = this.#position
     this.#run[at] = stats
     this.#runLength = at + 1
-    if (this.#isAlone || !stats.brief || at + 1 === RUN_MAX) this.#endRun()
+    if (this.#endsRuns(stats) || at + 1 === RUN_MAX) this.#endRun(calls)
   }
 
   paused(): Ms {
@@ -95,7 +103,8 @@ export class EntryMeter implements Observer {
     this.#withoutClient = []
   }
 
-  #endRun(): void {
+  /** @param calls for how many calls each command of the run counts */
+  #endRun(calls = 1): void {
     const now = this.#clock.monotonic()
     const elapsed = now - this.#since
     this.#since = now
@@ -106,7 +115,7 @@ export class EntryMeter implements Observer {
     let from = 0
     for (let i = 1; i <= length; i += 1) {
       if (i < length && run[i] === run[from]) continue
-      this.#meter.addTime(run[from] as CommandStats, elapsed / length, i - from)
+      this.#meter.addTime(run[from] as CommandStats, elapsed / length / calls, (i - from) * calls)
       from = i
     }
     if (this.#meter.isSlow(elapsed)) this.#noteRun(now, elapsed, length)

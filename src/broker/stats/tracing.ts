@@ -105,13 +105,14 @@ export class Tracing {
   }
 }
 
-/** The context of the request, or else that of the entry that XADD appends. */
+/** The context of the request, or else that of the entry that is appended. A batch has that of its last entry. */
 function parentOf({ traceparent }: Session, argv: Argv): TraceParent | null {
   if (traceparent !== '') return parseTraceParent(traceparent)
   const first = Math.max(argv.count - CONTEXT_WORDS, 3)
   for (let i = argv.count - 2; i >= first; i -= 2) {
     const isContext = argv.length(i + 1) === TRACEPARENT_LENGTH && argv.is(i, 'TRACEPARENT')
-    if (isContext && argv.is(0, 'XADD')) return parseTraceParent(argv.latin1(i + 1))
+    if (isContext && (argv.is(0, 'XADD') || argv.is(0, 'XADDMANY')))
+      return parseTraceParent(argv.latin1(i + 1))
   }
   return null
 }

@@ -64,6 +64,10 @@ export class KeptReplies {
     return this.#sequences.length - this.#first
   }
 
+  has(sequence: number): boolean {
+    return sequence <= this.#highest && this.#sequences.lastIndexOf(sequence) >= this.#first
+  }
+
   /** @returns null: none is kept under this number */
   get(sequence: number): Reply | null {
     if (sequence > this.#highest) return null

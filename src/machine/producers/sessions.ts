@@ -10,6 +10,9 @@
 //   higher epoch                  the producer has restarted: its older replies are dropped
 //   lower epoch                   refused: a newer process uses this producer's id
 //
+// A batch may name the number that it follows (XADDMANY AFTER). It is refused, and the refusal is not remembered, until
+// that number is remembered or below the floor.
+//
 // A waiting command has no reply yet. It is applied when it runs again, even if its number is below
 // the floor by then. A limited number of waiting commands is remembered per producer.
 //
@@ -60,6 +63,9 @@ export const staleEpoch = fail('ERR producer epoch is older than the one this pr
 export const forgotten = fail(
   'INDOUBT the reply to this producer sequence is no longer remembered, the command may have been applied',
 )
+export const outOfOrder = fail(
+  'TRYAGAIN the batch that this one follows has not been applied yet, send that one first',
+)
 export const sequenceTooLarge = fail('ERR producer sequence is out of range')
 
 export const tooManyProducers = fail(
@@ -83,6 +89,11 @@ export class ProducerState {
   constructor(id: string, epoch: number) {
     this.id = id
     this.epoch = epoch
+  }
+
+  /** Whether the command with this number can no longer be applied: it has its reply, or is below the floor. */
+  isPast(sequence: number): boolean {
+    return (sequence <= this.floor && !this.waiting.has(sequence)) || this.replies.has(sequence)
   }
 }
 

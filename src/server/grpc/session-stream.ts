@@ -21,6 +21,7 @@ import { SessionReader } from './session-reader.ts'
 
 // Tags (number << 3 | wire type) of SessionResponse and CallResult.
 const FRAME_CONFIG_EPOCH = 0x10
+const FRAME_CLUSTER_VERSION = 0x18
 const RESULT_TAG = 0x08
 
 /** More than tags, lengths and numbers around a reply or an error take. */
@@ -217,8 +218,11 @@ export class SessionStream implements SessionClient, ClientStream {
   #send(): void {
     const frame = this.#frame
     frame.reserve(AROUND_BYTES)
+    const { epoch, level } = this.#tools.broker.map()
     frame.byte(FRAME_CONFIG_EPOCH)
-    frame.varint(this.#tools.broker.map().epoch)
+    frame.varint(epoch)
+    frame.byte(FRAME_CLUSTER_VERSION)
+    frame.varint(level)
     const bytes = frame.take()
     this.#leaveUnread(bytes.length)
     const room = this.#call.write(bytes, () => this.#leaveUnread(-bytes.length))

@@ -240,9 +240,11 @@ type SessionResponse struct {
 	// The results, in no particular order.
 	Results []*CallResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// The version of the node's slot map. If it is higher than the client's, the client should fetch the topology again.
-	ConfigEpoch   uint64 `protobuf:"varint,2,opt,name=config_epoch,json=configEpoch,proto3" json:"config_epoch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ConfigEpoch uint64 `protobuf:"varint,2,opt,name=config_epoch,json=configEpoch,proto3" json:"config_epoch,omitempty"`
+	// The cluster version, as the node knows it. From 15 on, clients may send XADDMANY. Nodes before 0.5 leave it 0.
+	ClusterVersion uint32 `protobuf:"varint,3,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SessionResponse) Reset() {
@@ -285,6 +287,13 @@ func (x *SessionResponse) GetResults() []*CallResult {
 func (x *SessionResponse) GetConfigEpoch() uint64 {
 	if x != nil {
 		return x.ConfigEpoch
+	}
+	return 0
+}
+
+func (x *SessionResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
 	}
 	return 0
 }
@@ -417,10 +426,11 @@ const file_slotcast_v1_command_service_proto_rawDesc = "" +
 	"\x04Call\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\fR\x04argv\x121\n" +
-	"\bproducer\x18\x03 \x01(\v2\x15.slotcast.v1.ProducerR\bproducer\"g\n" +
+	"\bproducer\x18\x03 \x01(\v2\x15.slotcast.v1.ProducerR\bproducer\"\x90\x01\n" +
 	"\x0fSessionResponse\x121\n" +
 	"\aresults\x18\x01 \x03(\v2\x17.slotcast.v1.CallResultR\aresults\x12!\n" +
-	"\fconfig_epoch\x18\x02 \x01(\x04R\vconfigEpoch\"\xb6\x01\n" +
+	"\fconfig_epoch\x18\x02 \x01(\x04R\vconfigEpoch\x12'\n" +
+	"\x0fcluster_version\x18\x03 \x01(\rR\x0eclusterVersion\"\xb6\x01\n" +
 	"\n" +
 	"CallResult\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12*\n" +

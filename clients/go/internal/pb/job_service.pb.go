@@ -25,7 +25,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Request message for JobService.Add.
+// Request message for JobService.Add and AddBatch.
 type JobServiceAddRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name.
@@ -118,7 +118,7 @@ func (x *JobServiceAddRequest) GetWasPartitioned() bool {
 	return false
 }
 
-// Response message for JobService.Add.
+// Response message for JobService.Add and AddBatch.
 type JobServiceAddResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each job.
@@ -1720,10 +1720,11 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06_groupB\r\n" +
 	"\v_partitions\"4\n" +
 	"\x18JobServiceDeleteResponse\x12\x18\n" +
-	"\adeleted\x18\x01 \x01(\bR\adeleted2\xe0\b\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted2\xb3\t\n" +
 	"\n" +
 	"JobService\x12L\n" +
-	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12S\n" +
+	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12Q\n" +
+	"\bAddBatch\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12S\n" +
 	"\x04Work\x12\".slotcast.v1.JobServiceWorkRequest\x1a#.slotcast.v1.JobServiceWorkResponse(\x010\x01\x12L\n" +
 	"\x03Get\x12!.slotcast.v1.JobServiceGetRequest\x1a\".slotcast.v1.JobServiceGetResponse\x12O\n" +
 	"\x04Wait\x12\".slotcast.v1.JobServiceWaitRequest\x1a#.slotcast.v1.JobServiceWaitResponse\x12O\n" +
@@ -1813,33 +1814,35 @@ var file_slotcast_v1_job_service_proto_depIdxs = []int32{
 	35, // 18: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
 	36, // 19: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
 	0,  // 20: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	37, // 21: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 22: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 23: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 24: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 25: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 26: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 27: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	16, // 28: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	19, // 29: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	21, // 30: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	23, // 31: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	25, // 32: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 33: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	38, // 34: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 35: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 36: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 37: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 38: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 39: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 40: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	17, // 41: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	20, // 42: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	22, // 43: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	24, // 44: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	26, // 45: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	33, // [33:46] is the sub-list for method output_type
-	20, // [20:33] is the sub-list for method input_type
+	0,  // 21: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	37, // 22: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 23: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 24: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 25: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 26: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 27: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 28: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	16, // 29: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	19, // 30: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	21, // 31: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	23, // 32: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	25, // 33: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 34: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 35: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	38, // 36: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 37: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 38: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 39: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 40: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 41: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 42: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	17, // 43: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	20, // 44: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	22, // 45: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	24, // 46: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	26, // 47: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	34, // [34:48] is the sub-list for method output_type
+	20, // [20:34] is the sub-list for method input_type
 	20, // [20:20] is the sub-list for extension type_name
 	20, // [20:20] is the sub-list for extension extendee
 	0,  // [0:20] is the sub-list for field type_name

@@ -63,6 +63,8 @@ export interface SessionResponse {
   results: CallResult[];
   /** The version of the node's slot map. If it is higher than the client's, the client should fetch the topology again. */
   configEpoch: bigint;
+  /** The cluster version, as the node knows it. From 15 on, clients may send XADDMANY. Nodes before 0.5 leave it 0. */
+  clusterVersion: number;
 }
 
 /** The result of one call. */
@@ -411,7 +413,7 @@ export const Call: MessageFns<Call> = {
 };
 
 function createBaseSessionResponse(): SessionResponse {
-  return { results: [], configEpoch: 0n };
+  return { results: [], configEpoch: 0n, clusterVersion: 0 };
 }
 
 export const SessionResponse: MessageFns<SessionResponse> = {
@@ -424,6 +426,9 @@ export const SessionResponse: MessageFns<SessionResponse> = {
         throw new globalThis.Error("value provided for field message.configEpoch of type uint64 too large");
       }
       writer.uint32(16).uint64(message.configEpoch);
+    }
+    if (message.clusterVersion !== 0) {
+      writer.uint32(24).uint32(message.clusterVersion);
     }
     return writer;
   },
@@ -457,6 +462,14 @@ export const SessionResponse: MessageFns<SessionResponse> = {
             message.configEpoch = reader.uint64() as bigint;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.clusterVersion = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -477,6 +490,11 @@ export const SessionResponse: MessageFns<SessionResponse> = {
         : isSet(object.config_epoch)
         ? BigInt(object.config_epoch)
         : 0n,
+      clusterVersion: isSet(object.clusterVersion)
+        ? globalThis.Number(object.clusterVersion)
+        : isSet(object.cluster_version)
+        ? globalThis.Number(object.cluster_version)
+        : 0,
     };
   },
 
@@ -487,6 +505,9 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     }
     if (message.configEpoch !== 0n) {
       obj.configEpoch = message.configEpoch.toString();
+    }
+    if (message.clusterVersion !== 0) {
+      obj.clusterVersion = Math.round(message.clusterVersion);
     }
     return obj;
   },
@@ -500,6 +521,7 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     message.configEpoch = (object.configEpoch !== undefined && object.configEpoch !== null)
       ? BigInt(object.configEpoch)
       : 0n;
+    message.clusterVersion = object.clusterVersion ?? 0;
     return message;
   },
 };

@@ -40,7 +40,7 @@ export const protobufPackage = "slotcast.v1";
 
 export const protobufFileName = "slotcast/v1/job_service.proto";
 
-/** Request message for JobService.Add. */
+/** Request message for JobService.Add and AddBatch. */
 export interface JobServiceAddRequest {
   /** The queue's name. */
   queue: string;
@@ -68,7 +68,7 @@ export interface JobServiceAddRequest {
   wasPartitioned: boolean;
 }
 
-/** Response message for JobService.Add. */
+/** Response message for JobService.Add and AddBatch. */
 export interface JobServiceAddResponse {
   /** One for each job. */
   jobs: AddedJob[];
@@ -2780,11 +2780,26 @@ export const JobServiceDeleteResponse: MessageFns<JobServiceDeleteResponse> = {
 export type JobServiceService = typeof JobServiceService;
 export const JobServiceService = {
   /**
-   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
-   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   * Adds jobs. No job is stored ahead of a refused one with the same `order`: it gets the same error, as other later
+   * jobs may. Repeat them together.
    */
   add: {
     path: "/slotcast.v1.JobService/Add" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceAddRequest): Buffer => Buffer.from(JobServiceAddRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceAddRequest => JobServiceAddRequest.decode(value),
+    responseSerialize: (value: JobServiceAddResponse): Buffer =>
+      Buffer.from(JobServiceAddResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceAddResponse => JobServiceAddResponse.decode(value),
+  },
+  /**
+   * Adds jobs like Add, but stores them in batches (XADDMANY), which takes far less time. With a producer, repeat only
+   * the whole request, unchanged and by this call. Below cluster version 15 it fails with the reason NOT_UPGRADED, and
+   * tries nothing.
+   */
+  addBatch: {
+    path: "/slotcast.v1.JobService/AddBatch" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: JobServiceAddRequest): Buffer => Buffer.from(JobServiceAddRequest.encode(value).finish()),
@@ -2943,10 +2958,16 @@ export const JobServiceService = {
 
 export interface JobServiceServer extends UntypedServiceImplementation {
   /**
-   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
-   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   * Adds jobs. No job is stored ahead of a refused one with the same `order`: it gets the same error, as other later
+   * jobs may. Repeat them together.
    */
   add: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
+  /**
+   * Adds jobs like Add, but stores them in batches (XADDMANY), which takes far less time. With a producer, repeat only
+   * the whole request, unchanged and by this call. Below cluster version 15 it fails with the reason NOT_UPGRADED, and
+   * tries nothing.
+   */
+  addBatch: handleUnaryCall<JobServiceAddRequest, JobServiceAddResponse>;
   /**
    * Runs jobs. The call outlasts failovers. Pause and open another one after a missed `ping`, after any status without
    * the trailer `slotcast-code`, and after UNAVAILABLE or RESOURCE_EXHAUSTED.
@@ -2978,8 +2999,8 @@ export interface JobServiceServer extends UntypedServiceImplementation {
 
 export interface JobServiceClient extends Client {
   /**
-   * Adds jobs. Those with the same `order` are stored in their order, also if one is refused. No job is stored ahead of a refused one with the same
-   * `order`: it gets the same error, as other later jobs may. Repeat them together.
+   * Adds jobs. No job is stored ahead of a refused one with the same `order`: it gets the same error, as other later
+   * jobs may. Repeat them together.
    */
   add(
     request: JobServiceAddRequest,
@@ -2991,6 +3012,26 @@ export interface JobServiceClient extends Client {
     callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
   ): ClientUnaryCall;
   add(
+    request: JobServiceAddRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Adds jobs like Add, but stores them in batches (XADDMANY), which takes far less time. With a producer, repeat only
+   * the whole request, unchanged and by this call. Below cluster version 15 it fails with the reason NOT_UPGRADED, and
+   * tries nothing.
+   */
+  addBatch(
+    request: JobServiceAddRequest,
+    callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
+  ): ClientUnaryCall;
+  addBatch(
+    request: JobServiceAddRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceAddResponse) => void,
+  ): ClientUnaryCall;
+  addBatch(
     request: JobServiceAddRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

@@ -124,6 +124,60 @@ export interface StreamServiceAppendResponse {
   notPending: boolean;
 }
 
+/** Request message for StreamService.AppendMany. */
+export interface StreamServiceAppendManyRequest {
+  /** The stream's key. The stream is created if it does not exist, unless `no_create` is set. */
+  key: Buffer;
+  /** 1 to 1,000 entries. If one is malformed, none is appended. */
+  entries: NewEntry[];
+  /** Append nothing if the stream does not exist. */
+  noCreate: boolean;
+  /** Trim the stream after appending. */
+  trim:
+    | TrimPolicy
+    | undefined;
+  /** Makes retries idempotent. The whole batch takes one sequence. */
+  producer:
+    | Producer
+    | undefined;
+  /**
+   * The sequence of the producer's previous batch for this stream, while that batch has no final answer; otherwise 0.
+   * Until the shard has answered that sequence, it refuses this batch with the reason OUT_OF_ORDER, so several batches
+   * can be in flight and stay in order. Only this field may differ between the attempts of a batch.
+   */
+  after: bigint;
+  /** As in Append, for each entry. */
+  ttl:
+    | Duration
+    | undefined;
+  /** As in Append, for each entry. */
+  schedule:
+    | //
+    /** After this time. */
+    { $case: "delay"; value: Duration }
+    | //
+    /** At this time. */
+    { $case: "at"; value: Timestamp }
+    | undefined;
+}
+
+/** An entry to append. The stream generates its ID. */
+export interface NewEntry {
+  /** The entry's fields; at least one. */
+  fields: Field[];
+}
+
+/** Response message for StreamService.AppendMany. */
+export interface StreamServiceAppendManyResponse {
+  /**
+   * The ID of each entry, in the order of the request. There are none if `no_create` has found no stream. An ID is
+   * empty if the stream had used up its last possible ID, and the entry was not appended.
+   */
+  ids: string[];
+  /** As in Append. */
+  waitingKey: Buffer;
+}
+
 /** Request message for StreamService.Range. */
 export interface StreamServiceRangeRequest {
   /** The stream's key. */
@@ -959,6 +1013,395 @@ export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse
     message.id = object.id ?? "";
     message.waitingKey = object.waitingKey ?? Buffer.alloc(0);
     message.notPending = object.notPending ?? false;
+    return message;
+  },
+};
+
+function createBaseStreamServiceAppendManyRequest(): StreamServiceAppendManyRequest {
+  return {
+    key: Buffer.alloc(0),
+    entries: [],
+    noCreate: false,
+    trim: undefined,
+    producer: undefined,
+    after: 0n,
+    ttl: undefined,
+    schedule: undefined,
+  };
+}
+
+export const StreamServiceAppendManyRequest: MessageFns<StreamServiceAppendManyRequest> = {
+  encode(message: StreamServiceAppendManyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    for (const v of message.entries) {
+      NewEntry.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.noCreate !== false) {
+      writer.uint32(24).bool(message.noCreate);
+    }
+    if (message.trim !== undefined) {
+      TrimPolicy.encode(message.trim, writer.uint32(34).fork()).join();
+    }
+    if (message.producer !== undefined) {
+      Producer.encode(message.producer, writer.uint32(42).fork()).join();
+    }
+    if (message.after !== 0n) {
+      if (BigInt.asUintN(64, message.after) !== message.after) {
+        throw new globalThis.Error("value provided for field message.after of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.after);
+    }
+    if (message.ttl !== undefined) {
+      Duration.encode(message.ttl, writer.uint32(58).fork()).join();
+    }
+    switch (message.schedule?.$case) {
+      case "delay":
+        Duration.encode(message.schedule.value, writer.uint32(66).fork()).join();
+        break;
+      case "at":
+        Timestamp.encode(message.schedule.value, writer.uint32(74).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceAppendManyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceAppendManyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.entries.push(NewEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.noCreate = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.trim = TrimPolicy.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.producer = Producer.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.after = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.ttl = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.schedule = { $case: "delay", value: Duration.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.schedule = { $case: "at", value: Timestamp.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceAppendManyRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      entries: globalThis.Array.isArray(object?.entries) ? object.entries.map((e: any) => NewEntry.fromJSON(e)) : [],
+      noCreate: isSet(object.noCreate)
+        ? globalThis.Boolean(object.noCreate)
+        : isSet(object.no_create)
+        ? globalThis.Boolean(object.no_create)
+        : false,
+      trim: isSet(object.trim) ? TrimPolicy.fromJSON(object.trim) : undefined,
+      producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+      after: isSet(object.after) ? BigInt(object.after) : 0n,
+      ttl: isSet(object.ttl) ? Duration.fromJSON(object.ttl) : undefined,
+      schedule: isSet(object.delay)
+        ? { $case: "delay", value: Duration.fromJSON(object.delay) }
+        : isSet(object.at)
+        ? { $case: "at", value: fromJsonTimestamp(object.at) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: StreamServiceAppendManyRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.entries?.length) {
+      obj.entries = message.entries.map((e) => NewEntry.toJSON(e));
+    }
+    if (message.noCreate !== false) {
+      obj.noCreate = message.noCreate;
+    }
+    if (message.trim !== undefined) {
+      obj.trim = TrimPolicy.toJSON(message.trim);
+    }
+    if (message.producer !== undefined) {
+      obj.producer = Producer.toJSON(message.producer);
+    }
+    if (message.after !== 0n) {
+      obj.after = message.after.toString();
+    }
+    if (message.ttl !== undefined) {
+      obj.ttl = Duration.toJSON(message.ttl);
+    }
+    if (message.schedule?.$case === "delay") {
+      obj.delay = Duration.toJSON(message.schedule.value);
+    } else if (message.schedule?.$case === "at") {
+      obj.at = fromTimestamp(message.schedule.value).toISOString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<StreamServiceAppendManyRequest>): StreamServiceAppendManyRequest {
+    return StreamServiceAppendManyRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StreamServiceAppendManyRequest>): StreamServiceAppendManyRequest {
+    const message = createBaseStreamServiceAppendManyRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.entries = object.entries?.map((e) => NewEntry.fromPartial(e)) || [];
+    message.noCreate = object.noCreate ?? false;
+    message.trim = (object.trim !== undefined && object.trim !== null)
+      ? TrimPolicy.fromPartial(object.trim)
+      : undefined;
+    message.producer = (object.producer !== undefined && object.producer !== null)
+      ? Producer.fromPartial(object.producer)
+      : undefined;
+    message.after = (object.after !== undefined && object.after !== null) ? BigInt(object.after) : 0n;
+    message.ttl = (object.ttl !== undefined && object.ttl !== null) ? Duration.fromPartial(object.ttl) : undefined;
+    switch (object.schedule?.$case) {
+      case "delay": {
+        if (object.schedule?.value !== undefined && object.schedule?.value !== null) {
+          message.schedule = { $case: "delay", value: Duration.fromPartial(object.schedule.value) };
+        }
+        break;
+      }
+      case "at": {
+        if (object.schedule?.value !== undefined && object.schedule?.value !== null) {
+          message.schedule = { $case: "at", value: Timestamp.fromPartial(object.schedule.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseNewEntry(): NewEntry {
+  return { fields: [] };
+}
+
+export const NewEntry: MessageFns<NewEntry> = {
+  encode(message: NewEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.fields) {
+      Field.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NewEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNewEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fields.push(Field.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NewEntry {
+    return { fields: globalThis.Array.isArray(object?.fields) ? object.fields.map((e: any) => Field.fromJSON(e)) : [] };
+  },
+
+  toJSON(message: NewEntry): unknown {
+    const obj: any = {};
+    if (message.fields?.length) {
+      obj.fields = message.fields.map((e) => Field.toJSON(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NewEntry>): NewEntry {
+    return NewEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NewEntry>): NewEntry {
+    const message = createBaseNewEntry();
+    message.fields = object.fields?.map((e) => Field.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStreamServiceAppendManyResponse(): StreamServiceAppendManyResponse {
+  return { ids: [], waitingKey: Buffer.alloc(0) };
+}
+
+export const StreamServiceAppendManyResponse: MessageFns<StreamServiceAppendManyResponse> = {
+  encode(message: StreamServiceAppendManyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ids) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.waitingKey.length !== 0) {
+      writer.uint32(18).bytes(message.waitingKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceAppendManyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceAppendManyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.waitingKey = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceAppendManyResponse {
+    return {
+      ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [],
+      waitingKey: isSet(object.waitingKey)
+        ? Buffer.from(bytesFromBase64(object.waitingKey))
+        : isSet(object.waiting_key)
+        ? Buffer.from(bytesFromBase64(object.waiting_key))
+        : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: StreamServiceAppendManyResponse): unknown {
+    const obj: any = {};
+    if (message.ids?.length) {
+      obj.ids = message.ids;
+    }
+    if (message.waitingKey.length !== 0) {
+      obj.waitingKey = base64FromBytes(message.waitingKey);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<StreamServiceAppendManyResponse>): StreamServiceAppendManyResponse {
+    return StreamServiceAppendManyResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StreamServiceAppendManyResponse>): StreamServiceAppendManyResponse {
+    const message = createBaseStreamServiceAppendManyResponse();
+    message.ids = object.ids?.map((e) => e) || [];
+    message.waitingKey = object.waitingKey ?? Buffer.alloc(0);
     return message;
   },
 };
@@ -4326,6 +4769,19 @@ export const StreamServiceService = {
       Buffer.from(StreamServiceAppendResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StreamServiceAppendResponse => StreamServiceAppendResponse.decode(value),
   },
+  /** Appends a batch of entries in one step (XADDMANY). It needs cluster version 15. */
+  appendMany: {
+    path: "/slotcast.v1.StreamService/AppendMany" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StreamServiceAppendManyRequest): Buffer =>
+      Buffer.from(StreamServiceAppendManyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StreamServiceAppendManyRequest => StreamServiceAppendManyRequest.decode(value),
+    responseSerialize: (value: StreamServiceAppendManyResponse): Buffer =>
+      Buffer.from(StreamServiceAppendManyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StreamServiceAppendManyResponse =>
+      StreamServiceAppendManyResponse.decode(value),
+  },
   /** Returns the entries between two IDs, oldest first (XRANGE). */
   range: {
     path: "/slotcast.v1.StreamService/Range" as const,
@@ -4490,6 +4946,8 @@ export const StreamServiceService = {
 export interface StreamServiceServer extends UntypedServiceImplementation {
   /** Appends an entry (XADD). */
   append: handleUnaryCall<StreamServiceAppendRequest, StreamServiceAppendResponse>;
+  /** Appends a batch of entries in one step (XADDMANY). It needs cluster version 15. */
+  appendMany: handleUnaryCall<StreamServiceAppendManyRequest, StreamServiceAppendManyResponse>;
   /** Returns the entries between two IDs, oldest first (XRANGE). */
   range: handleUnaryCall<StreamServiceRangeRequest, StreamServiceRangeResponse>;
   /** Returns the entries between two IDs, newest first (XREVRANGE). */
@@ -4534,6 +4992,22 @@ export interface StreamServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StreamServiceAppendResponse) => void,
+  ): ClientUnaryCall;
+  /** Appends a batch of entries in one step (XADDMANY). It needs cluster version 15. */
+  appendMany(
+    request: StreamServiceAppendManyRequest,
+    callback: (error: ServiceError | null, response: StreamServiceAppendManyResponse) => void,
+  ): ClientUnaryCall;
+  appendMany(
+    request: StreamServiceAppendManyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StreamServiceAppendManyResponse) => void,
+  ): ClientUnaryCall;
+  appendMany(
+    request: StreamServiceAppendManyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StreamServiceAppendManyResponse) => void,
   ): ClientUnaryCall;
   /** Returns the entries between two IDs, oldest first (XRANGE). */
   range(

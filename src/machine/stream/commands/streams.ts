@@ -2,6 +2,7 @@
 
 import type { CommandSpec } from '../../command.ts'
 import { xadd } from './xadd.ts'
+import { xaddmany } from './xaddmany.ts'
 import { xcfgset, xidmprecord } from './xcfgset.ts'
 import { xdel } from './xdel.ts'
 import { xdelex } from './xdelex.ts'
@@ -14,6 +15,7 @@ import { xtrim } from './xtrim.ts'
 
 export const streamCommands: readonly CommandSpec[] = [
   xadd,
+  xaddmany,
   xcfgset,
   xdel,
   xdelex,

@@ -159,8 +159,13 @@ export class XaddDelivery {
     return this.isDelayed && !isPlain ? notPlain : null
   }
 
-  /** Checks a cron rule, and adds its first occurrence to the command. @returns null: nothing changes */
-  prepared(argv: Argv, calendar: Calendar, now: Ms): Argv | ErrorReply | null {
+  /**
+   * Checks a cron rule, and adds its first occurrence to the command.
+   *
+   * @param from the word at which the options begin
+   * @returns null: nothing changes
+   */
+  prepared(argv: Argv, calendar: Calendar, now: Ms, from = 2): Argv | ErrorReply | null {
     const rule = this.#every?.rule
     if (rule === undefined || intervalOf(rule) !== null) return null
     const first = calendar.next(rule, now)
@@ -169,7 +174,7 @@ export class XaddDelivery {
     // The leader plans it after it is applied, if the command has no room for more words.
     if (argv.count + 2 > limits.argsMax) return null
     const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
-    return Argv.from([...words.slice(0, 2), 'FIRST', String(first), ...words.slice(2)])
+    return Argv.from([...words.slice(0, from), 'FIRST', String(first), ...words.slice(from)])
   }
 
   /** Checks the fields. Commands with equal options share this object, so `parse` cannot. */

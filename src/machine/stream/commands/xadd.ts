@@ -6,7 +6,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { FIRST_LEVEL } from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
-import { type ApplyContext, isError } from '../../command.ts'
+import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -49,7 +49,7 @@ import { Trim } from './trim-options.ts'
 import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
 
 const arity = fail("ERR wrong number of arguments for 'xadd' command")
-const notAboveZero = fail('ERR The ID specified in XADD must be greater than 0-0')
+export const notAboveZero = fail('ERR The ID specified in XADD must be greater than 0-0')
 const notAboveTop = fail(
   'ERR The ID specified in XADD is equal or smaller than the target stream top item',
 )
@@ -62,7 +62,7 @@ const noProducerOfAuto = fail('ERR syntax error, IDMPAUTO requires a non-empty p
 const noProducer = fail('ERR syntax error, IDMP requires a non-empty producer ID')
 const noIid = fail('ERR syntax error, IDMP requires a non-empty idempotent ID')
 
-class XaddArgs {
+export class XaddArgs {
   argv: Argv | null = null
   makeStream = true
   /** null: `*`, or `time` with a generated sequence. */
@@ -76,6 +76,8 @@ class XaddArgs {
   readonly trim = new Trim()
   /** null: it has only options that Redis has. */
   delivery: XaddDelivery | null = null
+  /** False for the entries of a batch, which trims once at its end. */
+  trims = true
 }
 
 const xaddArgs = new XaddArgs()
@@ -83,12 +85,12 @@ const xaddArgs = new XaddArgs()
 const iid: { bytes: Buffer; from: number; to: number } = { bytes: Buffer.alloc(0), from: 0, to: 0 }
 
 /** Parses IDMP or IDMPAUTO at word i. */
-function parseProducer(argv: Argv, i: number, isAuto: boolean): ErrorReply | null {
-  if (xaddArgs.producer > 0) return severalProducers
+function parseProducer(args: XaddArgs, argv: Argv, i: number, isAuto: boolean): ErrorReply | null {
+  if (args.producer > 0) return severalProducers
   if (argv.length(i + 1) === 0) return isAuto ? noProducerOfAuto : noProducer
   if (!isAuto && argv.length(i + 2) === 0) return noIid
-  xaddArgs.producer = i + 1
-  xaddArgs.isAuto = isAuto
+  args.producer = i + 1
+  args.isAuto = isAuto
   return null
 }
 
@@ -129,13 +131,30 @@ function parseXadd(argv: Argv, isReplicated = false, knowsJobs = true): XaddArgs
   args.argv = argv
   if (hasSameOptions(argv)) return (argv.count - args.firstField) % 2 === 1 ? arity : args
   optionsBytes = 0
+  const fault = parseHead(args, argv, 2, isReplicated, knowsJobs)
+  if (fault !== null) return fault
+  const words = argv.count - args.firstField
+  if (words < 2 || words % 2 === 1) return arity
+  if (args.id !== null && equalIds(args.id, MIN_ID)) return notAboveZero
+  if (args.id === null && args.time === null && args.producer === 0) keepOptions(argv)
+  return args
+}
+
+/** Parses the options and the ID, which begin at word `from`, into `args`. */
+export function parseHead(
+  args: XaddArgs,
+  argv: Argv,
+  from: number,
+  isReplicated = false,
+  knowsJobs = true,
+): ErrorReply | null {
   args.makeStream = true
   args.id = null
   args.time = null
   args.producer = 0
   args.delivery = null
   args.trim.reset()
-  let i = 2
+  let i = from
   while (i < argv.count && !isStar(argv, i)) {
     const next = args.trim.parse(argv, i)
     if (typeof next !== 'number') return next
@@ -145,11 +164,11 @@ function parseXadd(argv: Argv, isReplicated = false, knowsJobs = true): XaddArgs
       args.makeStream = false
       i += 1
     } else if (argv.is(i, 'IDMPAUTO') && i + 1 < argv.count) {
-      const fault = parseProducer(argv, i, true)
+      const fault = parseProducer(args, argv, i, true)
       if (fault !== null) return fault
       i += 2
     } else if (argv.is(i, 'IDMP') && i + 2 < argv.count) {
-      const fault = parseProducer(argv, i, false)
+      const fault = parseProducer(args, argv, i, false)
       if (fault !== null) return fault
       i += 3
     } else {
@@ -177,11 +196,7 @@ function parseXadd(argv: Argv, isReplicated = false, knowsJobs = true): XaddArgs
   if (fault !== null) return fault
   if (args.producer > 0 && !isAutomatic && !isReplicated) return onlyAutomatic
   args.firstField = i + 1
-  const words = argv.count - args.firstField
-  if (words < 2 || words % 2 === 1) return arity
-  if (args.id !== null && equalIds(args.id, MIN_ID)) return notAboveZero
-  if (isAutomatic && args.producer === 0) keepOptions(argv)
-  return args
+  return null
 }
 
 /** The ID of the new entry, or null if the given one is not above the last one. */
@@ -263,14 +278,23 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (args.producer > 0 && first === null) remember(stream, args, id, at.now)
   const ttl = args.delivery?.ttl ?? null
   if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
-  const trimmed = args.trim.apply(stream, state.shared.blockEntries)
-  state.touch(key)
-  if (state.shared.listener !== null) {
-    state.notify(EVENT.STREAM, 'xadd', key)
-    if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
-  }
-  if (stream.delivery !== null) trimAndReschedule(stepOn(state, key, stream, at))
+  if (state.shared.listener !== null) state.notify(EVENT.STREAM, 'xadd', key)
+  if (args.trims) finishAppends(state, key, stream, args.trim, at)
   return { kind: 'id', id }
+}
+
+/** Trims a stream that has got entries, and notes the change. */
+export function finishAppends(
+  state: Keyspace,
+  key: string,
+  stream: Stream,
+  trim: Trim,
+  at: ApplyContext,
+): void {
+  const trimmed = trim.apply(stream, state.shared.blockEntries)
+  state.touch(key)
+  if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
+  if (stream.delivery !== null) trimAndReschedule(stepOn(state, key, stream, at))
 }
 
 /** DELAY, AT or EVERY. @param key of the stream in which the entry waits */
@@ -333,7 +357,7 @@ function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: Apply
   return addOnce(state, job, at, () => applyWithDelivery(state, args, delivery, at))
 }
 
-function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
+export function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   const { delivery } = args
   if (delivery === null) return append(state, args, at)
   // Earlier builds take the first of these options for the ID.
@@ -352,6 +376,30 @@ function deliveryOf(argv: Argv): XaddDelivery | null {
   if (argv.count < DELIVERY_WORDS_MIN || isStar(argv, 2)) return null
   const args = parseXadd(argv)
   return isError(args) ? null : args.delivery
+}
+
+export function appendMayRead(state: Keyspace, argv: Argv, { trim, delivery }: XaddArgs): boolean {
+  return (
+    trim.strategy !== 'none' ||
+    (delivery !== null && (delivery.acks.length > 0 || delivery.recurs)) ||
+    storedAt(state, argv.key(1))?.delivery?.hasLimit === true
+  )
+}
+
+/** Asks for what `count` appends with the same options will read of extents. */
+export function foreseeAppends(
+  state: Keyspace,
+  argv: Argv,
+  at: Forecasting,
+  { trim, delivery }: XaddArgs,
+  count: number,
+): void {
+  for (const { keyAt, id } of delivery?.acks ?? []) foreseeAck(state, argv.key(keyAt), id, at.now)
+  delivery?.foreseeNamesake(state, argv.key(1), at)
+  const stream = storedAt(state, argv.key(1))
+  if (stream === null) return
+  trim.foresee(stream, state.shared.blockEntries, count)
+  foreseeStandingTrim(stream, at.now, count)
 }
 
 const NO_KEYS: readonly number[] = []
@@ -373,17 +421,7 @@ export const xadd = command('xadd', {
     deliveryOf(argv)?.isDelayed === true
       ? []
       : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
-  mayRead: (state, argv, { trim, delivery }) =>
-    trim.strategy !== 'none' ||
-    (delivery !== null && (delivery.acks.length > 0 || delivery.recurs)) ||
-    storedAt(state, argv.key(1))?.delivery?.hasLimit === true,
-  forecast(state, argv, at, { trim, delivery }) {
-    for (const { keyAt, id } of delivery?.acks ?? []) foreseeAck(state, argv.key(keyAt), id, at.now)
-    delivery?.foreseeNamesake(state, argv.key(1), at)
-    const stream = storedAt(state, argv.key(1))
-    if (stream === null) return
-    trim.foresee(stream, state.shared.blockEntries, 1)
-    foreseeStandingTrim(stream, at.now)
-  },
+  mayRead: appendMayRead,
+  forecast: (state, argv, at, args) => foreseeAppends(state, argv, at, args, 1),
   apply: applyXadd,
 })

@@ -61,16 +61,16 @@ export function trimsAt(stream: Stream, now: Ms): Ms {
   return maxAge === NO_LIMIT ? NEVER : Number(candidate.ms) + maxAge + AGE_SLACK_MS
 }
 
-/** Asks for what `trim` will read of extents, also after one more entry. */
-export function foreseeStandingTrim(stream: Stream, now: Ms): void {
+/** Asks for what `trim` will read of extents, also after `added` more entries. */
+export function foreseeStandingTrim(stream: Stream, now: Ms, added = 1): void {
   const { delivery } = stream
   const candidate = delivery?.hasLimit === true ? candidateOf(stream, delivery) : null
   if (delivery === null || candidate === null) return
   const most = limits.deliveryTasksMax * TRIMMED_A_TASK
   const excess = excessOf(stream, delivery, candidate, now, most)
-  if (excess < -1) return
+  if (excess < -added) return
   // The next entry may push out a whole block, and the one after that is the new candidate.
-  stream.foresee({ from: candidate, count: excess + 2 + stream.length / stream.blockCount })
+  stream.foresee({ from: candidate, count: excess + added + 1 + stream.length / stream.blockCount })
 }
 
 /** Does what the limits ask for, as far as the budget goes. */

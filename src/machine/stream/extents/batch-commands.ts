@@ -42,7 +42,8 @@ export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv):
       ? Array.from({ length: keyCountOf(command) }, (_, i) => WORD.KEYS + i)
       : keysOf(spec, command)
   const keys = words.map(word => command.key(word))
-  const mayDelay = spec === runScript || spec.name === 'xadd' || spec.name.startsWith('xjob|')
+  const mayDelay =
+    spec === runScript || spec.name.startsWith('xadd') || spec.name.startsWith('xjob|')
   return keys.concat(mayDelay ? keys.flatMap(key => laterKeyOf(key) ?? []) : []).flatMap(key => {
     const value = keyspace.inspect(key)
     return value?.type === 'stream' ? value : []

@@ -129,7 +129,7 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
       if (spec.forecast === undefined && !readsUnforeseen(spec)) return
       isInexact ||= table.damaged.size > 0
       // The trims of appends move slowly, so the blocks that are loaded ahead of them show damage in time.
-      if (isInexact || (spec.name === 'xadd' && !this.#isCold)) return
+      if (isInexact || (spec.name.startsWith('xadd') && !this.#isCold)) return
       const keyspace = ownership.keyspace.database(argv.database)
       if (spec.forecast === undefined) {
         isInexact = storedStreamsOf(keyspace, spec, argv).length > 0

@@ -48,18 +48,21 @@ function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {
 export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
   const cancel = onJob<boolean>((caller, job, done) => jobs.cancel(caller, job, done))
   const remove = onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done))
-  return {
-    add: unary(
+  const adding = (isBatch: boolean): object =>
+    unary(
       (caller, request: wire.JobServiceAddRequest, done: Done<AddedJob[]>) => {
         const producer = producerOf(request.producer) ?? undefined
-        const batch = { ...request, rememberMs: msOf(request.remember), producer }
+        const batch = { ...request, rememberMs: msOf(request.remember), producer, isBatch }
         const given = request.jobs.slice(0, BATCH_JOBS_MAX + 1).map(newJobOf)
         return (
           (producer && producerFault(producer)) ?? jobs.add(caller, { ...batch, jobs: given }, done)
         )
       },
       added => ({ jobs: added.map(addedMessageOf) }),
-    ),
+    )
+  return {
+    add: adding(false),
+    addBatch: adding(true),
     get: unary(
       onJob<JobInfo | null>((caller, job, done) => jobs.get(caller, job, done)),
       foundOf,

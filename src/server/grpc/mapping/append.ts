@@ -1,7 +1,9 @@
-// StreamService.Append as XADD.
+// StreamService.Append as XADD, and AppendMany as XADDMANY.
 
 import type { PendingReference, Recurrence } from '../../../gen/slotcast/v1/delivery.ts'
 import type * as message from '../../../gen/slotcast/v1/stream_service.ts'
+import { isError } from '../../../machine/command.ts'
+import { unfoldRuns } from '../../../machine/stream/commands/reply-runs.ts'
 import { laterKeyOf } from '../../../machine/stream/delivery/companions.ts'
 import type { Mapping } from '../unary.ts'
 import * as read from './reading.ts'
@@ -52,7 +54,7 @@ const ACK: readonly CommandPart<PendingReference>[] = [
 ]
 
 /** `DELAY ms`, `AT unix-ms` or `EVERY name rule` */
-const schedule: ArgsWriter<Request> = ({ schedule }, args) => {
+const schedule: ArgsWriter<Pick<Request, 'schedule'>> = ({ schedule }, args) => {
   if (schedule === undefined) return null
   if (schedule.$case === 'every') {
     const fault = writeCommand(EVERY, schedule.value, args)
@@ -70,6 +72,14 @@ const acks: ArgsWriter<Request> = ({ acks }, args) => {
   return null
 }
 
+const fields: ArgsWriter<message.NewEntry> = ({ fields }, args) => {
+  for (const { name, value } of fields) {
+    args.bytes(name)
+    args.bytes(value)
+  }
+  return null
+}
+
 export const append: Mapping<Request, message.StreamServiceAppendResponse> = {
   command: [
     'XADD',
@@ -82,13 +92,7 @@ export const append: Mapping<Request, message.StreamServiceAppendResponse> = {
     schedule,
     acks,
     nonzero('id', '*'),
-    ({ fields }, args) => {
-      for (const { name, value } of fields) {
-        args.bytes(name)
-        args.bytes(value)
-      }
-      return null
-    },
+    fields,
   ],
   answer(reply, request) {
     const isAppended = !read.isNull(reply)
@@ -97,6 +101,36 @@ export const append: Mapping<Request, message.StreamServiceAppendResponse> = {
       waitingKey: isAppended && request.schedule !== undefined ? laterKey(request.key) : EMPTY,
       notPending: !isAppended && request.acks.length > 0,
     }
+  },
+}
+
+export const appendMany: Mapping<
+  message.StreamServiceAppendManyRequest,
+  message.StreamServiceAppendManyResponse
+> = {
+  command: [
+    'XADDMANY',
+    key,
+    some('entries'),
+    ({ entries }, args) => write(args, 'entries', entries.length),
+    option('AFTER', 'after'),
+    flag('noCreate', 'NOMKSTREAM'),
+    trim('trim'),
+    present('TTL', 'ttl'),
+    schedule,
+    '*',
+    ({ entries }, args) => {
+      for (const entry of entries) {
+        write(args, 'fields', entry.fields.length)
+        fields(entry, args)
+      }
+      return null
+    },
+  ],
+  answer(reply, { entries, key, schedule }) {
+    if (read.isNull(reply)) return { ids: [], waitingKey: EMPTY }
+    const ids = unfoldRuns(reply, entries.length).map(id => (isError(id) ? '' : read.text(id)))
+    return { ids, waitingKey: schedule === undefined ? EMPTY : laterKey(key) }
   },
 }
 

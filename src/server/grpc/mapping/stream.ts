@@ -5,7 +5,7 @@ import { ReferencePolicy } from '../../../gen/slotcast/v1/stream.ts'
 import type * as message from '../../../gen/slotcast/v1/stream_service.ts'
 import type { Reply } from '../../../machine/replies/reply.ts'
 import type { Mappings } from '../unary.ts'
-import { append } from './append.ts'
+import { append, appendMany } from './append.ts'
 import { browse } from './browse.ts'
 import { entryLife } from './entry-life.ts'
 import { groupOf } from './group.ts'
@@ -55,6 +55,7 @@ const POLICIES: Readonly<Record<string, ReferencePolicy>> = {
 
 export const streamMappings: Mappings<message.StreamServiceService> = {
   append,
+  appendMany,
   browse,
   range: {
     command: ['XRANGE', key, nonzero('start', '-'), nonzero('end', '+'), option('COUNT', 'count')],

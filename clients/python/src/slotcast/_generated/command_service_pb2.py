@@ -16,7 +16,7 @@ from . import producer_pb2 as slotcast_dot_v1_dot_producer__pb2
 from . import reply_pb2 as slotcast_dot_v1_dot_reply__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n!slotcast/v1/command_service.proto\x12\x0bslotcast.v1\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\"G\n\x0e\x45xecuteRequest\x12\x0c\n\x04\x61rgv\x18\x01 \x03(\x0c\x12\'\n\x08producer\x18\x02 \x01(\x0b\x32\x15.slotcast.v1.Producer\"4\n\x0f\x45xecuteResponse\x12!\n\x05reply\x18\x01 \x01(\x0b\x32\x12.slotcast.v1.Reply\"2\n\x0eSessionRequest\x12 \n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x11.slotcast.v1.Call\"J\n\x04\x43\x61ll\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0c\n\x04\x61rgv\x18\x02 \x03(\x0c\x12\'\n\x08producer\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.Producer\"Q\n\x0fSessionResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.slotcast.v1.CallResult\x12\x14\n\x0c\x63onfig_epoch\x18\x02 \x01(\x04\"\x99\x01\n\nCallResult\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12#\n\x05reply\x18\x02 \x01(\x0b\x32\x12.slotcast.v1.ReplyH\x00\x12)\n\x08redirect\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x04 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\t\n\x07outcome2\xa0\x01\n\x0e\x43ommandService\x12\x44\n\x07\x45xecute\x12\x1b.slotcast.v1.ExecuteRequest\x1a\x1c.slotcast.v1.ExecuteResponse\x12H\n\x07Session\x12\x1b.slotcast.v1.SessionRequest\x1a\x1c.slotcast.v1.SessionResponse(\x01\x30\x01\x62\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n!slotcast/v1/command_service.proto\x12\x0bslotcast.v1\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\"G\n\x0e\x45xecuteRequest\x12\x0c\n\x04\x61rgv\x18\x01 \x03(\x0c\x12\'\n\x08producer\x18\x02 \x01(\x0b\x32\x15.slotcast.v1.Producer\"4\n\x0f\x45xecuteResponse\x12!\n\x05reply\x18\x01 \x01(\x0b\x32\x12.slotcast.v1.Reply\"2\n\x0eSessionRequest\x12 \n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x11.slotcast.v1.Call\"J\n\x04\x43\x61ll\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0c\n\x04\x61rgv\x18\x02 \x03(\x0c\x12\'\n\x08producer\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.Producer\"j\n\x0fSessionResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.slotcast.v1.CallResult\x12\x14\n\x0c\x63onfig_epoch\x18\x02 \x01(\x04\x12\x17\n\x0f\x63luster_version\x18\x03 \x01(\r\"\x99\x01\n\nCallResult\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12#\n\x05reply\x18\x02 \x01(\x0b\x32\x12.slotcast.v1.ReplyH\x00\x12)\n\x08redirect\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x04 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\t\n\x07outcome2\xa0\x01\n\x0e\x43ommandService\x12\x44\n\x07\x45xecute\x12\x1b.slotcast.v1.ExecuteRequest\x1a\x1c.slotcast.v1.ExecuteResponse\x12H\n\x07Session\x12\x1b.slotcast.v1.SessionRequest\x1a\x1c.slotcast.v1.SessionResponse(\x01\x30\x01\x62\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -32,9 +32,9 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_CALL']._serialized_start=282
   _globals['_CALL']._serialized_end=356
   _globals['_SESSIONRESPONSE']._serialized_start=358
-  _globals['_SESSIONRESPONSE']._serialized_end=439
-  _globals['_CALLRESULT']._serialized_start=442
-  _globals['_CALLRESULT']._serialized_end=595
-  _globals['_COMMANDSERVICE']._serialized_start=598
-  _globals['_COMMANDSERVICE']._serialized_end=758
+  _globals['_SESSIONRESPONSE']._serialized_end=464
+  _globals['_CALLRESULT']._serialized_start=467
+  _globals['_CALLRESULT']._serialized_end=620
+  _globals['_COMMANDSERVICE']._serialized_start=623
+  _globals['_COMMANDSERVICE']._serialized_end=783
 # @@protoc_insertion_point(module_scope)

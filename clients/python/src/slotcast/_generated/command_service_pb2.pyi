@@ -38,12 +38,14 @@ class Call(_message.Message):
     def __init__(self, tag: _Optional[int] = ..., argv: _Optional[_Iterable[bytes]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ...) -> None: ...
 
 class SessionResponse(_message.Message):
-    __slots__ = ("results", "config_epoch")
+    __slots__ = ("results", "config_epoch", "cluster_version")
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     CONFIG_EPOCH_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_VERSION_FIELD_NUMBER: _ClassVar[int]
     results: _containers.RepeatedCompositeFieldContainer[CallResult]
     config_epoch: int
-    def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ..., config_epoch: _Optional[int] = ...) -> None: ...
+    cluster_version: int
+    def __init__(self, results: _Optional[_Iterable[_Union[CallResult, _Mapping]]] = ..., config_epoch: _Optional[int] = ..., cluster_version: _Optional[int] = ...) -> None: ...
 
 class CallResult(_message.Message):
     __slots__ = ("tag", "reply", "redirect", "error")
