@@ -5,14 +5,14 @@
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
-import { type TestContext, test } from 'node:test'
+import type { TestContext } from 'node:test'
 import { Catalog } from '../../src/backup/store/catalog.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { DirectoryStore } from '../../src/objects/directory-store.ts'
 import type { Ask } from '../compat/migrate/every-type.ts'
 import { Program, run, SLOTCAST } from '../integration/ctl-process.ts'
 import { asking, moveSlot, WITHIN_MS } from '../support/backup/asking.ts'
-import { ONLY_FULL } from '../support/full.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { until } from '../support/until.ts'
@@ -50,7 +50,7 @@ async function awaitPoint(agent: Program): Promise<number> {
   return now
 }
 
-test('an agent follows a cluster to its end', t =>
+fullTest('an agent follows a cluster to its end', t =>
   LocalCluster.run({}, async cluster => {
     const ask = asking(cluster)
     const address = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join()
@@ -91,7 +91,8 @@ test('an agent follows a cluster to its end', t =>
     const { before } = await jsonOf('backup', 'find', store, '--command', 'FLUSHALL')
     assert.equal(before.length, TAGS.length)
     story = { flush, ledger, storedAt, before }
-  }))
+  }),
+)
 
 async function restoreNewest(t: TestContext, address: string, ask: Ask): Promise<number> {
   const { time, loaded, restored } = await jsonOf('restore', store, '--address', address)
@@ -107,7 +108,7 @@ async function undoFlush(t: TestContext, address: string, ask: Ask): Promise<voi
   t.diagnostic(await story.flush.judge(ask))
 }
 
-test('one node gets both states, although the restore is killed', async t => {
+fullTest('one node gets both states, although the restore is killed', async t => {
   const port = (await freePortBase(1)) + 101
   const gate = await NarrowGate.before(port)
   const grpc = { listen: `127.0.0.1:${port}`, advertise: gate.address }
@@ -139,7 +140,7 @@ const TARGETS: Readonly<Record<string, ClusterOptions>> = {
 }
 for (const [name, options] of Object.entries(TARGETS))
   for (const restore of [restoreNewest, undoFlush])
-    test(`${name}: ${restore.name}`, { skip: ONLY_FULL }, t =>
+    fullTest(`${name}: ${restore.name}`, t =>
       LocalCluster.run(options, async target => {
         await restore(t, target.grpcAddress(1), asking(target))
       }),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { slotOf } from '../../src/base/slot.ts'
-import { fullTest } from '../support/full.ts'
+import { fullTest, ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { Writer } from './actors.ts'
 import { LocalCluster, type LocalNode } from './cluster.ts'
@@ -140,6 +140,7 @@ fullTest('kills, damaged extents and a move lose no entry', { timeout: 300_000 }
 
 test('two nodes go on with a block that only the third has whole', {
   timeout: 120_000,
+  skip: ONLY_FULL,
 }, async () => {
   const storage = { extent_bytes: 64 * KiB, log_tail_bytes: 64 * KiB }
   await LocalCluster.run({ settings: { storage } }, async cluster => {

@@ -9,6 +9,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { GROUP } from './actors.ts'
 import { Client } from './client.ts'
 import { LocalCluster } from './cluster.ts'
@@ -81,7 +82,7 @@ async function allKnowFullDisks(cluster: LocalCluster): Promise<void> {
 
 const patience = { timeout: 240_000 }
 
-test(
+fullTest(
   'where all disks are full a leader refuses what grows, and nothing else',
   patience,
   async t => {

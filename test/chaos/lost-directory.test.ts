@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { META_SHARD } from '../../src/base/types.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
@@ -12,6 +13,7 @@ import { said, slotcast } from './operator.ts'
 
 test('a node without its data directory is named, taken back, and counts again', {
   timeout: 240_000,
+  skip: ONLY_FULL,
 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const load = new Load(cluster, await cluster.keyOfEach('orders'))

@@ -16,6 +16,7 @@ const settings = { storage: { segment_bytes: 4 * 1024 * 1024 } }
 
 test('two of three logs with flipped bits: refused, planned, recovered, and told until acknowledged', {
   timeout: 300_000,
+  skip: ONLY_FULL,
 }, async () => {
   await LocalCluster.run({ settings }, async cluster => {
     const keys = await cluster.keyOfEachShard('orders')

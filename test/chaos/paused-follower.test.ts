@@ -3,7 +3,7 @@
 
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { variants } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { formatGaps, gaps } from './verdict.ts'
@@ -11,9 +11,10 @@ import { formatGaps, gaps } from './verdict.ts'
 const PAUSE_MS = 10_000
 const RESTART_MS = 3_000
 
-for (const order of variants(['after', 'before'])) {
+for (const order of ['after', 'before']) {
   test(`nothing is lost when a paused follower goes on ${order} its leader is killed`, {
     timeout: 180_000,
+    skip: ONLY_FULL,
   }, async () => {
     await LocalCluster.run({}, async cluster => {
       const keys = await cluster.keyOfEach('orders')

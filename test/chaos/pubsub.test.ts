@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, Refused } from './connection.ts'
@@ -86,6 +87,7 @@ test('messages reach subscribers of all nodes once and in order, and no other no
 
 test('a sharded channel stays at its leader, and its subscribers learn when it goes', {
   timeout: 180_000,
+  skip: ONLY_FULL,
 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const [, channel] = (await cluster.keyOfEach('orders')) as [string, string]
@@ -144,6 +146,7 @@ async function resubscribe(cluster: LocalCluster, channel: string): Promise<void
 
 test('a subscriber that does not read is cut off, and costs the others nothing', {
   timeout: 180_000,
+  skip: ONLY_FULL,
 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const admin = await Connection.open(cluster.respPort(1))

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Prng } from '../sim/prng.ts'
+import { variants } from '../support/full.ts'
 import { Connection, Refused } from './connection.ts'
 import { delayedDisk, FAULTS, type Fault } from './soak/faults.ts'
 import { awaitCaughtUp, checkReplicas } from './soak/replicas.ts'
@@ -80,7 +81,7 @@ async function story(stage: Stage, fault: Fault): Promise<void> {
 
 const skip = process.platform !== 'linux' && 'it needs Linux'
 
-for (const [name, fault] of Object.entries(DISKS))
+for (const [name, fault] of variants(Object.entries(DISKS)))
   test(`a node with a ${name} disk, which leads one shard and follows another`, { skip }, t => {
     const hasLoopDisk = fault.needsLoopDisk ?? false
     const say = (line: string): void => t.diagnostic(line)

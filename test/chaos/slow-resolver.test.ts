@@ -1,12 +1,12 @@
 // Nodes that know each other by name, and talk over TLS, find each other although lookups take seconds.
-// With SLOTCAST_TEST_FULL=1 a fourth node joins too.
+// Then a fourth node joins.
 
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse, stringify } from 'yaml'
-import { IS_FULL } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { ctl } from './elastic-steps.ts'
@@ -37,7 +37,7 @@ function configure({ files: [, path] }, change) {
   writeFileSync(path, stringify(config))
 }
 
-test('a slow resolver keeps no nodes apart', { timeout: 180_000 }, async t => {
+test('a slow resolver keeps no nodes apart', { timeout: 180_000, skip: ONLY_FULL }, async t => {
   await LocalCluster.run({ flags, peer }, async cluster => {
     const [n1, n2, n3] = cluster.nodes
     const named = number => `n${number}.test:${cluster.peerPort(number)}`
@@ -73,7 +73,6 @@ test('a slow resolver keeps no nodes apart', { timeout: 180_000 }, async t => {
     assert.match(await readiness.text(), /looking up .*n3.test takes \d+ s: check the name servers/)
     assert.match(await cluster.metrics(1), /^slotcast_peer_lookups_slow\S* 2$/m)
 
-    if (!IS_FULL) return
     setNames(cluster, SLOW, SLOW, SLOW)
     n3.start()
     await cluster.awaitReady()

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
@@ -91,7 +90,7 @@ fullTest(
     ),
 )
 
-test('a single node whose disk was full takes writes again without a restart', patience, t =>
+fullTest('a single node whose disk was full takes writes again without a restart', patience, t =>
   withSmallDisk(t, 248, (_, directory) =>
     LocalCluster.run(
       { nodes: 1, noSlots: true, settings, dataDirs: { 1: join(directory, 'n1') } },

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, type Plain } from './connection.ts'
@@ -118,7 +119,7 @@ test('no job that BRPOP takes is lost with its leader', {
   })
 })
 
-test('after a kill of all nodes, only the relayed pop comes back', async () => {
+fullTest('after a kill of all nodes, only the relayed pop comes back', async () => {
   await LocalCluster.run(
     { noSlots: true, settings: { redeliver_window_ms: 5_000 } },
     async cluster => {

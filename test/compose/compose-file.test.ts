@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Cluster } from 'ioredis'
 import { askAt } from '../chaos/connection.ts'
-import { fullTest } from '../support/full.ts'
+import { fullTest, variants } from '../support/full.ts'
 import { eventually, until } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
 import { assertNoExit } from './exits.ts'
@@ -224,14 +224,14 @@ test('in a container, ctl reaches the leader of any key', patience, async () => 
 })
 
 test(
-  'no job of a container or of the host is lost while each primary is killed',
+  'no job of a container or of the host is lost while primaries are killed',
   patience,
   async t => {
     compose('--profile', 'jobs', 'up', '-d', '--no-deps', 'producer', 'worker')
     t.after(() => runDocker('stop', ...containersOf('(producer|worker)')))
     await using applications = await startApplications(`${PROJECT}_default`)
     await applications.flow('at first')
-    for (const [i, node] of containersOf('node').entries()) {
+    for (const [i, node] of variants(containersOf('node')).entries()) {
       await awaitPrimary(i)
       assertNoExit(containersOf('node'))
       await runDocker('kill', node)

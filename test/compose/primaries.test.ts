@@ -9,6 +9,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LANGUAGES } from '../compat/grpc-clients/languages.ts'
 import { Prng } from '../sim/prng.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { ContainerCluster, NODES } from './container-cluster.ts'
 import { buildImage, noEngine } from './engine.ts'
 import { type Fault, roundOfFaults } from './faults.ts'
@@ -26,7 +27,7 @@ const EXTRA_MS_MAX = 500
 const RECONNECT_MS = 3_000
 
 test('primaries are killed, paused and disconnected, and every promise to clients holds', {
-  skip: noEngine,
+  skip: ONLY_FULL || noEngine,
   timeout: 600_000 + ROUNDS * 300_000,
 }, async t => {
   const building = buildImage()

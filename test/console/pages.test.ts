@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import type { Overview } from '../../src/api/schemas/overview.ts'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { Connection, fieldOf, listOf, pendingOf } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import {
   cells,
   confirm,
@@ -102,7 +103,7 @@ test(
   },
 )
 
-test('rates, CPU and memory stand under their titles, in their units', needsChromium, () =>
+fullTest('rates, CPU and memory stand under their titles, in their units', needsChromium, () =>
   stage().visit('streams', async page => {
     // Real figures change all the time. test/unit/broker/queue-monitor/load.test.ts compares them with INFO.
     const real = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
@@ -139,32 +140,44 @@ test('rates, CPU and memory stand under their titles, in their units', needsChro
   }),
 )
 
-test('the overview shows what holds the memory, and the nearest limit', needsChromium, async () => {
-  const value = 'x'.repeat(2 ** 20)
-  await run('held', `XADD held DELAY 600000 * a ${value} b ${value}`)
-  await run('held', `RPUSH {held}list ${value} ${value} ${value}`)
-  await stage().visit('', async page => {
-    const first = async (title: string, ...columns: string[]) =>
-      (await cells(section(page, title), ...columns))[0]
-    await settles(() => first('Memory', 'Delayed jobs'), ['2 MiB'])
-    assert.match(String(await first('Memory', 'Other keys')), /^3(\.\d)? MiB$/)
-    const json = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
-    Object.assign(json.nodes?.[0]?.load ?? {}, {
-      nearestLimit: { name: 'resident', usedBytes: 220 * 2 ** 20, limitBytes: 230 * 2 ** 20 },
-      memoryParts: { entries: 1, pending: 2, delayed: 3, keys: 4, clients: 5, cache: 6, rest: 7 },
+fullTest(
+  'the overview shows what holds the memory, and the nearest limit',
+  needsChromium,
+  async () => {
+    const value = 'x'.repeat(2 ** 20)
+    await run('held', `XADD held DELAY 600000 * a ${value} b ${value}`)
+    await run('held', `RPUSH {held}list ${value} ${value} ${value}`)
+    await stage().visit('', async page => {
+      const first = async (title: string, ...columns: string[]) =>
+        (await cells(section(page, title), ...columns))[0]
+      await settles(() => first('Memory', 'Delayed jobs'), ['2 MiB'])
+      assert.match(String(await first('Memory', 'Other keys')), /^3(\.\d)? MiB$/)
+      const json = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
+      Object.assign(json.nodes?.[0]?.load ?? {}, {
+        nearestLimit: { name: 'resident', usedBytes: 220 * 2 ** 20, limitBytes: 230 * 2 ** 20 },
+        memoryParts: { entries: 1, pending: 2, delayed: 3, keys: 4, clients: 5, cache: 6, rest: 7 },
+      })
+      await page.route('**/v1/events', route => route.abort())
+      await page.route('**/v1/overview', route => route.fulfill({ json }))
+      await page.reload()
+      await settles(() => first('Nodes', 'Memory'), ['220 MiB of 230 MiB resident'])
+      const titles = [
+        'Entries',
+        'Pending',
+        'Delayed jobs',
+        'Other keys',
+        'Clients',
+        'Cache',
+        'Rest',
+      ]
+      assert.deepEqual(
+        await first('Memory', ...titles),
+        titles.map((_, i) => `${i + 1} B`),
+      )
     })
-    await page.route('**/v1/events', route => route.abort())
-    await page.route('**/v1/overview', route => route.fulfill({ json }))
-    await page.reload()
-    await settles(() => first('Nodes', 'Memory'), ['220 MiB of 230 MiB resident'])
-    const titles = ['Entries', 'Pending', 'Delayed jobs', 'Other keys', 'Clients', 'Cache', 'Rest']
-    assert.deepEqual(
-      await first('Memory', ...titles),
-      titles.map((_, i) => `${i + 1} B`),
-    )
-  })
-  await run('held', 'DEL held {held}:later {held}list')
-})
+    await run('held', 'DEL held {held}:later {held}list')
+  },
+)
 
 test('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
   await fill('paged', 60)
@@ -326,7 +339,7 @@ test('channels, clients and the slow log are those of all nodes', needsChromium,
   for (const listener of listeners) listener.close()
 })
 
-test('a gRPC connection with several calls is one client', needsChromium, async () => {
+fullTest('a gRPC connection with several calls is one client', needsChromium, async () => {
   // A consumer has a session beside that of the client's commands.
   await fill('calls', 1)
   await run('calls', 'XGROUP CREATE calls g 0')
@@ -344,7 +357,7 @@ test('a gRPC connection with several calls is one client', needsChromium, async 
   await consumer.stop()
 })
 
-test('the overview and the cluster page agree on what a node leads', needsChromium, () =>
+fullTest('the overview and the cluster page agree on what a node leads', needsChromium, () =>
   stage().visit('', async page => {
     await stage().cluster.awaitHome()
     const leads = async () => (await cells(section(page, 'Nodes'), 'Leads')).flat()
@@ -357,7 +370,7 @@ test('the overview and the cluster page agree on what a node leads', needsChromi
   }),
 )
 
-test(
+fullTest(
   'a group that has work and delivers nothing is not shown as flowing',
   needsChromium,
   async () => {

@@ -88,28 +88,32 @@ test('names make no elements, and no page is wider than a phone or a desktop', n
   ),
 )
 
-test('a phone shows every tab, and the whole name of a stuck stream', needsChromium, async () => {
-  const { streams, groups } = stage().client
-  const key = 'shop:payments:eu'
-  await streams.append(key, { n: 1 })
-  await groups.create(key, 'ledger')
-  await groups.read(key, 'ledger', 'a\nb')
-  await stage().visit('findings', async page => {
-    await page.setViewportSize({ width: 375, height: 800 })
-    const isCut = (each: { scrollWidth: number; clientWidth: number }) =>
-      each.scrollWidth > each.clientWidth
-    const name = page.locator('main .name', { hasText: key })
-    assert.equal(await name.evaluate(isCut), false)
-    assert.equal(await page.locator('header nav').evaluate(isCut), false)
-    await goTo(page, `streams/${segmentOf(key)}/groups/ledger`)
-    await loaded(page, key)
-    assert.equal(await name.evaluate(isCut), false)
-    // The table and the finding spell the consumer alike.
-    await settles(() => cells(section(page, 'Consumers'), 'Name'), [['"a\\nb"']])
-    await page.locator('.verdict').getByText('is waiting for "a\\nb"').waitFor()
-  })
-  await stage().client.command('DEL', key)
-})
+fullTest(
+  'a phone shows every tab, and the whole name of a stuck stream',
+  needsChromium,
+  async () => {
+    const { streams, groups } = stage().client
+    const key = 'shop:payments:eu'
+    await streams.append(key, { n: 1 })
+    await groups.create(key, 'ledger')
+    await groups.read(key, 'ledger', 'a\nb')
+    await stage().visit('findings', async page => {
+      await page.setViewportSize({ width: 375, height: 800 })
+      const isCut = (each: { scrollWidth: number; clientWidth: number }) =>
+        each.scrollWidth > each.clientWidth
+      const name = page.locator('main .name', { hasText: key })
+      assert.equal(await name.evaluate(isCut), false)
+      assert.equal(await page.locator('header nav').evaluate(isCut), false)
+      await goTo(page, `streams/${segmentOf(key)}/groups/ledger`)
+      await loaded(page, key)
+      assert.equal(await name.evaluate(isCut), false)
+      // The table and the finding spell the consumer alike.
+      await settles(() => cells(section(page, 'Consumers'), 'Name'), [['"a\\nb"']])
+      await page.locator('.verdict').getByText('is waiting for "a\\nb"').waitFor()
+    })
+    await stage().client.command('DEL', key)
+  },
+)
 
 test('a payload is shown as text, JSON or hex', needsChromium, () =>
   stage().visit(HOSTILE_STREAM, async page => {
@@ -128,23 +132,26 @@ test('a payload is shown as text, JSON or hex', needsChromium, () =>
   }),
 )
 
-test('keys that a path cannot hold have a page, and a wrong address has none', needsChromium, () =>
-  stage().visit('', async page => {
-    for (const name of ['..', '"\\xff\\x00A"']) {
-      await goTo(page, 'streams')
-      await page.getByRole('link', { name, exact: true }).click()
-      await settles(() => cells(section(page, 'Entries'), 'Fields'), [['n 1']])
-    }
-    await goTo(page, 'streams/%E0%A4')
-    await page.getByText('There is no such page').waitFor()
-    await goTo(page, `streams/${'n'.repeat(60_000)}`)
-    await page.getByText('The name is too long for a URL').waitFor()
-    await goTo(page, 'streams/absent')
-    await page.getByText('There is no such stream').waitFor()
-  }),
+fullTest(
+  'keys that a path cannot hold have a page, and a wrong address has none',
+  needsChromium,
+  () =>
+    stage().visit('', async page => {
+      for (const name of ['..', '"\\xff\\x00A"']) {
+        await goTo(page, 'streams')
+        await page.getByRole('link', { name, exact: true }).click()
+        await settles(() => cells(section(page, 'Entries'), 'Fields'), [['n 1']])
+      }
+      await goTo(page, 'streams/%E0%A4')
+      await page.getByText('There is no such page').waitFor()
+      await goTo(page, `streams/${'n'.repeat(60_000)}`)
+      await page.getByText('The name is too long for a URL').waitFor()
+      await goTo(page, 'streams/absent')
+      await page.getByText('There is no such stream').waitFor()
+    }),
 )
 
-test(
+fullTest(
   'the keyboard reaches a group, and a refresh keeps focus, selection and dialog',
   needsChromium,
   () =>
@@ -197,7 +204,7 @@ fullTest('eight visible tabs stay live, and a hidden one asks nothing', needsChr
   }),
 )
 
-test('it works below the path of a proxy', needsChromium, async () => {
+fullTest('it works below the path of a proxy', needsChromium, async () => {
   const port = stage().cluster.httpPort(1)
   await using proxy = createServer((from, to) => {
     const { url = '', method, headers } = from
@@ -270,7 +277,7 @@ async function each(count: number, work: (i: number) => Promise<unknown>): Promi
     await Promise.all(Array.from({ length: 5_000 }, (_, i) => work(from + i)))
 }
 
-test('a live tail of a fast stream has the newest entries, and no more', needsChromium, () =>
+fullTest('a live tail of a fast stream has the newest entries, and no more', needsChromium, () =>
   stage().visit('streams/plain', async page => {
     const entries = section(page, 'Entries')
     await entries.getByRole('button', { name: 'Live' }).click()

@@ -91,7 +91,7 @@ fullTest('a poison entry is viewed and rejected, and the group catches up', need
   }),
 )
 
-test('a live tail goes on when the leader of its stream is killed', needsChromium, async () => {
+fullTest('a live tail goes on when the leader of its stream is killed', needsChromium, async () => {
   const { cluster, client } = stage()
   shop?.kill()
   await cluster.awaitHome()
@@ -127,6 +127,7 @@ test(
   () =>
     stage().visit('streams', async page => {
       const { cluster, client } = stage()
+      shop?.kill()
       const orders = page.getByRole('link', { name: 'shop:orders', exact: true })
       await orders.waitFor()
       await cluster.awaitReady()

@@ -1,12 +1,12 @@
 // The console of a healthy node names another node that is sick, and the cure.
 
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { withSmallDisk } from '../chaos/small-disk.ts'
+import { fullTest } from '../support/full.ts'
 import { launch, needsChromium, visit } from './browser.ts'
 
-test('the overview shows a paused node until it has room again', needsChromium, t =>
+fullTest('the overview shows a paused node until it has room again', needsChromium, t =>
   withSmallDisk(t, 96, (disk, directory) =>
     LocalCluster.run({ dataDirs: { 3: join(directory, 'n3') } }, async cluster => {
       await using browser = await launch()

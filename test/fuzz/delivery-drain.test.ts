@@ -10,10 +10,11 @@ import { compareIds } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
 import { deliveredOf, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'
 import { Leader } from '../support/delivery/leader.ts'
+import { IS_FULL } from '../support/full.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { filled, writes } from './arguments.ts'
 
-const { SLOTCAST_DRAINS = '150', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_DRAINS = IS_FULL ? '150' : '50', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 /** Longer than any backoff. */
 const WAIT_MS = 61_000

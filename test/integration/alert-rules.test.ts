@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { stringify } from 'yaml'
+import { fullTest } from '../support/full.ts'
 import { dashboard, lacks, MONITORING, rules } from '../support/monitoring-files.ts'
 
 const needsPromtool = { skip: lacks('promtool') }
@@ -76,7 +77,7 @@ test('alerts hold through an election of a minute, and end after their cause', n
   testRules(t, tests)
 })
 
-test(
+fullTest(
   'a node is down once for the alert and the panel, also if it is no target',
   needsPromtool,
   t => {
@@ -136,7 +137,7 @@ test(
   },
 )
 
-test('alerts and panels add up partitions, and show when one is missing', needsPromtool, t => {
+fullTest('alerts and panels add up partitions, and show when one is missing', needsPromtool, t => {
   // Node c takes partition 1 over from b. The queue `cut` has a third partition.
   const input_series = ['busy', 'deserted', 'cut'].flatMap(stream =>
     ['a', 'b', 'c'].flatMap((instance, i) =>
@@ -175,7 +176,7 @@ test('alerts and panels add up partitions, and show when one is missing', needsP
   testRules(t, [{ interval: '1m', input_series, promql_expr_test }], '1m')
 })
 
-test('each alert of backups fires for its cause, and for nothing else', needsPromtool, t => {
+fullTest('each alert of backups fires for its cause, and for nothing else', needsPromtool, t => {
   type Case = readonly [alert: string | null, series: Readonly<Record<string, string>>]
   // Each case is a cluster, since promtool makes a database for each test.
   const check = (interval: string, at: string, cases: readonly Case[]): void => {

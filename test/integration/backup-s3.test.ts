@@ -24,6 +24,7 @@ import {
   useTestCredentials,
 } from '../support/backup/seaweed.ts'
 import { keepsStoreContract } from '../support/backup/store-contract.ts'
+import { ONLY_FULL, variants } from '../support/full.ts'
 import { PROGRAM } from '../support/program.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { SEAWEEDFS } from '../support/redis-servers.ts'
@@ -77,7 +78,9 @@ suite('S3Store on SeaweedFS', { skip: SEAWEEDFS.missing }, () => {
   })
 })
 
-test('a dead endpoint is retried until Ctrl-C, and only such commands load the client of S3', async () => {
+test('a dead endpoint is retried until Ctrl-C, and only such commands load the client of S3', {
+  skip: ONLY_FULL,
+}, async () => {
   // Unlike a port that was free, this one cannot become that of another test.
   await using dead = createServer().on('connection', socket => socket.resetAndDestroy())
   await once(dead.listen(0, '127.0.0.1'), 'listening')
@@ -140,7 +143,7 @@ test('with a node', async t => {
       },
     )
 
-    for (const [name, check] of Object.entries(FAULTY_STORES))
+    for (const [name, check] of variants(Object.entries(FAULTY_STORES)))
       await t.test(name, { skip: SEAWEEDFS.missing }, () =>
         check({ ask, address, server: `${seaweed?.endpoint}` }),
       )

@@ -1,11 +1,11 @@
 // Backups and restores through the command line, on two nodes that all cases share. The cases are in backup/.
 //
-// SLOTCAST_TEST_FULL=1 adds the largest values.
+// SLOTCAST_TEST_FULL=1 adds further cases, and the largest values.
 
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { DAY_MS } from '../support/backup/samples.ts'
-import { IS_FULL } from '../support/full.ts'
+import { variants } from '../support/full.ts'
 import { SMALL_EXTENTS } from '../support/long-stream.ts'
 import { LARGE } from './backup/large.ts'
 import { LATE_ENTRIES } from './backup/late-entries.ts'
@@ -18,17 +18,18 @@ import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
 import { WHOLE } from './backup/whole.ts'
 
-const CASES = {
-  ...OPERATING,
-  ...MISTAKES,
-  ...SINGLE_KEYS,
-  ...QUEUES,
-  ...PARTITIONED,
-  ...LATE_ENTRIES,
-  ...WHOLE,
-  ...LONG_STREAMS,
-  ...(IS_FULL && LARGE),
-}
+/** The default run has the first cases of each subject. */
+const CASES = [
+  ...variants(Object.entries(OPERATING), 2),
+  ...variants(Object.entries(MISTAKES), 2),
+  ...variants(Object.entries(SINGLE_KEYS), 3),
+  ...variants(Object.entries(QUEUES), 3),
+  ...variants(Object.entries(PARTITIONED)),
+  ...variants(Object.entries(LATE_ENTRIES), 4),
+  ...variants(Object.entries(WHOLE), 2),
+  ...variants(Object.entries(LONG_STREAMS)),
+  ...variants(Object.entries(LARGE), 0),
+]
 
 const PLAIN = {
   nodes: 1,
@@ -44,7 +45,7 @@ const SLOTTED = {
 test('backups of a node', t =>
   LocalCluster.run(PLAIN, plain =>
     LocalCluster.run(SLOTTED, async slotted => {
-      for (const [name, run] of Object.entries(CASES))
+      for (const [name, run] of CASES)
         await t.test(name, async () => run(await Rig.emptied(plain), await Rig.emptied(slotted)))
     }),
   ))

@@ -6,6 +6,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
@@ -61,7 +62,9 @@ test('a file that is not there', patience, async () => {
   assert.match(line, /no such file/)
 })
 
-for (const [listener, offset] of Object.entries({ resp: 0, grpc: 100, peer: 200, admin: 300 })) {
+for (const [listener, offset] of variants(
+  Object.entries({ resp: 0, grpc: 100, peer: 200, admin: 300 }),
+)) {
   test(`the ${listener} port in use`, patience, async () => {
     const { file, base } = await nodeFile(join(root, listener))
     const port = base + offset + 1

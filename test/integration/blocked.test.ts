@@ -7,6 +7,7 @@ import { credentials } from '@grpc/grpc-js'
 import { CommandServiceClient } from '../../src/gen/slotcast/v1/command_service.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, Dropped, type Plain, Refused, readEntriesOf } from '../chaos/connection.ts'
+import { variants } from '../support/full.ts'
 
 /** What a wait without end came to. */
 async function fateOf(connection: Connection, args: readonly string[]): Promise<string> {
@@ -35,7 +36,7 @@ test('a blocked client is told when the leader goes, and can wait at the new lea
 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const [key = ''] = await cluster.keyOfEach('orders')
-    for (const signal of ['SIGTERM', 'SIGKILL', 'SIGSTOP'] as const) {
+    for (const signal of variants(['SIGTERM', 'SIGKILL', 'SIGSTOP'])) {
       const leader = await cluster.leaderOf(key)
       const ask = await Connection.open(cluster.respPort(leader))
       await ask.ask(['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM'])

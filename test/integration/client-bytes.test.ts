@@ -241,7 +241,7 @@ async function cutClients(client: Connection, count: number): Promise<void> {
     await new Promise(resolve => setTimeout(resolve, 50))
 }
 
-test('gRPC messages of which the end never comes cost a bounded sum', async () => {
+fullTest('gRPC messages of which the end never comes cost a bounded sum', async () => {
   await bounded(async ({ grpc, client }) => {
     const half = grpcMessage(Buffer.alloc(8 * MiB), 32 * MiB)
     const modest = grpcSession(grpc)

@@ -14,6 +14,7 @@ import { AdminServiceGetHealthResponse } from '../../src/gen/slotcast/v1/admin_s
 import { GetTopologyResponse } from '../../src/gen/slotcast/v1/cluster_service.ts'
 import { prefixed } from '../../src/grpc/grpc-message.ts'
 import { ENCODINGS } from '../support/encodings.ts'
+import { variants } from '../support/full.ts'
 import { BIN, type Environment, NO_TERMINAL, run, SLOTCAST, Terminal } from './ctl-process.ts'
 
 const patience = { timeout: 120_000 }
@@ -168,7 +169,7 @@ const SHELLS = {
   fish: ['fish --no-config', 'slotcast completion fish | source'],
 } as const
 
-for (const [shell, [start, load]] of Object.entries(SHELLS)) {
+for (const [shell, [start, load]] of variants(Object.entries(SHELLS))) {
   const isMissing = spawnSync(shell, ['--version']).error !== undefined
   const skip = isMissing ? `${shell} is not installed` : NO_TERMINAL
   test(`${shell} completes commands, flags, values, files and contexts`, {

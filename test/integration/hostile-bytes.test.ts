@@ -8,6 +8,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, Refused } from '../chaos/connection.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 
 const MiB = 1024 * 1024
@@ -81,7 +82,10 @@ const cases: readonly { name: string; bytes: Buffer; says: RegExp; closes: boole
   },
 ]
 
-test('bytes that no client should send leave the node unharmed', { timeout: 180_000 }, async t => {
+test('bytes that no client should send leave the node unharmed', {
+  timeout: 180_000,
+  skip: ONLY_FULL,
+}, async t => {
   await LocalCluster.run({ settings }, async cluster => {
     const [key = ''] = await cluster.keyOfEach('orders')
     const port = cluster.respPort(1)

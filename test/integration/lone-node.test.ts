@@ -6,6 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
@@ -40,7 +41,7 @@ test('a node that waits for others says so', TIMEOUT, async () => {
   await node.ended
 })
 
-test(
+fullTest(
   'the process that uses the second port is named, not the one that uses the first',
   TIMEOUT,
   async () => {

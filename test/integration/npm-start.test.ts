@@ -67,7 +67,7 @@ async function isGone({ supervisor, node, port }: Running): Promise<boolean> {
   })
 }
 
-for (const signal of variants(['SIGINT', 'SIGKILL', 'SIGTERM', 'SIGHUP'], 2)) {
+for (const signal of variants(['SIGINT', 'SIGKILL', 'SIGTERM', 'SIGHUP'])) {
   test(`${signal} to npm leaves no process and no port`, patience, async () => {
     const running = await run('exec npm start -- $OPTIONS')
     running.child.kill(signal)

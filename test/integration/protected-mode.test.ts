@@ -140,7 +140,7 @@ test('the configured password is needed from the first moment on', options, asyn
   await stop(again)
 })
 
-test('data without a password is not served to others either', options, async () => {
+fullTest('data without a password is not served to others either', options, async () => {
   base = await freePortBase(1)
   const local = dev('local', LOOPBACK)
   await local.line(/^ready/)
@@ -177,7 +177,7 @@ fullTest(
   },
 )
 
-test('a node may be open on purpose, and says so everywhere', options, async () => {
+fullTest('a node may be open on purpose, and says so everywhere', options, async () => {
   base = await freePortBase(1)
   const cluster = dev('open', '0.0.0.0', { SLOTCAST_NODE_SECURITY_OPEN: 'true' })
   await cluster.line(/^ready/)

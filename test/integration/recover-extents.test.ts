@@ -10,6 +10,7 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt, entriesOf } from '../chaos/connection.ts'
 import { exchange, slotcast } from '../chaos/operator.ts'
 import { asking, moveSlot, runLines } from '../support/backup/asking.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { addEntries, damage, extentFiles, SMALL_EXTENTS } from '../support/long-stream.ts'
 import { until } from '../support/until.ts'
 
@@ -89,39 +90,43 @@ test('recover mends extents from all directories, and drops a lost one only if i
     assert.deepEqual(gone, [`${first}-1`])
   }))
 
-test('recover drops any number of lost extents by one flag, and its notice stays short', () =>
-  LocalCluster.run({ ...OPTIONS, nodes: 1 }, async cluster => {
-    const node = cluster.node(1)
-    await addEntries(asking(cluster), node.dataDir, 's', 1, 5_000)
-    await until(() => extentFiles(node.dataDir).length > 30, 'there are many extents', 20_000)
-    const lost = extentFiles(node.dataDir).slice(0, 25)
-    await askAt(cluster.respPort(1), ['SAVE'])
-    await node.kill()
-    for (const path of lost) rmSync(path)
-    const out = join(cluster.directory, 'new')
-    await assert.rejects(
-      apply([node.dataDir], { out }, () => {}),
-      /add --forget-extent all$/,
-    )
-    const { text } = await slotcast(
-      'recover',
-      'apply',
-      '--out',
-      out,
-      '--forget-extent',
-      'all',
-      node.dataDir,
-    )
-    assert.equal(text.match(/\) is lost$/gm)?.length, 20, text)
-    assert.match(text, /25 extents are lost in all/)
-    const report = readFileSync(join(out, 'recovery.txt'), 'utf8')
-    const counts = [...report.matchAll(/no intact copy of extent \S+ \((\d+) entries/g)]
-    exchange(cluster.nodes, out)
-    node.start()
-    await cluster.awaitReady()
-    const left = entriesOf(await asking(cluster)('XRANGE', 's', '-', '+'))
-    assert.equal(
-      left.length,
-      counts.reduce((rest, [, count]) => rest - Number(count), 5_000),
-    )
-  }))
+test(
+  'recover drops any number of lost extents by one flag, and its notice stays short',
+  { skip: ONLY_FULL },
+  () =>
+    LocalCluster.run({ ...OPTIONS, nodes: 1 }, async cluster => {
+      const node = cluster.node(1)
+      await addEntries(asking(cluster), node.dataDir, 's', 1, 5_000)
+      await until(() => extentFiles(node.dataDir).length > 30, 'there are many extents', 20_000)
+      const lost = extentFiles(node.dataDir).slice(0, 25)
+      await askAt(cluster.respPort(1), ['SAVE'])
+      await node.kill()
+      for (const path of lost) rmSync(path)
+      const out = join(cluster.directory, 'new')
+      await assert.rejects(
+        apply([node.dataDir], { out }, () => {}),
+        /add --forget-extent all$/,
+      )
+      const { text } = await slotcast(
+        'recover',
+        'apply',
+        '--out',
+        out,
+        '--forget-extent',
+        'all',
+        node.dataDir,
+      )
+      assert.equal(text.match(/\) is lost$/gm)?.length, 20, text)
+      assert.match(text, /25 extents are lost in all/)
+      const report = readFileSync(join(out, 'recovery.txt'), 'utf8')
+      const counts = [...report.matchAll(/no intact copy of extent \S+ \((\d+) entries/g)]
+      exchange(cluster.nodes, out)
+      node.start()
+      await cluster.awaitReady()
+      const left = entriesOf(await asking(cluster)('XRANGE', 's', '-', '+'))
+      assert.equal(
+        left.length,
+        counts.reduce((rest, [, count]) => rest - Number(count), 5_000),
+      )
+    }),
+)

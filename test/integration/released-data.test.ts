@@ -24,6 +24,7 @@ import { askFor, awaitExtents, extentNames, WITHIN_MS } from '../chaos/long-stre
 import { runProgram } from '../chaos/operator.ts'
 import {
   earlierBuild,
+  LAST_RELEASE,
   NO_EARLIER_BUILD,
   programIn,
   RELEASE_0_2,
@@ -147,7 +148,8 @@ async function raiseLevel(cluster: LocalCluster, level: Level): Promise<void> {
   await until(() => extentNames(node).length === 2, 'the files are written', WITHIN_MS, 50)
 }
 
-for (const build of [...RELEASES, ...(IS_FULL ? UNRELEASED : [])]) {
+// In the default run, test/golden and test/fuzz/released-logs.test.ts stand for the other releases.
+for (const build of IS_FULL ? [...RELEASES, ...UNRELEASED] : [RELEASE_0_2, LAST_RELEASE]) {
   const { name, level } = build
   const directory = earlierBuild(build)
   const hasBackups = level >= REDIS_8_LEVEL

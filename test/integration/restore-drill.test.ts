@@ -1,6 +1,4 @@
 // The steps of docs/backup.md after a FLUSHALL and after the loss of a cluster, while producers and workers run.
-//
-// SLOTCAST_TEST_FULL=1 takes three nodes.
 
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync } from 'node:fs'
@@ -12,7 +10,7 @@ import { UnrecoverableError } from '../../src/client/errors.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { asking, WITHIN_MS } from '../support/backup/asking.ts'
 import { pasted } from '../support/backup/command-line.ts'
-import { IS_FULL } from '../support/full.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/backup.md'), 'utf8')
@@ -131,9 +129,13 @@ async function drill(cluster: LocalCluster, client: Client, app: Application): P
   assert.equal(await letters(), 2)
 }
 
-test('after a FLUSHALL and the loss of the cluster, the steps of the manual get every job done', () =>
-  LocalCluster.run({ nodes: IS_FULL ? 3 : 1 }, async cluster => {
-    const client = await connect({ seeds: [cluster.grpcAddress(1)] })
-    const app = new Application(client)
-    await drill(cluster, client, app).finally(() => app.stop().then(() => client.close()))
-  }))
+test(
+  'after a FLUSHALL and the loss of the cluster, the steps of the manual get every job done',
+  { skip: ONLY_FULL },
+  () =>
+    LocalCluster.run({}, async cluster => {
+      const client = await connect({ seeds: [cluster.grpcAddress(1)] })
+      const app = new Application(client)
+      await drill(cluster, client, app).finally(() => app.stop().then(() => client.close()))
+    }),
+)

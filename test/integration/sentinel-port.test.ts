@@ -4,11 +4,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
-import { test } from 'node:test'
 import { Redis } from 'ioredis'
 import { parse, stringify } from 'yaml'
 import { LocalCluster, type LocalNode, SENTINEL_PORT_OFFSET } from '../chaos/cluster.ts'
 import { askAt, Connection, fieldOf, listOf, Refused } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
@@ -158,7 +158,7 @@ async function openPort(cluster: LocalCluster): Promise<void> {
   assert.deepEqual(await talk(data, WHO_LEADS), ['NOAUTH'])
 }
 
-test('the Sentinel port', async t => {
+fullTest('the Sentinel port', async t => {
   const settings = { sentinel_port_offset: SENTINEL_PORT_OFFSET }
   const node = { sentinel: { password: OWN } }
   await LocalCluster.run({ noSlots: true, settings, node }, async cluster => {

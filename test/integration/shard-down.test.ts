@@ -7,6 +7,7 @@ import { slotOfKey } from '../../src/base/slot.ts'
 import { topologyOf } from '../../src/cli/ctl/calls.ts'
 import { type Client, connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { run, SLOTCAST } from './ctl-process.ts'
 
@@ -95,7 +96,7 @@ async function checkLists({ shardOf, down, ctl, get }: Site, name: string): Prom
   ])
 }
 
-test('partitioned queues in the tools of operators', { timeout: 300_000 }, t =>
+test('partitioned queues in the tools of operators', { timeout: 300_000, skip: ONLY_FULL }, t =>
   LocalCluster.run({ nodes: 5 }, async cluster => {
     const site = await siteOf(cluster)
     const { shardOf, victims, down, address, ctl, get } = site

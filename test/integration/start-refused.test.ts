@@ -111,7 +111,7 @@ test('a data directory that may not be written', {
   assert.match(await refusal(join(closed, 'below'), port), /may not write there/)
 })
 
-test('data that was made with other options', patience, async () => {
+fullTest('data that was made with other options', patience, async () => {
   const port = await freePortBase(3)
   const own = join(root, 'made')
   const first = dev(own, port, '--nodes', '1')

@@ -5,6 +5,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster, type LocalNode } from '../chaos/cluster.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { run, SLOTCAST } from './ctl-process.ts'
 import { ask } from './slotcast-process.ts'
@@ -62,6 +63,7 @@ test('a node that is needed serves on after SIGTERM', { timeout: 180_000 }, asyn
 
 test('a step before the stop may fail, hang, or remove the node', {
   timeout: 180_000,
+  skip: ONLY_FULL,
 }, async () => {
   await LocalCluster.run(
     { nodes: 1, settings: { join_token: TOKEN }, node: DAY },

@@ -19,6 +19,7 @@ import {
 } from '../../src/gen/slotcast/v1/job_service.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { DEFAULT_CONFIG, MANUAL_CONFIG, missingNginx, startNginx } from '../support/nginx.ts'
 import { until } from '../support/until.ts'
 
@@ -177,7 +178,7 @@ function checksOf(node: JobServiceClient, workers: readonly ReturnType<typeof st
   return { add, expectOnce, survive }
 }
 
-test('behind nginx', { skip: skip || missingNginx, timeout: 180_000 }, async t => {
+test('behind nginx', { skip: ONLY_FULL || skip || missingNginx, timeout: 180_000 }, async t => {
   const stubs = makeStubs(t)
   await LocalCluster.run({}, async cluster => {
     const nodes = [1, 2, 3].map(number => cluster.grpcAddress(number))

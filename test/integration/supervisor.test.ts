@@ -103,7 +103,7 @@ function withThreeNodes(): void {
     assert.equal((await process.ended).code, 0)
   })
 
-  test('nodes end with a supervisor that was killed', patience, async () => {
+  fullTest('nodes end with a supervisor that was killed', patience, async () => {
     const { process, pid } = await dev(3)
     await process.line(/^ready/)
     const pids = [1, 2, 3].map(pid)

@@ -1,5 +1,5 @@
 // Real nodes with settings as people write them, and upgrades of clusters that a build made which took them literally.
-// SLOTCAST_TEST_FULL=1 adds more kinds of misread passwords.
+// SLOTCAST_TEST_FULL=1 adds the upgrades.
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: settings refer to variables in this way
 
 import assert from 'node:assert/strict'
@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
-import { IS_FULL } from '../support/full.ts'
+import { fullTest, IS_FULL } from '../support/full.ts'
 import { freePortBase, freePorts } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Program, run, SLOTCAST } from './ctl-process.ts'
@@ -76,8 +76,8 @@ const MISREAD: Readonly<Record<string, readonly [Buffer, RegExp]>> = {
   'UTF-16': [Buffer.from('\ufeffhunter2', 'utf16le'), /read with the encoding UTF-16LE/],
 }
 
-for (const [name, [bytes, cause]] of Object.entries(MISREAD).slice(IS_FULL ? 0 : -1))
-  test(
+for (const [name, [bytes, cause]] of Object.entries(MISREAD))
+  fullTest(
     `a password that was stored with ${name} still works, and the cure does`,
     upgrade,
     async t => {

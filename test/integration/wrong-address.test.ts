@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { connect } from '../../src/client/index.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
@@ -77,7 +78,7 @@ test('every other port of a node names itself, and the one that is meant', async
   await failsWith(['bench', '--resp'], base + 301, `this port speaks HTTP; RESP is ${base + 1}`)
 })
 
-test('bench at a node that is not ready ends, too', async () => {
+fullTest('bench at a node that is not ready ends, too', async () => {
   for (const [args, port] of [
     [['bench'], base + 101],
     [['bench', '--resp'], base + 1],

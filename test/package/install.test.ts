@@ -10,7 +10,7 @@ import { after, before, suite, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connect } from '../../src/client/index.ts'
 import { isAlive } from '../integration/slotcast-process.ts'
-import { fullTest } from '../support/full.ts'
+import { fullTest, IS_FULL, ONLY_FULL, variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Newcomer, ROOT } from './newcomer.ts'
@@ -87,11 +87,13 @@ async function checkDev(slotcast: string, cwd: string): Promise<void> {
 }
 
 async function checkReadOnly(folder: string): Promise<void> {
-  const installed = join(folder, 'node_modules/slotcast')
   execFileSync('chmod', ['-R', 'a-w', join(folder, 'node_modules')])
   await checkDev('npx slotcast', folder)
   execFileSync('chmod', ['-R', 'u+w', join(folder, 'node_modules')])
+}
 
+async function checkContents(folder: string): Promise<void> {
+  const installed = join(folder, 'node_modules/slotcast')
   const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
   assert.ok(files.includes('proto/slotcast/v1/stream_service.proto'))
   assert.ok(files.includes('cluster/slotcast.service'))
@@ -120,7 +122,7 @@ function globally(): void {
     await checkDev('slotcast', user.folder('global tarball'))
   })
 
-  test('the service runs the files of install.md', async () => {
+  fullTest('the service runs the files of install.md', async () => {
     const unit = readFileSync(join(ROOT, 'cluster/slotcast.service'), 'utf8')
     const page = readFileSync(join(ROOT, 'docs/install.md'), 'utf8')
     const folder = user.folder('service')
@@ -158,11 +160,15 @@ function inProject(): void {
     folder = await project('library', `${tarball} ${TYPES}`, 'node-test')
   })
 
-  test('a cluster for development, from a folder that is read-only', () => checkReadOnly(folder))
+  fullTest('a cluster for development, from a folder that is read-only', () =>
+    checkReadOnly(folder),
+  )
+
+  test('the package has what users need, and nothing of a checkout', () => checkContents(folder))
 
   test('a project with node:test uses slotcast/testing, with types', async () => {
     const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
-    for (const how of ['esnext --moduleResolution bundler', 'node16', 'nodenext'])
+    for (const how of variants(['nodenext', 'esnext --moduleResolution bundler', 'node16']))
       await user.run(`${tsc} --module ${how}`, folder)
     const command = 'node --import ../node-exits.mjs --test --test-reporter=tap orders.js'
     assert.match(await user.run(command, folder), /^# pass 2$/m)
@@ -187,7 +193,7 @@ function inProject(): void {
     assert.deepEqual(readdirSync(user.temporary).filter(isCluster), [])
   })
 
-  test('the client alone is small, and runs the worker of first-worker.md', async () => {
+  fullTest('the client alone is small, and runs the worker of first-worker.md', async () => {
     await user.run('npm run pack:client', user.clone)
     const folder = await project(
       'client',
@@ -220,11 +226,15 @@ function inProject(): void {
   })
 }
 
-const skip = await whyNotFollowReadme()
+const skip = ONLY_FULL || (await whyNotFollowReadme())
 
 suite('the package is installed', { concurrency: 2 }, () => {
   suite('from the tarball', { concurrency: 1 }, () => {
-    if (skip) before(() => user.run(`npm pack && npm install -g ${tarball}`, user.clone))
+    // Otherwise the README's commands do this.
+    if (skip)
+      before(() =>
+        user.run(`npm pack${IS_FULL ? ` && npm install -g ${tarball}` : ''}`, user.clone),
+      )
     test('the commands of the README work in their order', { skip }, () => followReadme(user))
     suite('globally', globally)
     suite('in a project', inProject)

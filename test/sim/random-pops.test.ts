@@ -4,12 +4,13 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { IS_FULL } from '../support/full.ts'
 import { crashAll, cut, type Fault, kill, pause } from './pop-faults.ts'
 import { Prng } from './prng.ts'
 import { RedisClient } from './redis-client.ts'
 import { PLAIN_KNOBS, Scenario } from './scenario.ts'
 
-const { SLOTCAST_POP_SEEDS: SEEDS = '6' } = process.env
+const { SLOTCAST_POP_SEEDS: SEEDS = IS_FULL ? '6' : '2' } = process.env
 const JOBS = 3_000
 const FAULTS = 12
 const TAKE_DUE = `

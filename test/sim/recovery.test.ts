@@ -17,6 +17,7 @@ import { openStopped } from '../../src/recover/stopped-directory.ts'
 import { type RecoverySurvey, replay, survey } from '../../src/recover/survey.ts'
 import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { DATA_DIR } from './cluster.ts'
 import { ElasticScenario, slotsOf } from './elastic-scenario.ts'
 import { KEY } from './scenario.ts'
@@ -98,7 +99,9 @@ function machineOf(s: ElasticScenario, shard: ShardId): Machine {
   return s.replica(s.leaderOf(shard), shard)?.machine as Machine
 }
 
-test('majority-lost-in-the-middle-of-a-move: the slot goes to its newest keys, whichever steps the copies are from', async () => {
+test('majority-lost-in-the-middle-of-a-move: the slot goes to its newest keys, whichever steps the copies are from', {
+  skip: ONLY_FULL,
+}, async () => {
   const s = begin('recover a move', 3, 2, 1)
   const from = s.ownerOf(KEY)
   const to = 3 - from
@@ -147,7 +150,9 @@ test('a recovery ends an open load, and says so', async () => {
   await recovered(paths)
 })
 
-test('majority-lost-in-the-middle-of-a-replacement: any pair of five nodes may be lost', async () => {
+test('majority-lost-in-the-middle-of-a-replacement: any pair of five nodes may be lost', {
+  skip: ONLY_FULL,
+}, async () => {
   const s = begin('recover a replacement', 5, 1, 3)
   const checksum = machineOf(s, 1).slotChecksum(SLOTS)
   s.meta({ kind: 'CHANGE', shard: 1, add: 4, remove: 3, reason: 'test' })

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
+import { variants } from '../support/full.ts'
 import { CachingClient, WAYS } from './caching-client.ts'
 import { ElasticScenario, slotsOf } from './elastic-scenario.ts'
 import type { Knobs } from './knobs.ts'
@@ -135,7 +136,7 @@ const CLUSTERS: Readonly<Record<string, Partial<Knobs>>> = {
 }
 const { SLOTCAST_TRACKING_SEEDS: seeds = '1' } = process.env
 
-for (const [name, knobs] of Object.entries(CLUSTERS))
+for (const [name, knobs] of variants(Object.entries(CLUSTERS)))
   test(`no cache stays stale through kills, partitions, pauses and moves, ${name}`, () => {
     for (let seed = 0; seed < Number(seeds); seed += 1) {
       const crowd = new Crowd(`tracking ${name} ${seed}`, knobs)

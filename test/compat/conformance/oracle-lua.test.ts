@@ -8,13 +8,14 @@ import { Argv } from '../../../src/base/argv.ts'
 import { bulk, type Reply } from '../../../src/machine/replies/reply.ts'
 import { randomScript } from '../../sim/lua-grammar.ts'
 import { Prng } from '../../sim/prng.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { run } from '../../unit/machine/lua/rig.ts'
 import { FIXED_SCRIPTS, SETUP } from './lua-scripts.ts'
 import { MachineTarget } from './machine-target.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { type Protocol, toWire } from './wire.ts'
 
-const { LUA_SCRIPTS = '1000', LUA_SEED = '1' } = process.env
+const { LUA_SCRIPTS = IS_FULL ? '1000' : '400', LUA_SEED = '1' } = process.env
 const [KEYS, ARGS] = [['key'], ['one', '']]
 /** Casts and the sign of NaN differ among processors, and the engine behaves as Redis does on x64. */
 const skip = RedisServer.missing || (process.arch !== 'x64' && 'Redis must run on x64')

@@ -8,13 +8,14 @@ import fc from 'fast-check'
 import { doubleOfText } from '../../../src/base/double-text.ts'
 import { SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { sealed, ziplist } from '../../unit/machine/encoding/rdb/payloads.ts'
 import { Runner } from '../../unit/machine/run.ts'
 import { anyScore, onSortedSets } from './random-zsets.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
 
-const { ZSET_RUNS: runs = '300' } = process.env
+const { ZSET_RUNS: runs = IS_FULL ? '300' : '100' } = process.env
 
 function ask(runner: Runner, args: readonly string[]): Wire {
   const outcome = runner.reply(...args.map(word => Buffer.from(word, 'latin1')))

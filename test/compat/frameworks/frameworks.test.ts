@@ -34,7 +34,7 @@ const askedFrameworks = namesIn('FRAMEWORKS', CATALOGUE.map(nameOf))
 const askedTargets = namesIn('TARGETS', TARGETS.map(nameOf))
 const askedFlows = namesIn('FLOWS', CATALOGUE.flatMap(allFlowsOf))
 
-const isUsual = (target: string): boolean => IS_FULL || !['redis', 'replicas-db1'].includes(target)
+const isUsual = (target: string): boolean => IS_FULL || ['replicas', 'cluster'].includes(target)
 
 function flowsOf(framework: Framework): readonly string[] {
   if (askedFrameworks?.includes(framework.name) === false) return []

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
-import { variants } from '../../support/full.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { Watched } from '../../support/watched.ts'
 import { programPath } from './framework.ts'
 import { SPRING } from './java-frameworks.ts'
@@ -45,8 +45,10 @@ class Listener {
   }
 }`
 
-for (const noSlots of variants([false, true]))
-  test(`a Spring listener outlasts its primary, ${noSlots ? 'without' : 'with'} slots`, async t => {
+for (const noSlots of [false, true])
+  test(`a Spring listener outlasts its primary, ${noSlots ? 'without' : 'with'} slots`, {
+    skip: ONLY_FULL,
+  }, async t => {
     const missing = await SPRING.install()
     if (missing) return t.skip(missing)
     await LocalCluster.run({ noSlots }, async cluster => {

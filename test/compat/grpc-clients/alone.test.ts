@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { ask } from '../../integration/slotcast-process.ts'
 import { LOGIN } from '../../support/application-user.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import type { Language } from './languages/language.ts'
 import { LANGUAGES } from './languages.ts'
 
@@ -30,7 +31,7 @@ function run({ command: [program, ...first] }: Language, address: string, login:
 }
 
 for (const language of LANGUAGES) {
-  const skip = language.missing()
+  const skip = ONLY_FULL || language.missing()
   test(`without a cluster the program in ${language.name} ends with one line`, {
     skip,
   }, async () => {

@@ -1,4 +1,5 @@
-// The programs of docs/first-worker.md: the worker of each language does the jobs of all producers.
+// The programs of docs/first-worker.md: the worker of each language does the jobs of another language's producer,
+// and in the full run those of all producers.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
@@ -8,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { buildGo } from './languages/go.ts'
 import { javaCommand } from './languages/java.ts'
@@ -41,9 +43,10 @@ test('the programs of the page work together', { timeout: 600_000 }, async t => 
     writeFileSync(path, text.replace('127.0.0.1:7101', cluster.seeds[0]))
     return { command: commandOf(path), mail: /\w+@example\.com/.exec(text)?.[0] }
   }
-  const producers = names.map(name => programOf(name, 'producer'))
+  const all = names.map(name => programOf(name, 'producer'))
   const client = await cluster.connect()
-  for (const name of names) {
+  for (const [i, name] of names.entries()) {
+    const producers = IS_FULL ? all : [all[(i + 1) % all.length]]
     for (const { command } of producers) execFileSync(command[0], command.slice(1))
     const [file, ...args] = programOf(name, 'worker').command
     const worker = spawn(file, args)

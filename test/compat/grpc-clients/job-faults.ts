@@ -1,9 +1,11 @@
-// All clients add to the same queues and work on them, while leaders are killed and paused, and a slot moves.
+// All clients add to the same queues and work on them, while leaders are killed, and a slot moves.
+// The full run also pauses a leader.
 
 import assert from 'node:assert/strict'
 import { slotOf } from '../../../src/base/slot.ts'
 import { namedOf } from '../../../src/client/entry.ts'
 import { awaitReplayed } from '../../chaos/replayed.ts'
+import { variants } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { KILLED, PAUSED } from './fault.ts'
 import { namesOfShards } from './names.ts'
@@ -67,7 +69,7 @@ export async function outlastFaults(cluster, admin, programs, kinds = [plainJobs
   try {
     for (const begin of kinds) loads.push(await begin(cluster, admin, programs))
     await goOn(programs, loads)
-    for (const [i, fault] of [KILLED, PAUSED].entries()) {
+    for (const [i, fault] of variants([KILLED, PAUSED]).entries()) {
       const node = cluster.node(await cluster.leaderOf(loads[0].queues[i]))
       await fault.strike(node)
       // After a failure, a node that stayed paused would keep the programs from ending.

@@ -204,7 +204,7 @@ for (const version of variants(['4.2.0', '3.5.16']))
           await finishesAtSigterm(client, shop)
           assert.match(shop.output, /sent slow\..*destroyed\./s)
         }),
-        t.test('names why it cannot start, or is unhealthy', () =>
+        t.test('names why it cannot start, or is unhealthy', { skip: ONLY_FULL }, () =>
           namesCauses(launch, client, alive, dead),
         ),
         t.test('rolls back, interrupts and limits the jobs of advised methods', () =>

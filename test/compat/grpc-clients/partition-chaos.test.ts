@@ -12,7 +12,7 @@ import { type Client, connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { ctl, grow } from '../../chaos/elastic-steps.ts'
 import { awaitReplayed } from '../../chaos/replayed.ts'
-import { IS_FULL } from '../../support/full.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { NONE } from './job-cases.ts'
 import { JobProgram } from './job-program.ts'
@@ -21,12 +21,17 @@ import { chosenLanguages } from './languages.ts'
 const QUEUE = 'orders'
 const PARTITIONS = partitionKeysOf(QUEUE, 16)
 /** `kills`: of primaries, before and after the growth. `pace`: a batch is that fraction of the jobs that are left. */
-const SIZE = IS_FULL
-  ? { jobs: 100_000, keys: 1_000, workers: 40, kills: [3, 3], leaseMs: 10_000, pace: 1 / 400 }
-  : { jobs: 2_000, keys: 100, workers: 5, kills: [1, 0], leaseMs: 3_000, pace: 1 / 60 }
+const SIZE = {
+  jobs: 100_000,
+  keys: 1_000,
+  workers: 40,
+  kills: [3, 3],
+  leaseMs: 10_000,
+  pace: 1 / 400,
+}
 const STARTS_AT_ONCE = 5
 const BATCH_EVERY_MS = 200
-const WAIT_MS_MAX = IS_FULL ? 600_000 : 60_000
+const WAIT_MS_MAX = 600_000
 
 type Command = readonly [language: string, words: readonly string[]]
 
@@ -193,6 +198,7 @@ async function checkLanguages(admin: Client, { languageOfPid }: Workers): Promis
 
 test(`${SIZE.jobs} jobs keep their order through kills and growth`, {
   timeout: 1_200_000,
+  skip: ONLY_FULL,
 }, async t => {
   const built = chosenLanguages(t).flatMap(({ jobCommands }) =>
     Object.entries(jobCommands?.() ?? {}),

@@ -11,6 +11,7 @@ import type { Client } from '../../../src/client/client.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { SlotcastProcess } from '../../integration/slotcast-process.ts'
 import { Prng } from '../../sim/prng.ts'
+import { variants } from '../../support/full.ts'
 import { REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { Rig, writeRandomly } from './follow-rig.ts'
 import { eventually, RealSource } from './follow-sources.ts'
@@ -72,7 +73,7 @@ async function moveSlot(rig: Rig, tag: string): Promise<void> {
 }
 
 for (const program of KILLS > 0 ? [REDIS_7, REDIS_8, VALKEY] : [REDIS_7])
-  for (const kind of ['underSentinel', 'cluster'] as const)
+  for (const kind of variants(['underSentinel', 'cluster']))
     test(`${program.name}, ${kind}: every write that the source has kept is there once`, {
       skip: program.missing,
     }, async t => {

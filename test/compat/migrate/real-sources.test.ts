@@ -18,7 +18,7 @@ import { isEqual, verify } from '../../../src/migrate/verify/verify.ts'
 import { Watch } from '../../../src/migrate/verify/watch.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { Authority } from '../../support/authority.ts'
-import { IS_FULL, variants } from '../../support/full.ts'
+import { ONLY_FULL, variants } from '../../support/full.ts'
 import { freePorts } from '../../support/ports.ts'
 import { REDIS_6, REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
@@ -122,7 +122,7 @@ function startWriters(t, { real }) {
   }
 }
 
-for (const program of [REDIS_7, REDIS_8, VALKEY])
+for (const program of variants([REDIS_7, REDIS_8, VALKEY]))
   test(`${program.name}: a cut-over under plain and scripted writes loses nothing`, {
     skip: program.missing,
   }, async t => {
@@ -246,11 +246,11 @@ for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
   })
 
 test('verify compares a run of large elements that the samples of Redis miss', {
-  skip: REDIS_7.missing,
+  skip: ONLY_FULL || REDIS_7.missing,
 }, async t => {
   const rig = await rigOf(t, REDIS_7)
   const fill = `local large = string.rep(string.rep('x', 1000), 1000)
-    for i = 1, 2000 do redis.call('RPUSH', 'jobs', i > ${IS_FULL ? 1930 : 1993} and large or string.rep('y', 50)) end
+    for i = 1, 2000 do redis.call('RPUSH', 'jobs', i > 1930 and large or string.rep('y', 50)) end
     for i = 1, 2000 do
       local v = i > 1993 and large .. i or i
       redis.call('XADD', 's', i, 'f', v) redis.call('ZADD', 'z', i, v) redis.call('HSET', 'h', i, v)
@@ -330,7 +330,7 @@ test("Valkey's functions and users work after the cut-over", { skip: VALKEY.miss
 })
 
 test('AGGREGATE COUNT comes along, and verify outlasts closed idle connections', {
-  skip: REDIS_8.missing,
+  skip: ONLY_FULL || REDIS_8.missing,
 }, async t => {
   const rig = await rigOf(t, REDIS_8)
   await follow(rig)
@@ -377,7 +377,7 @@ test('FLUSHDB in a Valkey cluster empties one database, and each primary is prov
 })
 
 test('the follower that a Sentinel lists with port 0 is not dialled', {
-  skip: REDIS_7.missing,
+  skip: ONLY_FULL || REDIS_7.missing,
 }, async t => {
   const rig = new Rig(t, await RealSource.underSentinel(REDIS_7, 600_000), targets[0])
   const [sentinel] = parseSourceUrl(rig.real.url).seeds

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { inspectTarget } from '../../../src/load/target.ts'
 import { Needs } from '../../../src/migrate/needs.ts'
 import { startCluster } from '../../../src/testing/cluster.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { REDIS_7 } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
 import { RealSource } from './follow-sources.ts'
@@ -37,7 +38,9 @@ async function sidesOf(t, env) {
   }
 }
 
-test('too little memory is a refusal if it is certain, and else a warning', { skip }, async t => {
+test('too little memory is a refusal if it is certain, and else a warning', {
+  skip: ONLY_FULL || skip,
+}, async t => {
   const env = { SLOTCAST_CLUSTER_LIMITS_MEMORY_BYTES_MAX: '80mb' }
   const { file, from, target, fill, run } = await sidesOf(t, env)
   const refusal = /^10 .*cannot fit.*n1 needs 95.4 MiB of memory/s

@@ -1,5 +1,6 @@
 // go-redis: ClusterClient, which the module proxy has.
 
+import { ONLY_FULL } from '../../support/full.ts'
 import { missingGo } from '../../support/go.ts'
 import { binaryPath, programPath, run } from './client.ts'
 import { livesThrough } from './scenario.ts'
@@ -10,7 +11,7 @@ const BINARY = binaryPath('go-redis')
 livesThrough(
   {
     name: 'go-redis',
-    missing: () => missingGo(MODULE),
+    missing: () => ONLY_FULL || missingGo(MODULE),
     build: () => run(MODULE, 'go', 'build', '-o', BINARY, '.'),
     command: [BINARY],
   },

@@ -26,7 +26,15 @@ const MEMORY_DISK = '/dev/shm'
 const { SLOTCAST_REDIS_SOURCES: named = '' } = process.env
 const given = process.argv.slice(2)
 /** The slowest files whose commands the conformance suite compares too. */
-const SLOW = ['unit/type/string', 'unit/type/zset', 'unit/acl', 'unit/introspection-2']
+const SLOW = [
+  'unit/type/string',
+  'unit/type/zset',
+  'unit/acl',
+  'unit/introspection-2',
+  'unit/type/list',
+  'unit/sort',
+  'unit/bitops',
+]
 const usual = IS_FULL || IS_LONG ? UNITS : UNITS.filter(unit => !SLOW.includes(unit))
 /** Words on the command line name files of the suite. */
 const units = given.length > 0 ? given : usual

@@ -19,6 +19,7 @@ import {
   StringServiceService,
 } from '../../../src/gen/slotcast/v1/string_service.ts'
 import { askAt, Connection, listOf } from '../../chaos/connection.ts'
+import { fullTest } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { makeNodes, OFFSETS, SECOND_PORT, type Side, WAIT_MS } from './nodes.ts'
 
@@ -171,7 +172,7 @@ test('with slots', patience, async t => {
   })
 })
 
-test('without slots: Sentinel, its events, and forwarded transactions', patience, async t => {
+fullTest('without slots: Sentinel, its events, and forwarded transactions', patience, async t => {
   await using nodes = await makeNodes(NODES, {
     SLOTCAST_CLUSTER_ENABLED: 'false',
     SLOTCAST_CLUSTER_FORWARD_WRITES: 'true',

@@ -7,7 +7,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
-import { IS_FULL } from '../../support/full.ts'
+import { IS_FULL, ONLY_FULL } from '../../support/full.ts'
 import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
 import { SlotcastProcess } from '../slotcast-process.ts'
@@ -36,6 +36,7 @@ async function startProxy(t: TestContext) {
 test('only the named listener has addresses that work', {
   ...patience,
   concurrency: true,
+  skip: ONLY_FULL,
 }, async t => {
   await using nodes = await makeNodes([1, 2, 3])
   const { usual, named, directory } = nodes

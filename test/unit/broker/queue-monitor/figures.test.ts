@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Queue } from '../../../../src/broker/queue-monitor/reports.ts'
 import { Prng } from '../../../sim/prng.ts'
+import { IS_FULL } from '../../../support/full.ts'
 import { figuresOfGroup, figuresOfQueue, figuresOfTotals, recount } from './recount.ts'
 import { QueueRig } from './rig.ts'
 
-const { QUEUES_SEEDS = '6' } = process.env
+const { QUEUES_SEEDS = IS_FULL ? '6' : '2' } = process.env
 const KEYS = ['{a}1', '{a}2', '{a}3', '{a}4', 'b']
 
 function randomCommand(prng: Prng, ids: readonly string[]): string {

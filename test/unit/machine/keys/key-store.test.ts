@@ -20,6 +20,7 @@ import { SlotCut } from '../../../../src/machine/moves/slot-cut.ts'
 import { Prng } from '../../../../src/machine/prng.ts'
 import { Text } from '../../../../src/machine/string/text.ts'
 import { SortedSet } from '../../../../src/machine/zset/sorted-set.ts'
+import { ONLY_FULL } from '../../../support/full.ts'
 
 const SEEDS = Number(process.env['KEY_STORE_SEEDS'] ?? 4)
 const ROUNDS = 24
@@ -239,7 +240,9 @@ class World {
   }
 }
 
-test('keys stay as they are while they are packed, opened and moved, and cuts see them as they were @long', () => {
+test('keys stay as they are while they are packed, opened and moved, and cuts see them as they were @long', {
+  skip: ONLY_FULL,
+}, () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     keySettings.recentMax = [1024, 0, 7, 200][seed % 4] ?? 0
     const world = new World(seed)

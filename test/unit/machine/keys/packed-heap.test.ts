@@ -7,6 +7,7 @@ import { runInNewContext } from 'node:vm'
 import { SLOT_COUNT } from '../../../../src/base/slot.ts'
 import { keySettings } from '../../../../src/machine/keys/key-settings.ts'
 import { SlotCut } from '../../../../src/machine/moves/slot-cut.ts'
+import { variants } from '../../../support/full.ts'
 import { Runner } from '../run.ts'
 
 const COUNT = 40_000
@@ -63,7 +64,7 @@ const USES: Readonly<Record<string, readonly [(runner: Runner) => unknown, numbe
   'removals during an export': [during(slotCut, removeAll), 180],
 }
 
-for (const [name, [use, bytesMax]] of Object.entries(USES))
+for (const [name, [use, bytesMax]] of variants(Object.entries(USES), 2))
   test(`packed keys stay off the heap: ${name} @long`, context => {
     const bytes = heapAfter(use)
     context.diagnostic(`${Math.round(bytes)} bytes for each key`)

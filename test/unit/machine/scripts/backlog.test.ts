@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKLOG_LEVEL, type Level } from '../../../../src/base/level.ts'
-import { fullTest, variants } from '../../../support/full.ts'
+import { fullTest, ONLY_FULL, variants } from '../../../support/full.ts'
 import { runOf, shaOf, withScripts } from '../../../support/scripts.ts'
 import { Runner, restored, snapshotBytes } from '../run.ts'
 
@@ -70,7 +70,7 @@ for (const [name, text, count, bytes] of variants([
     assert.deepEqual([r.run('ZCARD', 'due'), r.run('LLEN', 'ready')], [0, count])
   })
 
-test('a backlog that does not fit the memory of a run stays where it is @long', () => {
+fullTest('a backlog that does not fit the memory of a run stays where it is @long', () => {
   for (const count of [6_600, 7_000]) {
     const r = withJobs(count, 10_130)
     assert.match(String(evaluate(r, MOVE_ALL)), /not enough memory|too large for a script/)
@@ -107,7 +107,9 @@ test('below level 6 a script is stopped where earlier builds stop it @long', () 
   assert.match(String(evaluate(r, MOVE_ALL)), /after 250010000 units of work; 29314 writes/)
 })
 
-test('a collection raises the bound only for a run that writes, and only once @long', () => {
+test('a collection raises the bound only for a run that writes, and only once @long', {
+  skip: ONLY_FULL,
+}, () => {
   const r = withJobs(1_000, 10)
   const [size, write] = ["redis.call('ZCARD', 'due')", "redis.call('INCR', 'n')"]
   assert.equal(workAtStop(r, `while true do ${size} end`), BOUND)
@@ -129,20 +131,24 @@ function searchesIn(elements: number): Runner {
 }
 const SEARCH = "redis.call('LPOS', 'l', 'x')"
 
-test('collections raise the bound to 17 times the usual one at most, and replies to about 4 times @long', () => {
+test('collections raise the bound to 17 times the usual one at most, and replies to about 4 times @long', {
+  skip: ONLY_FULL,
+}, () => {
   const r = searchesIn(500_000)
   assert.equal(workAtStop(r, `redis.call('INCR', 'n') while true do ${SEARCH} end`), 17 * BOUND)
   const reads = "while true do redis.call('LRANGE', 'l', 0, 1e5) end"
   assert.equal(workAtStop(r, reads), BOUND + 12 * 2 ** 26)
 })
 
-test('commands that count only a part of their estimate use up the allowance by all of it @long', () => {
+test('commands that count only a part of their estimate use up the allowance by all of it @long', {
+  skip: ONLY_FULL,
+}, () => {
   const r = searchesIn(3_000_000)
   workAtStop(r, `while true do redis.call('INCR', 'n') ${SEARCH} end`)
   assert.ok(Number(r.run('GET', 'n')) < 80, String(r.run('GET', 'n')))
 })
 
-test('a command on a stream counts the groups that its estimate visits @long', () => {
+fullTest('a command on a stream counts the groups that its estimate visits @long', () => {
   const r = withJobs(0, 0)
   r.run('XADD', 's', '*', 'f', 'v')
   workAtStop(
@@ -153,7 +159,7 @@ test('a command on a stream counts the groups that its estimate visits @long', (
   assert.ok(Number(r.run('GET', 'n')) < 2_300, String(r.run('GET', 'n')))
 })
 
-test('a run loses its allowance when it has added 128 MiB @long', () => {
+fullTest('a run loses its allowance when it has added 128 MiB @long', () => {
   const r = withJobs(50_000, 8)
   r.run('XADD', 's', '*', 'f', 'v')
   r.run('XGROUP', 'CREATE', 's', 'g', 0)

@@ -11,6 +11,7 @@ import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { runCommand, TERMS } from '../../../../src/machine/scripts/script-run.ts'
+import { fullTest, ONLY_FULL } from '../../../support/full.ts'
 import { runOf, shaOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
 import { entryAt, plain, Runner, type Word } from '../run.ts'
 
@@ -68,7 +69,7 @@ test('a loop of HKEYS counts the room that it makes for values', () => {
   assertBounded(runner(['HSET', 'h', ...many(100, i => [i, long(i)])]), 3_000, "'HKEYS', 'h'")
 })
 
-test('a loop of RESTORE counts the elements that it builds @long', () => {
+fullTest('a loop of RESTORE counts the elements that it builds @long', () => {
   const on = runner(['ZADD', 'z', ...many(20_000, i => [i, i])])
   on.run('SET', 'dump', Buffer.from(on.run('DUMP', 'z') as string, 'latin1'))
   // It uses no key twice, because a large value would raise its bound.
@@ -89,7 +90,9 @@ test('a loop of XPENDING counts the consumers without entries', () => {
   assertBounded(on, 2_000, "'XPENDING', 'x', 'g'")
 })
 
-test('at level 6 a script cannot run eight commands that take a second each @long', () => {
+test('at level 6 a script cannot run eight commands that take a second each @long', {
+  skip: ONLY_FULL,
+}, () => {
   const on = new Runner(BACKLOG_LEVEL)
   withScripts(on.machine)
   on.run('SADD', 's', ...many(1_000, i => i))
@@ -111,7 +114,9 @@ test('a pipeline of scripts with large replies does not exhaust the memory of it
   assert.match(String(replies[17]), /^!ERR the script did not run: .* replies/)
 })
 
-test('what a script stores with ZUNIONSTORE or SORT counts as memory that its entry adds @long', () => {
+test('what a script stores with ZUNIONSTORE or SORT counts as memory that its entry adds @long', {
+  skip: ONLY_FULL,
+}, () => {
   const setup = [
     ['SADD', 's', 'm'.repeat(8e6)],
     ['RPUSH', 'l', 1, 1],

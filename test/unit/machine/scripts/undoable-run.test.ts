@@ -6,6 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
 import { SCRIPT_WORK } from '../../../../src/machine/lua/limits.ts'
 import { LongRuns } from '../../../../src/machine/scripts/long-runs.ts'
+import { ONLY_FULL } from '../../../support/full.ts'
 import { runOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
 import { entryAt, plain, Runner } from '../run.ts'
 
@@ -37,7 +38,9 @@ function wordsOf(text, limits = TEST_LIMITS, ...args) {
   return Array.from({ length: run.count }, (_, i) => run.bytes(i))
 }
 
-test('1,500 jobs of 11 KB are all moved, or all stay if the script is stopped @long', () => {
+test('1,500 jobs of 11 KB are all moved, or all stay if the script is stopped @long', {
+  skip: ONLY_FULL,
+}, () => {
   const r = shard()
   const job = JSON.stringify({
     items: Array.from({ length: 400 }, (_, i) => ({ id: i, name: `item ${i}` })),
