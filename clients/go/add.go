@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
 // Jobs wait in another stream, whose IDs may equal those of the queue.
 const laterPrefix = "later:"
+
+// AddMany has at most two steps of jobs under way, so that other calls for its queue get a turn.
+const addManyStep = 2048
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
 type AddOptions struct {
@@ -46,37 +50,61 @@ type Added struct {
 }
 
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
-// changes when it arrives. The options may be nil.
+// changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
-	a, err := q.prepare(ctx, data, orZero(options))
-	if err != nil {
+	p := &pending{ctx: ctx}
+	if err := q.prepare(p, data, orZero(options)); err != nil {
 		return "", err
 	}
-	q.store(ctx, []*addition{a})
-	added := a.outcome()
-	return added.EntryID, added.Err
+	q.client.submit(q.name, p)
+	return p.wait()
 }
+
+// AddAsync starts a [Queue.Add], and returns without its outcome. The jobs that one goroutine starts for one queue or
+// partition are stored in that order. It uses its context, and blocks, as [Client.AppendAsync] does.
+func (q *Queue[T]) AddAsync(ctx context.Context, data T, options *AddOptions) *PendingAdd {
+	p := &PendingAdd{pending{ctx: ctx}}
+	q.client.start(q.name, &p.call, q.prepare(&p.call, data, orZero(options)))
+	return p
+}
+
+// PendingAdd is a call of [Queue.AddAsync]. Any number of goroutines may wait for it.
+type PendingAdd struct{ call pending }
+
+// Wait returns what [Queue.Add] would have returned.
+func (p *PendingAdd) Wait() (string, error) { return p.call.wait() }
+
+// Done is closed once Wait no longer blocks.
+func (p *PendingAdd) Done() <-chan struct{} { return p.call.done }
 
 // AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
 // failure. Even then it returns an outcome for each job.
 //
-// The jobs of a queue or partition keep their order, except that one which a node refuses for a while, as at a quota,
-// can be overtaken by those of another Order. Without a deadline, each batch of some hundred jobs may take 10 seconds.
+// The jobs of a queue or partition keep their order. Without a deadline, it gives up after 10 seconds without progress.
 func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, error) {
-	all, added := make([]*addition, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
-	err := q.err
+	all, added := make([]*pending, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
+	err, failed := q.err, new(atomic.Bool)
 	for i, job := range jobs {
-		if all[i], err = q.prepare(ctx, job.Data, job.Options); err != nil {
+		all[i] = &pending{ctx: ctx}
+		if err = q.prepare(all[i], job.Data, job.Options); err != nil {
 			added[i].Err = err
 			return added, fmt.Errorf("jobs[%d]: %w", i, err)
 		}
+		all[i].job.failed = failed
 	}
-	if len(all) > 0 {
-		q.store(ctx, all)
-	}
-	for i, a := range all {
-		if added[i] = a.outcome(); err == nil && a.err != nil && a.err != ErrNotSent {
-			err = fmt.Errorf("jobs[%d]: %w", i, added[i].Err)
+	for started, ended := 0, 0; ended < len(all); ended++ {
+		if started < len(all) && started-ended <= addManyStep && !failed.Load() {
+			step := all[started:min(started+addManyStep, len(all))]
+			q.client.submit(q.name, step...)
+			started += len(step)
+		}
+		if ended == started {
+			break
+		}
+		id, failure := all[ended].wait()
+		added[ended], all[ended] = Added{id, all[ended].job.isDuplicate, failure}, nil
+		if err == nil && failure != nil && failure != ErrNotSent {
+			err = fmt.Errorf("jobs[%d]: %w", ended, failure)
 		}
 	}
 	return added, err

@@ -10,7 +10,6 @@ import (
 	"context"
 	"crypto/tls"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -32,7 +31,8 @@ type Client struct {
 	producers  *producers
 	directory  *directory
 	propagator Propagator
-	hasRecords atomic.Bool   // a node has taken the option JOB of XADD
+	appenders  *appenders
+	backlog    backlog
 	waits      chan struct{} // has an element for each call of JobService.Wait
 
 	mu        sync.Mutex // orders the start of a consumer and Close
@@ -50,7 +50,7 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 		return nil, err
 	}
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
-	c.directory, c.waits = newDirectory(), make(chan struct{}, waitsMax)
+	c.directory, c.appenders, c.waits = newDirectory(), newAppenders(), make(chan struct{}, waitsMax)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
@@ -62,7 +62,7 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 }
 
 // Close shuts the workers and consumers down, waits for them, and disconnects. So a handler must not call it.
-// Commands that still wait fail with [ErrClosed].
+// Commands and asynchronous calls that still wait fail with [ErrClosed].
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.stop()

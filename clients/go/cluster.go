@@ -23,6 +23,8 @@ const (
 	noTurnTime = 30 * time.Second
 	// A slot map outranks older ones only for a while, since a cluster that is set up anew counts from the start.
 	epochTime = 3 * time.Second
+	// XADDMANY needs this cluster version.
+	batchesVersion = 15
 )
 
 // cluster knows the nodes, and who leads which slot.
@@ -32,6 +34,7 @@ type cluster struct {
 	seeds     []string
 	dial      []grpc.DialOption
 	redirects atomic.Int64
+	version   clusterVersion
 	reached   sync.Map // the addresses that have answered
 	warnAt    sync.Map // for each of the others, when its failure is logged next
 
@@ -44,6 +47,19 @@ type cluster struct {
 	epoch   uint64
 	epochAt time.Time
 }
+
+// clusterVersion is the highest that a session has told. Nodes of release 0.4 and older tell 0.
+type clusterVersion struct{ plusOne atomic.Int64 }
+
+func (v *clusterVersion) learn(told uint32) {
+	for known := v.plusOne.Load(); known <= int64(told); known = v.plusOne.Load() {
+		v.plusOne.CompareAndSwap(known, int64(told)+1)
+	}
+}
+
+func (v *clusterVersion) isKnown() bool { return v.plusOne.Load() > 0 }
+
+func (v *clusterVersion) hasBatches() bool { return v.plusOne.Load() > batchesVersion }
 
 type guide struct {
 	address  string
@@ -170,7 +186,7 @@ func (c *cluster) node(address string) (*node, error) {
 	if err != nil {
 		return nil, invalid("%s: %w", address, err)
 	}
-	n := &node{address: address, conn: conn}
+	n := &node{address: address, conn: conn, version: &c.version}
 	n.reached = sync.OnceFunc(func() { c.reached.Store(address, true) })
 	n.ctx, n.giveUp = context.WithCancelCause(c.ctx)
 	c.nodes[address] = n

@@ -1,8 +1,6 @@
 package slotcast
 
 import (
-	"bytes"
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,6 +12,8 @@ import (
 
 // The limits of nodes. They are checked here because an oversized frame would end the session of other commands too.
 const argumentBytesMax, commandBytesMax, argumentsMax = 16 << 20, 32 << 20, 1 << 20
+
+var errArgumentCount = invalid("a command needs a name, and at most %d arguments", argumentsMax)
 
 // stateful commands would change or end the session that all goroutines share.
 var stateful = strings.Fields(`AUTH HELLO SELECT RESET QUIT READONLY READWRITE ASKING MONITOR MULTI EXEC DISCARD WATCH
@@ -66,49 +66,82 @@ func readOptions(argv [][]byte) (key int, blocks bool) {
 	return 0, blocks
 }
 
+// encode copies the arguments into one buffer, since they may still be on their way when a cancelled call has returned.
 func encode(args []any) ([][]byte, error) {
 	if len(args) == 0 || len(args) > argumentsMax {
-		return nil, invalid("a command needs a name, and at most %d arguments", argumentsMax)
+		return nil, errArgumentCount
 	}
-	argv := make([][]byte, len(args))
+	size := 0
+	for _, arg := range args {
+		size += lengthOf(arg)
+	}
+	argv, buffer := make([][]byte, len(args)), make([]byte, 0, min(size, commandBytesMax))
 	for i, arg := range args {
-		var ok bool
-		if argv[i], ok = encodeOne(arg); !ok {
-			return nil, invalid("argument %d is of type %T, not a string, []byte or plain number", i, arg)
+		longer, ok := appendArgument(buffer, arg)
+		if !ok {
+			return nil, invalid("argument %d is of type %v, not a string, []byte or plain number", i, reflect.TypeOf(arg))
 		}
-		if len(argv[i]) > argumentBytesMax {
-			return nil, invalid("a value of %d bytes exceeds the limit of 16 MiB", len(argv[i]))
+		argv[i], buffer = slices.Clip(longer), longer[len(longer):]
+		if err := checkArgument(len(argv[i])); err != nil {
+			return nil, err
 		}
 	}
-	if sizeOf(argv) > commandBytesMax {
-		return nil, invalid("a command of %d bytes exceeds the limit of 32 MiB", sizeOf(argv))
-	}
-	return argv, nil
+	return argv, checkCommand(len(argv), sizeOf(argv))
 }
 
-func encodeOne(arg any) ([]byte, bool) {
+func checkArgument(size int) error {
+	if size > argumentBytesMax {
+		return invalid("a value of %d bytes exceeds the limit of 16 MiB", size)
+	}
+	return nil
+}
+
+func checkCommand(words, size int) error {
+	if words > argumentsMax {
+		return errArgumentCount
+	}
+	if size > commandBytesMax {
+		return invalid("a command of %d bytes exceeds the limit of 32 MiB", size)
+	}
+	return nil
+}
+
+// lengthOf is exact for the usual types, and a guess for the others.
+func lengthOf(arg any) int {
+	switch arg := arg.(type) {
+	case string:
+		return len(arg)
+	case []byte:
+		return len(arg)
+	}
+	return 20
+}
+
+func appendArgument(buffer []byte, arg any) (_ []byte, ok bool) {
 	if _, ok := arg.(time.Duration); ok {
 		return nil, false // some commands take seconds, and others milliseconds
 	}
 	switch value := reflect.ValueOf(arg); {
 	case value.Kind() == reflect.String:
-		return []byte(value.String()), true
+		return append(buffer, value.String()...), true
 	case value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
-		return bytes.Clone(value.Bytes()), true // it may still be on its way when a cancelled call has returned
+		return append(buffer, value.Bytes()...), true
 	case value.CanInt():
-		return strconv.AppendInt(nil, value.Int(), 10), true
+		return strconv.AppendInt(buffer, value.Int(), 10), true
 	case value.CanUint():
-		return fmt.Append(nil, value.Uint()), true
+		return strconv.AppendUint(buffer, value.Uint(), 10), true
 	case value.CanFloat():
-		return strconv.AppendFloat(nil, value.Float(), 'f', -1, value.Type().Bits()), true
+		return strconv.AppendFloat(buffer, value.Float(), 'f', -1, value.Type().Bits()), true
 	}
 	return nil, false
 }
 
-// sizeOf includes the tags and lengths of the encoding.
+// A word has a tag and a length in the encoding.
+const wordOverhead = 5
+
 func sizeOf(argv [][]byte) (size int) {
 	for _, arg := range argv {
-		size += len(arg) + 5
+		size += len(arg) + wordOverhead
 	}
 	return size
 }

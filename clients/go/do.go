@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
+
+	"slotcast/internal/pb"
 )
 
 // A shard may forget a producer after 10 minutes, and would then apply its write again.
@@ -34,92 +35,109 @@ func (c *Client) write(ctx context.Context, args ...any) (any, error) {
 	return c.run(ctx, cmd)
 }
 
-func (c *Client) run(ctx context.Context, cmd command) (any, error) {
-	r := &request{command: cmd}
-	c.runAll(ctx, r)
-	return r.reply, r.err
-}
-
-// runAll runs commands of one kind on one key, in their order. They must fit into a frame and a producer's window.
-func (c *Client) runAll(ctx context.Context, requests ...*request) {
+func (c *Client) run(ctx context.Context, cmd command) (reply any, err error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	cmd, open, err := requests[0].command, slices.Clone(requests), ctx.Err()
-	if cmd.marked && err == nil {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	var mark *pb.Producer
+	if cmd.marked {
 		var p *producer
-		// Batches that share a window could each wait for the room that the other has taken.
-		if cmd.blocks || len(requests) > 1 {
+		if cmd.blocks {
 			p = c.producers.borrow()
 			defer c.producers.giveBack(p)
 		} else {
-			p = c.producers.shared(lane{c.cluster.shardOf(cmd.slot), cmd.small})
+			p = c.producers.shared(sharing{c.cluster.shardOf(cmd.slot), cmd.small})
 		}
-		for _, r := range requests {
-			if r.mark, err = p.begin(ctx); err != nil {
-				err = fmt.Errorf("slotcast: %w behind earlier writes", err)
-				break
-			}
-			defer p.end(r.mark)
+		if mark, err = p.begin(ctx); err != nil {
+			return nil, fmt.Errorf("slotcast: %w behind earlier writes", err)
 		}
+		defer p.end(mark)
 	}
-	if err == nil {
-		err = c.repeat(ctx, cmd, func(n *node) (bool, error) {
-			unanswered := n.execute(ctx, open...)
-			open = slices.DeleteFunc(open, func(r *request) bool { return r.err == nil || isOutcome(r.err) })
-			if len(open) == 0 {
-				return false, nil
-			}
-			return unanswered || slices.ContainsFunc(open, func(r *request) bool { return leavesDoubt(r.err) }), open[0].err
-		})
-	}
-	for _, r := range open {
-		r.err = err
-	}
+	err = c.repeat(ctx, cmd, func(n *node) (inDoubt bool, err error) {
+		reply, inDoubt, err = n.execute(ctx, cmd, mark)
+		return inDoubt, err
+	})
+	return reply, err
 }
 
 // repeat makes attempts at the leader of a command's slot, for as long as that is safe and may help.
 func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDoubt bool, err error)) error {
-	r := route{cluster: c.cluster, slot: cmd.slot}
-	var doubtSince time.Time // of the first attempt that may have written
-	var last error
-	giveUp := func(err error) error {
-		if last != nil && last != err {
-			err = fmt.Errorf("%w, after %w", err, last)
-		}
-		if !doubtSince.IsZero() {
-			err = fmt.Errorf("%w: %w", ErrInDoubt, err)
-		}
-		return err
-	}
+	r := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}
 	for {
 		n, err := r.node()
 		if err != nil {
-			return giveUp(err)
+			return r.giveUp(err)
 		}
 		inDoubt, err := try(n)
 		if err == nil || isOutcome(err) {
 			return err
 		}
-		if !cmd.repeatable && doubtSince.IsZero() && inDoubt {
-			doubtSince = time.Now()
-		}
-		err = c.cluster.explain(err)
-		wait, again := r.learn(n, err)
-		if errors.Is(err, ctx.Err()) || errors.Is(err, ErrClosed) {
-			return giveUp(err)
-		}
-		// A redirect must not hide why the leader that it names has failed.
-		if _, moved := err.(redirect); !moved || last == nil {
-			last = err
-		}
-		isUnsafe := !doubtSince.IsZero() && (!cmd.marked || time.Since(doubtSince) > doubtTimeMax)
-		if !again || isUnsafe || hasReason(err, "REPLY_FORGOTTEN") {
-			return giveUp(err)
+		wait, err := r.failed(ctx, n, inDoubt && !cmd.repeatable, err)
+		if err != nil {
+			return err
 		}
 		if !sleep(ctx, wait) {
-			return giveUp(ctx.Err())
+			return r.giveUp(ctx.Err())
 		}
 	}
+}
+
+// retries is what the failed attempts of one operation have shown.
+type retries struct {
+	route
+	marked     bool
+	doubtSince time.Time // of the first attempt that may have written
+	last       error
+}
+
+// failed takes the error of an attempt. It returns the time until the next one, or the error of the operation.
+func (r *retries) failed(ctx context.Context, n *node, inDoubt bool, err error) (wait time.Duration, _ error) {
+	if inDoubt {
+		r.doubt()
+	}
+	err = r.cluster.explain(err)
+	wait, again := r.learn(n, err)
+	if errors.Is(err, ctx.Err()) || errors.Is(err, ErrClosed) {
+		return 0, r.giveUp(err)
+	}
+	// A redirect must not hide why the leader that it names has failed.
+	if _, moved := err.(redirect); !moved || r.last == nil {
+		r.last = err
+	}
+	if !again || r.isUnsafe() || hasReason(err, "REPLY_FORGOTTEN") {
+		return 0, r.giveUp(err)
+	}
+	return wait, nil
+}
+
+func (r *retries) doubt() {
+	if !r.isInDoubt() {
+		r.doubtSince = time.Now()
+	}
+}
+
+func (r *retries) isInDoubt() bool { return !r.doubtSince.IsZero() }
+
+// isUnsafe tells whether another attempt could write a second time.
+func (r *retries) isUnsafe() bool {
+	return r.isInDoubt() && (!r.marked || time.Since(r.doubtSince) > doubtTimeMax)
+}
+
+func (r *retries) giveUp(err error) error {
+	if err = after(err, r.last); r.isInDoubt() {
+		return fmt.Errorf("%w: %w", ErrInDoubt, err)
+	}
+	return err
+}
+
+// after adds the error of the last attempt, which may be nil, to the one that has ended an operation.
+func after(err, last error) error {
+	if last == nil || last == err {
+		return err
+	}
+	return fmt.Errorf("%w, after %w", err, last)
 }
 
 // isOutcome tells whether an error is the result of the command itself, and so of its earlier attempts too. A user is

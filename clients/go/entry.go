@@ -43,16 +43,52 @@ func checkEntryID(id string) error {
 }
 
 // Append adds an entry to a stream exactly once, and returns its ID. The fields are names and values in turn, of the
-// types that [Client.Do] takes.
+// types that [Client.Do] takes. Concurrent appends to one stream share a command.
 func (c *Client) Append(ctx context.Context, stream string, fields ...any) (string, error) {
+	p := &pending{ctx: ctx}
+	if err := c.prepareEntry(p, stream, fields); err != nil {
+		return "", err
+	}
+	c.submit(stream, p)
+	return p.wait()
+}
+
+// AppendAsync starts a [Client.Append], and returns without its outcome. The entries that one goroutine starts for one
+// stream are stored in that order. The context must last until the outcome is known. The fields are copied.
+//
+// It blocks while the client has 16,384 unfinished asynchronous calls, or 32 MiB of them.
+func (c *Client) AppendAsync(ctx context.Context, stream string, fields ...any) *PendingAppend {
+	p := &PendingAppend{pending{ctx: ctx}}
+	c.start(stream, &p.call, c.prepareEntry(&p.call, stream, fields))
+	return p
+}
+
+// PendingAppend is a call of [Client.AppendAsync]. Any number of goroutines may wait for it.
+type PendingAppend struct{ call pending }
+
+// Wait returns what [Client.Append] would have returned.
+func (p *PendingAppend) Wait() (string, error) { return p.call.wait() }
+
+// Done is closed once Wait no longer blocks.
+func (p *PendingAppend) Done() <-chan struct{} { return p.call.done }
+
+var plainHead = [][]byte{[]byte("*")}
+
+func (c *Client) prepareEntry(p *pending, stream string, fields []any) (err error) {
 	if stream == "" {
-		return "", invalid("the name of the stream is empty")
+		return invalid("the name of the stream is empty")
 	}
 	if len(fields) == 0 || len(fields)%2 != 0 {
-		return "", invalid("an entry needs pairs of a name and a value, not %d arguments", len(fields))
+		return invalid("an entry needs pairs of a name and a value, not %d arguments", len(fields))
 	}
-	id, err := c.write(ctx, slices.Concat([]any{"XADD", stream, "*"}, fields, c.traceFields(ctx, fields))...)
-	return as[string](id), err
+	if trace := c.traceFields(p.ctx, fields); trace != nil {
+		fields = slices.Concat(fields, trace)
+	}
+	words, err := encode(fields)
+	if err != nil {
+		return err
+	}
+	return p.setWords(stream, plainHead, words)
 }
 
 // Propagator moves a trace context into the fields of an entry, and out of them. One of OpenTelemetry fits if the

@@ -154,7 +154,7 @@ func TestWritesWaitForTheOneTooFarBehind(t *testing.T) {
 	f := newFake(t, noAnswer)
 	c := f.connect(t)
 	write := func(ctx context.Context) error {
-		_, err := c.Append(ctx, "a", "n", 1)
+		_, err := c.Do(ctx, "INCR", "a")
 		return err
 	}
 	giveUp, first := begin(t, write)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log"
 	"math/big"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,17 +44,6 @@ func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 	}
 }
 
-func TestABatchRepeatsOnlyWhatHasNoOutcome(t *testing.T) {
-	f := newFake(t, replies(1), fails("INDOUBT", ""), fails("ERR", ""), breakCall)
-	added, err := NewQueue[int](f.connect(t), "q", nil).AddMany(t.Context(), make([]NewJob[int], window+1))
-	equal(t, hasCode(err, "ERR"), true)
-	equal(t, f.marks()[:7], []uint64{1, 2, 3, 4, 2, 4, 5})
-	for i, each := range added {
-		equal(t, each.Err != nil, i == 2 || i == window)
-	}
-	is(t, added[window].Err, ErrNotSent)
-}
-
 func TestNoJobOvertakesOneOfItsOrder(t *testing.T) {
 	f := newFake(t, fails("INDOUBT", ""))
 	job := NewJob[int]{Options: AddOptions{Order: "a"}}
@@ -73,19 +61,15 @@ func TestNamesNeedNotBeUTF8(t *testing.T) {
 	equal(t, job.Queue+job.ID, name+"\xff\xfe")
 }
 
-func TestBeforeAnUpgradeJobsKeepTheirOrder(t *testing.T) {
-	refusal, ok := fails("ERR", "not before all nodes are upgraded"), replies(1)
-	f := newFake(t, refusal, ok, ok, ok, refusal)
+func TestAClusterThatIsTooOldForAJobIsNamed(t *testing.T) {
+	f := newFake(t, fails("ERR", "not before all nodes are upgraded"), fails("ERR", "any words"), fails("ERR", "any words"))
 	q := NewQueue[int](f.connect(t), "q", nil)
-	_, err := q.AddMany(t.Context(), []NewJob[int]{{1, AddOptions{ID: "a"}}, {Data: 2}, {3, AddOptions{ID: "b"}}})
-	check(t, err)
-	equal(t, strings.Contains(fmt.Sprint(q.Run(t.Context(), 4, nil, nil)), "version 11"), true)
-	var sent []string
-	for i := range f.marks() {
-		argv := f.calls[i].Argv
-		sent = append(sent, string(argv[0])+string(argv[slices.IndexFunc(argv, func(arg []byte) bool { return string(arg) == "data" })+1]))
+	for _, options := range []AddOptions{{ID: "a"}, {ID: "b"}, {}} {
+		_, err := q.Add(t.Context(), 1, &options)
+		equal(t, hasCode(err, "ERR"), true)
+		equal(t, strings.Contains(err.Error(), "cluster version 14"), options.ID != "")
 	}
-	equal(t, sent, []string{"XADD1", "EVAL1", "XADD2", "EVAL3", "XADD4"})
+	equal(t, len(f.marks()), 3)
 }
 
 func TestAnOldNodeIsNamed(t *testing.T) {

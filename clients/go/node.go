@@ -37,6 +37,7 @@ type node struct {
 	heard   atomic.Bool  // since the last check
 	isLate  atomic.Bool  // a call has stopped waiting for the dial
 	reached func()       // tells the cluster that the address works
+	version *clusterVersion
 
 	mu     sync.Mutex
 	shared *session

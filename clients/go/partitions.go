@@ -113,9 +113,13 @@ func (q *Queue[T]) locate(ctx context.Context, asked question) (layout, error) {
 				return l.found, l.err
 			}
 		case <-ctx.Done():
-			return layout{}, fmt.Errorf("slotcast: %w before a node has named the partitions of %q", ctx.Err(), q.name)
+			return layout{}, lateKeys(ctx.Err(), q.name)
 		}
 	}
+}
+
+func lateKeys(err error, name string) error {
+	return fmt.Errorf("slotcast: %w before a node has named the partitions of %q", err, name)
 }
 
 // locateAfter returns the error again unless partitions explain it.

@@ -2,8 +2,11 @@ package slotcast
 
 import (
 	"cmp"
+	"container/list"
 	"context"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 
 	"slotcast/internal/pb"
@@ -12,78 +15,85 @@ import (
 // A frame is sent when it reaches either. With the largest command it still fits into a message.
 const frameCalls, frameBytes = 64, 512 << 10
 
-// session carries the commands of many goroutines to a node, in shared frames.
+// session carries the commands of many goroutines to a node, in shared frames and in the order of their submission.
 type session struct {
-	ctx   context.Context
-	end   context.CancelCauseFunc
-	calls chan []*pb.Call // unbuffered, so a command that gives up before its turn is certainly not sent
+	node *node
+	ctx  context.Context
+	end  context.CancelCauseFunc
+	wake signal
 
-	mu      sync.Mutex
-	tag     uint64
-	results map[uint64]chan *pb.CallResult
+	mu     sync.Mutex
+	tag    uint64
+	unsent list.List            // of *exchange
+	open   map[uint64]*exchange // by tag; nil once the session has ended
 }
 
-// request is a command with the outcome of its last attempt.
-type request struct {
-	command
-	mark  *pb.Producer
-	reply any
-	err   error
+// exchange is one attempt of a command.
+type exchange struct {
+	call pb.Call
+	// ended is called once, without locks, unless the exchange was withdrawn. It must not block.
+	ended func(*exchange)
+
+	session *session
+	place   *list.Element // in unsent
+	isSent  bool
+	result  *pb.CallResult // nil if the session has ended first
+	version uint32         // the cluster version that came with the result
 }
 
-// execute makes one attempt, with all commands in one frame. Unanswered means that the node may have got one of them.
-func (n *node) execute(ctx context.Context, requests ...*request) (unanswered bool) {
-	n.waiting.Add(1)
-	defer n.waiting.Add(-1)
+// execute makes one attempt.
+func (n *node) execute(ctx context.Context, cmd command, mark *pb.Producer) (reply any, inDoubt bool, _ error) {
 	var s *session
-	if requests[0].blocks {
+	if cmd.blocks {
 		// Only the end of its session cancels a wait.
 		s = newSession(n)
 		defer s.end(nil)
 	} else {
 		s = n.sharedSession()
 	}
-	calls, arrivals := s.expect(requests)
-	defer s.forget(calls)
-	results, sent := make([]*pb.CallResult, len(calls)), false
+	ended := make(chan struct{})
+	e := &exchange{call: pb.Call{Argv: cmd.argv, Producer: mark}, ended: func(*exchange) { close(ended) }}
+	s.submit(e)
 	select {
-	case s.calls <- calls:
-		sent = true
-	case <-s.ctx.Done():
+	case <-ended:
 	case <-ctx.Done():
-	}
-	for range calls {
-		if result := s.next(ctx, arrivals); result != nil {
-			results[result.Tag-calls[0].Tag] = result
+		if e.withdraw() {
+			return nil, e.isSent, ctx.Err()
 		}
+		<-ended
 	}
-	for i, r := range requests {
-		switch result := results[i]; {
-		case result.GetReply() != nil:
-			r.reply, r.err = decode(result.GetReply()), nil
-		case result != nil:
-			r.err = failure(result)
-		default:
-			r.err = cmp.Or(context.Cause(s.ctx), ctx.Err())
-			_, refused := r.err.(*ReplyError)
-			unanswered = unanswered || sent && !refused
-		}
-	}
-	return unanswered
+	return e.outcome()
 }
 
-// next returns nil if the session or the context has ended, and no result is left.
-func (s *session) next(ctx context.Context, arrivals chan *pb.CallResult) *pb.CallResult {
-	select {
-	case result := <-arrivals:
-		return result
-	case <-s.ctx.Done():
-	case <-ctx.Done():
+// outcome is for an exchange that has ended.
+func (e *exchange) outcome() (reply any, inDoubt bool, err error) {
+	switch {
+	case e.result.GetReply() != nil:
+		return decode(e.result.GetReply()), false, nil
+	case e.result != nil:
+		err = failure(e.result)
+		return nil, leavesDoubt(err), err
 	}
-	if len(arrivals) == 0 {
-		return nil
+	err = context.Cause(e.session.ctx)
+	_, refused := err.(*ReplyError)
+	return nil, e.isSent && !refused, err
+}
+
+// withdraw returns false if the exchange has ended. Either way isSent no longer changes.
+func (e *exchange) withdraw() bool {
+	e.session.mu.Lock()
+	defer e.session.mu.Unlock()
+	return e.session.remove(e.call.Tag) != nil
+}
+
+// recall withdraws an exchange only if that keeps it from being sent.
+func (e *exchange) recall() bool {
+	e.session.mu.Lock()
+	defer e.session.mu.Unlock()
+	if !e.isSent {
+		e.session.remove(e.call.Tag)
 	}
-	return <-arrivals
+	return !e.isSent
 }
 
 func (n *node) sharedSession() *session {
@@ -96,14 +106,56 @@ func (n *node) sharedSession() *session {
 }
 
 func newSession(n *node) *session {
-	s := &session{calls: make(chan []*pb.Call), results: map[uint64]chan *pb.CallResult{}}
+	s := &session{node: n, wake: newSignal(), open: map[uint64]*exchange{}}
 	s.ctx, s.end = context.WithCancelCause(n.ctx)
-	go func() { s.end(s.run(n)) }()
+	go func() {
+		s.end(s.run())
+		for _, e := range s.removeAll() {
+			e.ended(e)
+		}
+	}()
 	return s
 }
 
-func (s *session) run(n *node) error {
-	call, err := n.open(s.ctx, "/slotcast.v1.CommandService/Session")
+// submit never blocks.
+func (s *session) submit(e *exchange) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tag++
+	if e.session, e.call.Tag = s, s.tag; s.open == nil {
+		go e.ended(e) // the caller may hold a lock that it needs
+		return
+	}
+	s.open[s.tag], e.place = e, s.unsent.PushBack(e)
+	s.node.waiting.Add(1)
+	s.wake.raise()
+}
+
+// remove needs s.mu. It returns nil if the exchange is not open.
+func (s *session) remove(tag uint64) *exchange {
+	e := s.open[tag]
+	if e != nil {
+		delete(s.open, tag)
+		s.unsent.Remove(e.place)
+		s.node.waiting.Add(-1)
+	}
+	return e
+}
+
+// removeAll returns the open exchanges, oldest first.
+func (s *session) removeAll() []*exchange {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.SortedFunc(maps.Values(s.open), func(a, b *exchange) int { return cmp.Compare(a.call.Tag, b.call.Tag) })
+	for _, e := range all {
+		s.remove(e.call.Tag)
+	}
+	s.open = nil
+	return all
+}
+
+func (s *session) run() error {
+	call, err := s.node.open(s.ctx, "/slotcast.v1.CommandService/Session")
 	if err != nil {
 		return err
 	}
@@ -112,65 +164,49 @@ func (s *session) run(n *node) error {
 		var frame pb.SessionResponse
 		if err := call.receive(&frame); err != nil {
 			if refusal, ok := err.(*ReplyError); ok && begun {
-				return linkError{n.address, refusal.Text} // it is too late to mean that nothing ran
+				return linkError{s.node.address, refusal.Text} // it is too late to mean that nothing ran
 			}
 			return err
 		}
-		s.mu.Lock()
+		s.node.version.learn(frame.ClusterVersion)
 		for _, result := range frame.Results {
-			if results := s.results[result.Tag]; results != nil {
-				delete(s.results, result.Tag)
-				results <- result
+			s.mu.Lock()
+			e := s.remove(result.Tag)
+			s.mu.Unlock()
+			if e != nil {
+				e.result, e.version = result, frame.ClusterVersion
+				e.ended(e)
 			}
 		}
-		s.mu.Unlock()
 	}
 }
 
 func (s *session) write(call stream) {
 	for {
 		select {
-		case first := <-s.calls:
+		case <-s.wake:
 			runtime.Gosched() // lets other goroutines join the frame
-			call.send(&pb.SessionRequest{Calls: s.gather(first)})
+			if calls := s.gather(); calls != nil {
+				call.send(&pb.SessionRequest{Calls: calls})
+			}
 		case <-s.ctx.Done():
 			return
 		}
 	}
 }
 
-func (s *session) gather(next []*pb.Call) (calls []*pb.Call) {
-	for size := 0; ; {
-		for _, call := range next {
-			calls, size = append(calls, call), size+sizeOf(call.Argv)
-		}
+// gather takes the calls of the next frame.
+func (s *session) gather() (calls []*pb.Call) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for size := 0; s.unsent.Len() > 0; {
 		if len(calls) >= frameCalls || size >= frameBytes {
-			return calls
+			s.wake.raise()
+			break
 		}
-		select {
-		case next = <-s.calls:
-		default:
-			return calls
-		}
+		e := s.unsent.Remove(s.unsent.Front()).(*exchange)
+		e.isSent = true
+		calls, size = append(calls, &e.call), size+sizeOf(e.call.Argv)
 	}
-}
-
-// expect gives the commands consecutive tags.
-func (s *session) expect(requests []*request) ([]*pb.Call, chan *pb.CallResult) {
-	calls, arrivals := make([]*pb.Call, len(requests)), make(chan *pb.CallResult, len(requests))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i, r := range requests {
-		s.tag++
-		calls[i], s.results[s.tag] = &pb.Call{Tag: s.tag, Argv: r.argv, Producer: r.mark}, arrivals
-	}
-	return calls, arrivals
-}
-
-func (s *session) forget(calls []*pb.Call) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, call := range calls {
-		delete(s.results, call.Tag)
-	}
+	return calls
 }

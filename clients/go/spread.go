@@ -1,120 +1,158 @@
-// Sends jobs to their queue or its partitions, and again if those have changed.
+// Leads jobs to their queue or its partitions, and again if those have changed. All of it needs the appender's lock.
 
 package slotcast
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
-	"sync"
-	"sync/atomic"
+	"time"
 )
 
-const (
-	relocationsMax = 3
-	// All partitions of one AddMany together have about this many full batches on their way.
-	batchesAtOnce = 4
-)
+const bouncesMax = 3
 
-// store gives each job its outcome. Those that a failure has held back keep ErrNotSent.
-func (q *Queue[T]) store(ctx context.Context, jobs []*addition) {
-	var err error
-	to := q.client.directory.known(q.name)
-	// Keys with the declared count need no check, since an add finds out if they are stale.
-	if q.declared() != 0 && len(to.keys) != q.options.Partitions {
-		to, err = q.locate(ctx, question{partitions: q.declared()})
-	}
-	for relocations := 0; q.noteCheck(err) == nil; relocations++ {
-		var missing []string
-		if to.keys == nil {
-			q.client.addAll(ctx, jobs)
-		} else {
-			missing = q.client.addToPartitions(ctx, jobs, to)
-		}
-		var left []*addition
-		var wrongType error
-		for _, a := range jobs {
-			switch {
-			case a.err == nil:
-				continue
-			case to.keys == nil && hasCode(a.err, "WRONGTYPE") && relocations < relocationsMax:
-				wrongType = a.err
-			case a.err != ErrNotSent:
-				return
-			}
-			left = append(left, a)
-		}
-		switch jobs = left; {
-		case jobs == nil:
-			return
-		case wrongType != nil:
-			if to = q.client.directory.known(q.name); to.keys == nil {
-				to, err = q.locateAfter(ctx, wrongType)
-			}
-		case relocations == relocationsMax:
-			err = fmt.Errorf("slotcast: the partitions %v are deleted again and again", missing)
-		}
-		for _, key := range missing {
-			if err == nil && slices.Contains(to.keys, key) {
-				to, err = q.locate(ctx, question{q.declared(), key})
-			}
-		}
-		for _, a := range jobs {
-			a.request, a.suffix = request{command: a.plain, err: ErrNotSent}, ""
-		}
-	}
-	jobs[0].err = err
+// errNoPartition is the bounce of a job whose partition does not exist.
+var errNoPartition = errors.New("slotcast: the partition is missing")
+
+// locator is a Queue of any type.
+type locator interface {
+	declared() uint32
+	noteCheck(error) error
+	locate(context.Context, question) (layout, error)
+	locateAfter(ctx context.Context, wrongType error) (layout, error)
 }
 
-// addToPartitions sends one batch at a time to each. It returns the keys of those that are missing.
-func (c *Client) addToPartitions(ctx context.Context, jobs []*addition, to layout) (missing []string) {
-	lanes := map[string][]*addition{}
-	for _, a := range jobs {
-		key := a.aimAt(to)
-		lanes[key] = append(lanes[key], a)
+func (a *appender) laneOf(p *pending) *lane {
+	key, index := a.name, -1
+	if job := p.job; job != nil && a.layout.keys != nil {
+		if !job.hasTurn {
+			job.turn, job.hasTurn = a.layout.turns.Add(1), true
+		}
+		index = int(job.turn % uint32(len(a.layout.keys)))
+		key = a.layout.keys[index]
 	}
-	var sending sync.WaitGroup
-	var mu sync.Mutex
-	var failed atomic.Bool
-	for key, rest := range lanes {
-		sending.Go(func() {
-			for isMissing := false; len(rest) > 0 && !isMissing && !failed.Load(); {
-				batch := nextBatch(rest, max(len(lanes)/batchesAtOnce, 1), (*addition).key)
-				c.runAll(ctx, batch...)
-				for _, r := range batch {
-					if r.err != nil {
-						failed.Store(true)
-					} else if r.reply == nil {
-						r.err, isMissing = ErrNotSent, true
-					}
-				}
-				if rest = rest[len(batch):]; isMissing {
-					mu.Lock()
-					missing = append(missing, key)
-					mu.Unlock()
-				}
-			}
-		})
+	l := a.lanes[key]
+	if l == nil {
+		l = &lane{appender: a, key: key, slot: slotOf(key), limit: window}
+		if a.lanes[key] = l; index >= 0 {
+			l.suffix = entrySuffix(index)
+		}
 	}
-	sending.Wait()
-	return missing
+	return l
 }
 
-// key decides the partition, unless it is empty.
-func (a *addition) key() string { return cmp.Or(a.options.Order, a.options.ID, a.options.Every.Name) }
+// needsKeys tells whether a call must wait until a node has named the keys of its queue. Keys with the declared count
+// need no check, since an add finds out if they are stale.
+func (a *appender) needsKeys(p *pending) bool {
+	return p.job != nil && (p.job.bounce != nil || !p.job.fits(a.layout))
+}
 
-// aimAt makes the command for the job's partition, and returns the key of that.
-func (a *addition) aimAt(to layout) string {
-	if a.key() != "" {
-		a.turn = crc32.ChecksumIEEE([]byte(a.key()))
-	} else if a.turn == 0 {
-		a.turn = to.turns.Add(1)
+func (a *addition) fits(to layout) bool {
+	declared := int(a.queue.declared())
+	return declared == 0 || declared == len(to.keys)
+}
+
+func bySerial(a, b *pending) int { return cmp.Compare(a.serial, b.serial) }
+
+// bounce takes a job back if its reply may mean that the queue has other keys. It waits in its old place.
+func (l *lane) bounce(p *pending, reply any) bool {
+	refusal, _ := reply.(*ReplyError)
+	switch {
+	case l.suffix != "" && reply == nil:
+		p.job.bounce = errNoPartition
+	case l.suffix == "" && refusal != nil && refusal.is("WRONGTYPE") && p.job.bounces < bouncesMax:
+		p.job.bounce = refusal
+	default:
+		return false
 	}
-	index := int(a.turn % uint32(len(to.keys)))
-	key := to.keys[index]
-	a.argv = append([][]byte{a.plain.argv[0], []byte(key), []byte("NOMKSTREAM")}, a.plain.argv[2:]...)
-	a.slot, a.suffix = slotOf(key), entrySuffix(index)
-	return key
+	if p.job.bounces++; p.job.bounces > bouncesMax {
+		l.appender.drop(p, fmt.Errorf("slotcast: the partition %s is deleted again and again", l.key))
+	} else {
+		index, _ := slices.BinarySearchFunc(l.waiting, p, bySerial)
+		l.waiting = slices.Insert(l.waiting, index, p)
+	}
+	return true
+}
+
+// locate asks for the keys on behalf of the first job of a lane, one lane at a time.
+func (a *appender) locate(l *lane, job *addition) {
+	if a.isLocating {
+		return
+	}
+	a.isLocating = true
+	queue, bounce := job.queue, job.bounce
+	go func() {
+		// Each call ends by its own context meanwhile, so none of them may end the question.
+		ctx, found := context.Background(), a.client.directory.known(a.name)
+		var err error
+		switch {
+		case bounce == errNoPartition:
+			found, err = queue.locate(ctx, question{queue.declared(), l.key})
+		case bounce != nil && found.keys == nil:
+			found, err = queue.locateAfter(ctx, bounce)
+		case !job.fits(found):
+			found, err = queue.locate(ctx, question{partitions: queue.declared()})
+		}
+		if err == nil && !job.fits(found) {
+			err = fmt.Errorf("slotcast: the queue %q has %d partitions, not %d", a.name, len(found.keys), queue.declared())
+		}
+		a.mu.Lock()
+		defer a.unlock()
+		// After a timeout the jobs that have more time ask again.
+		if a.isLocating, a.locateErr = false, err; !errors.Is(err, context.DeadlineExceeded) {
+			l.located(queue.declared(), bounce != nil, err)
+		}
+		if err == nil && !slices.Equal(found.keys, a.layout.keys) {
+			a.nextLayout = &found
+		}
+		a.pumpAll(time.Now())
+	}()
+}
+
+// located gives the outcome of a question to all jobs that would have asked it.
+func (l *lane) located(declared uint32, hasBounced bool, err error) {
+	l.waiting = slices.DeleteFunc(l.waiting, func(p *pending) bool {
+		if !l.appender.needsKeys(p) || p.job.queue.declared() != declared || (p.job.bounce != nil) != hasBounced {
+			return false
+		}
+		if p.job.bounce = nil; err != nil {
+			l.appender.drop(p, err)
+		}
+		return err != nil
+	})
+	l.dropOvertaken()
+}
+
+// dropOvertaken fails the bounced jobs that could only be stored out of their order, because another client has made
+// their partition again in time for a later batch.
+func (l *lane) dropOvertaken() {
+	l.waiting = slices.DeleteFunc(l.waiting, func(p *pending) bool {
+		isOvertaken := p.order() != "" && p.serial < l.orderedSerial
+		if isOvertaken {
+			l.appender.drop(p, fmt.Errorf("slotcast: %s was missing, and has been made again for later jobs", l.key))
+		}
+		return isOvertaken
+	})
+}
+
+// relocate moves the waiting jobs to the next layout. No batch is in flight, so none of them can overtake another.
+func (a *appender) relocate() {
+	var all []*pending
+	for _, l := range a.lanes {
+		l.dropOvertaken()
+		all, l.waiting = append(all, l.waiting...), nil
+	}
+	slices.SortFunc(all, bySerial)
+	clear(a.lanes)
+	a.layout, a.nextLayout = *a.nextLayout, nil
+	for _, p := range all {
+		if p.job != nil {
+			p.job.bounce = nil
+		}
+		l := a.laneOf(p)
+		l.waiting = append(l.waiting, p)
+	}
+	a.pumpAll(time.Now())
 }

@@ -80,9 +80,9 @@ func TestACallLeavesADialThatHangs(t *testing.T) {
 	defer mute.Close()
 	n, err := newFake(t).connect(t).cluster.node(mute.Addr().String())
 	check(t, err)
-	write := &request{command: command{argv: [][]byte{[]byte("INCR"), []byte("a")}}}
-	equal(t, n.execute(t.Context(), write), false)
-	equal(t, write.err.Error(), linkError{n.address, "there is no connection yet"}.Error())
+	_, inDoubt, err := n.execute(t.Context(), command{argv: [][]byte{[]byte("INCR"), []byte("a")}}, nil)
+	equal(t, inDoubt, false)
+	equal(t, err.Error(), linkError{n.address, "there is no connection yet"}.Error())
 	// The dial ends although no call waits for it, or it would be in the way when the node is back.
 	select {
 	case <-n.ctx.Done():

@@ -1,0 +1,165 @@
+// The command of a batch, and what its reply means for each call.
+
+package slotcast
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"slotcast/internal/pb"
+)
+
+// form is decided by the first attempt under a mark, since a repetition must get a reply of the same kind.
+type form int
+
+const (
+	undecided form = iota
+	single         // XADD
+	many           // XADDMANY
+)
+
+var xadd, xaddMany, afterWord, noMkStream = []byte("XADD"), []byte("XADDMANY"), []byte("AFTER"), []byte("NOMKSTREAM")
+
+// batch is calls with the same head that share a mark. Its calls never change under that mark.
+type batch struct {
+	retries
+	lane      *lane
+	calls     []*pending
+	weight    int  // in the window of its producer
+	isChained bool // the cluster keeps it behind its predecessor; otherwise it is one plain XADD
+
+	producer *producer
+	mark     *pb.Producer
+	form     form
+	attempt  *exchange // nil between attempts
+	retryAt  time.Time
+}
+
+// newBatch weighs an entry as 1, or as 2 if its reply can be a duplicate's, and a KiB as 1. So a call near the limits
+// of a command has its window to itself, and goes as the XADD that was checked.
+func newBatch(l *lane, calls []*pending, size int, isChained bool) *batch {
+	weight := len(calls)
+	if job := calls[0].job; job != nil && job.isTracked {
+		weight *= 2
+	}
+	weight = max(weight, (len(l.key)+sizeOf(calls[0].head)+size)>>10)
+	b := &batch{lane: l, weight: weight, isChained: isChained}
+	b.route, b.marked = route{cluster: l.appender.client.cluster, slot: l.slot}, true
+	return b
+}
+
+func haveSameHead(a, b *pending) bool { return slices.EqualFunc(a.head, b.head, bytes.Equal) }
+
+// unmark ends the attempts under the batch's mark.
+func (b *batch) unmark() {
+	if b.attempt != nil {
+		b.attempt.withdraw()
+	}
+	if b.mark != nil {
+		b.producer.end(b.mark)
+	}
+	b.attempt, b.mark = nil, nil
+}
+
+// command takes the sequence of the predecessor, or 0.
+func (b *batch) command(after uint64) [][]byte {
+	if b.form == undecided {
+		if b.form = many; len(b.calls) == 1 && after == 0 {
+			b.form = single
+		}
+	}
+	head := b.calls[0].head
+	words := 6 + len(head)
+	for _, p := range b.calls {
+		words += 1 + len(p.fields)
+	}
+	argv := append(make([][]byte, 0, words), xadd, []byte(b.lane.key))
+	if b.form == many {
+		argv[0], argv = xaddMany, append(argv, decimal(uint64(len(b.calls))))
+	}
+	if b.form == many && after != 0 {
+		argv = append(argv, afterWord, decimal(after))
+	}
+	if b.lane.suffix != "" {
+		argv = append(argv, noMkStream)
+	}
+	if argv = append(argv, head...); b.form == single {
+		return append(argv, b.calls[0].fields...)
+	}
+	var pairs []byte
+	for i, p := range b.calls {
+		if i == 0 || len(p.fields) != len(b.calls[i-1].fields) {
+			pairs = decimal(uint64(len(p.fields) / 2))
+		}
+		argv = append(append(argv, pairs), p.fields...)
+	}
+	return argv
+}
+
+func decimal(number uint64) []byte { return strconv.AppendUint(nil, number, 10) }
+
+// settle takes the final reply, which may be a *ReplyError. That of XADDMANY is runs, each a count and the reply for
+// the first of so many entries.
+func (b *batch) settle(reply any, version uint32) {
+	rest := b.calls
+	runs, hasRuns := reply.([]any)
+	if _, isError := reply.(*ReplyError); b.form == single || reply == nil || isError {
+		b.settleRun(rest, reply, version)
+		return
+	}
+	for ; hasRuns && len(runs) >= 2; runs = runs[2:] {
+		count := min(max(as[int64](runs[0]), 0), int64(len(rest)))
+		b.settleRun(rest[:count], runs[1], version)
+		rest = rest[count:]
+	}
+	for _, p := range rest {
+		if !p.isEnded {
+			b.lane.appender.finish(p, "", fmt.Errorf("%w: the reply to XADDMANY has left the entry out", ErrInDoubt))
+		}
+	}
+}
+
+// settleRun gives consecutive IDs to the calls, or the same refusal.
+func (b *batch) settleRun(calls []*pending, reply any, version uint32) {
+	l := b.lane
+	refusal, _ := reply.(*ReplyError)
+	first, isDuplicate := as[string](reply), false
+	pair := as[[]any](reply)
+	if len(pair) == 2 {
+		first, isDuplicate = as[string](pair[0]), pair[1] == int64(1)
+	}
+	dash := strings.LastIndexByte(first, '-') + 1
+	number, _ := strconv.ParseUint(first[dash:], 10, 64)
+	for i, p := range calls {
+		id := first
+		if i > 0 {
+			var buffer [64]byte
+			id = string(strconv.AppendUint(append(buffer[:0], first[:dash]...), number+uint64(i), 10))
+		}
+		var err error
+		switch job := p.job; {
+		case p.isEnded:
+		case job != nil && l.bounce(p, reply):
+			continue
+		case job != nil && refusal != nil:
+			id, err = "", job.explain(refusal, version)
+		case refusal != nil:
+			id, err = "", refusal
+		case job != nil:
+			if id += l.suffix; job.isDelayed && pair == nil {
+				id = laterPrefix + id
+			}
+			if job.isDuplicate = isDuplicate; job.order != "" && b.isChained {
+				l.orderedSerial = max(l.orderedSerial, p.serial)
+			}
+			job.queue.noteCheck(nil)
+		}
+		if p.fields = nil; !p.isEnded {
+			l.appender.finish(p, id, err)
+		}
+	}
+}

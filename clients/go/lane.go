@@ -1,0 +1,307 @@
+// Sends the calls for one key in batches, several at a time and in order.
+//
+// Each attempt of a batch names the unanswered batch before it, and the shard refuses it until that one is settled.
+// After a failure the oldest batch goes alone, and each answer lets one more go along. A refused batch uses up quota
+// too, so later ones would otherwise starve the oldest.
+
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+)
+
+const (
+	batchEntries, batchBytes = 512, 256 << 10
+
+	// A lane with this many batches in flight is busy. It sends one that is not full only after an answer, or after
+	// holdTime, which keeps distant callers from waiting for a round trip.
+	busyBatches = 8
+	holdTime    = 5 * time.Millisecond
+)
+
+// lane belongs to the lock of its appender.
+type lane struct {
+	appender *appender
+	key      string
+	slot     int
+	suffix   string // of the IDs of a partition; empty for the key with the appender's name
+
+	waiting []*pending // in no batch, oldest first
+	batches []*batch   // without a final result, oldest first
+	limit   int        // only so many of the oldest batches may be sent
+
+	cutAt         time.Time // of the newest batch
+	progressAt    time.Time // of the last reply; zero before the first
+	awaitsQuota   bool      // progressAt includes the pause that the last reply has cost
+	orderedSerial uint64    // of the newest call with an Order that a chained batch has stored
+}
+
+// joined is called for a new call. If others wait before it, an answer or the timer is going to send them.
+func (l *lane) joined(now time.Time) {
+	switch count := len(l.waiting); {
+	case count == 1 && len(l.batches) == 0:
+		l.pump(now)
+	case count == 1 || count == batchEntries:
+		go func() {
+			runtime.Gosched() // lets other calls join the batch
+			l.appender.mu.Lock()
+			defer l.appender.unlock()
+			l.pump(time.Now())
+		}()
+	}
+}
+
+// pump sends what may be sent, and removes a lane that has no work left.
+func (l *lane) pump(now time.Time) {
+	for i := 0; i < l.limit && (i < len(l.batches) || l.cut(now)); {
+		b := l.batches[i]
+		if b.attempt != nil {
+			i++
+		} else if now.Before(b.retryAt) {
+			l.appender.wakeBy(b.retryAt)
+			break
+		} else if b.mark == nil && !l.number(b, i) {
+			break
+		} else if err := l.send(b, i); err != nil {
+			l.fail(b, err)
+		}
+	}
+	if a := l.appender; len(l.batches) == 0 && len(l.waiting) == 0 && a.lanes[l.key] == l {
+		delete(a.lanes, l.key)
+	}
+}
+
+// cut makes a batch of the oldest waiting calls, and returns false if none may be sent yet.
+func (l *lane) cut(now time.Time) bool {
+	a, isChained := l.appender, l.appender.client.cluster.version.hasBatches()
+	for len(l.waiting) > 0 && l.dropIfEnded(l.waiting[0], now) {
+		l.shift(1)
+	}
+	if len(l.waiting) == 0 || a.nextLayout != nil {
+		return false
+	}
+	if a.needsKeys(l.waiting[0]) {
+		if len(l.batches) == 0 {
+			a.locate(l, l.waiting[0].job)
+		}
+		return false
+	}
+	if !l.mayFollow(isChained) {
+		return false
+	}
+	count, size, isClosed := 1, l.waiting[0].size, !isChained
+	for !isClosed && count < len(l.waiting) {
+		p := l.waiting[count]
+		isClosed = size+p.size > batchBytes || !haveSameHead(p, l.waiting[0]) || a.needsKeys(p)
+		if !isClosed {
+			count, size, isClosed = count+1, size+p.size, count+1 == batchEntries
+		}
+	}
+	if due := l.cutAt.Add(holdTime); !isClosed && len(l.batches) >= busyBatches && now.Before(due) {
+		a.wakeBy(due)
+		return false
+	}
+	b := newBatch(l, l.waiting[:count], size, isChained)
+	if !l.number(b, len(l.batches)) {
+		return false
+	}
+	b.calls = append(make([]*pending, 0, count), l.waiting[0])
+	for _, p := range l.waiting[1:count] {
+		if !l.dropIfEnded(p, now) {
+			b.calls = append(b.calls, p)
+		}
+	}
+	l.shift(count)
+	l.batches, l.cutAt = append(l.batches, b), now
+	a.inFlight++
+	return true
+}
+
+func (l *lane) shift(count int) {
+	clear(l.waiting[:count])
+	l.waiting = l.waiting[count:]
+}
+
+// mayFollow tells whether the oldest waiting call may be sent before the batches have their answers.
+func (l *lane) mayFollow(isChained bool) bool {
+	if len(l.batches) == 0 {
+		return true
+	}
+	if !l.appender.client.cluster.version.isKnown() || l.batches[0].isChained != isChained {
+		return false
+	}
+	if isChained {
+		// A partition may be missing, and another client could make it between two batches.
+		hasOrder := func(p *pending) bool { return p.order() != "" }
+		return l.suffix == "" || !l.progressAt.IsZero() || !slices.ContainsFunc(l.batches[len(l.batches)-1].calls, hasOrder)
+	}
+	// An older cluster may refuse one job and take the next.
+	order := l.waiting[0].order()
+	return order == "" || !slices.ContainsFunc(l.batches, func(b *batch) bool { return b.calls[0].order() == order })
+}
+
+// number gives a mark to the batch at an index, and returns false if the earlier ones have left no room.
+func (l *lane) number(b *batch, index int) bool {
+	if c := l.appender.client; index == 0 {
+		b.producer, b.mark = c.producers.beginLane(c.cluster.shardOf(l.slot), b.weight)
+	} else {
+		b.producer = l.batches[index-1].producer
+		b.mark = b.producer.tryBegin(b.weight)
+	}
+	b.form = undecided
+	return b.mark != nil
+}
+
+// send begins an attempt, or returns the final error of the batch.
+func (l *lane) send(b *batch, index int) error {
+	if b.isUnsafe() {
+		return b.giveUp(b.last)
+	}
+	n, err := b.node()
+	if err != nil {
+		return b.giveUp(err)
+	}
+	var after uint64
+	if index > 0 && b.isChained {
+		after = l.batches[index-1].mark.Sequence
+	}
+	b.attempt = &exchange{ended: func(e *exchange) { l.answered(b, e, after != 0) }}
+	b.attempt.call.Argv, b.attempt.call.Producer = b.command(after), b.mark
+	n.sharedSession().submit(b.attempt)
+	return nil
+}
+
+// answered takes the lock.
+func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
+	reply, inDoubt, err := e.outcome()
+	l.appender.mu.Lock()
+	defer l.appender.unlock()
+	if b.attempt != e {
+		return
+	}
+	b.attempt = nil
+	now := time.Now()
+	defer l.pump(now)
+	refusal, _ := err.(*ReplyError)
+	if refusal != nil && refusal.Reason == "NOT_UPGRADED" && b.form == many {
+		refusal.retryDelay = time.Millisecond // the node's map lags behind the version that another has told
+	}
+	if err == nil || isOutcome(err) {
+		if l.limit = min(l.limit+1, window); err == nil {
+			l.progressAt, l.awaitsQuota = now, false
+		} else {
+			reply = refusal
+		}
+		l.remove(b)
+		b.settle(reply, e.version)
+		return
+	}
+	if hadPredecessor && hasReason(err, "OUT_OF_ORDER") {
+		l.limit = 1
+		return
+	}
+	wait, final := b.failed(context.Background(), e.session.node, inDoubt, err)
+	if final != nil {
+		l.fail(b, final)
+		return
+	}
+	l.limit, b.retryAt = 1, now.Add(wait)
+	// A batch above the burst of a quota delays the next one for as long as its calls would have taken one by one.
+	if hasReason(err, "QUOTA") && !l.progressAt.IsZero() && !l.awaitsQuota {
+		l.progressAt, l.awaitsQuota = b.retryAt, true
+	}
+}
+
+func (l *lane) remove(b *batch) {
+	b.unmark()
+	index := slices.Index(l.batches, b)
+	l.batches = slices.Delete(l.batches, index, index+1)
+	l.appender.inFlight--
+}
+
+func (l *lane) fail(b *batch, err error) {
+	l.remove(b)
+	for _, p := range b.calls {
+		if p.fields = nil; !p.isEnded {
+			l.appender.finish(p, "", err)
+		}
+	}
+}
+
+func (l *lane) expiry(p *pending, now time.Time) error {
+	if l.appender.client.cluster.ctx.Err() != nil {
+		return ErrClosed
+	}
+	return p.expiry(now, l.progressAt)
+}
+
+// dropIfEnded is for a waiting call.
+func (l *lane) dropIfEnded(p *pending, now time.Time) bool {
+	err := l.expiry(p, now)
+	switch {
+	case err == nil && !p.isCalledOff():
+		return false
+	case err == nil || errors.Is(err, ErrClosed):
+	case len(l.batches) > 0:
+		err = after(fmt.Errorf("slotcast: %w behind earlier writes", err), l.batches[0].last)
+	case l.appender.isLocating:
+		err = after(lateKeys(err, l.appender.name), l.appender.locateErr)
+	}
+	l.appender.drop(p, err)
+	return true
+}
+
+func (l *lane) sweepWaiting(now time.Time) {
+	l.waiting = slices.DeleteFunc(l.waiting, func(p *pending) bool { return l.dropIfEnded(p, now) })
+}
+
+// sweepBatches ends the calls in batches whose callers have stopped waiting. Such a call is in doubt, unless its batch
+// cannot have been applied and is never sent again as it is.
+func (l *lane) sweepBatches(now time.Time) {
+	isLate := func(p *pending) bool { return !p.isEnded && l.expiry(p, now) != nil }
+	first := slices.IndexFunc(l.batches, func(b *batch) bool { return slices.ContainsFunc(b.calls, isLate) })
+	if first < 0 {
+		return
+	}
+	cause := l.batches[0].last
+	// Marks rise along the lane, so a batch can get a new one only if all later batches can.
+	for i, mayRenumber := len(l.batches)-1, true; i >= first; i-- {
+		b := l.batches[i]
+		if b.attempt != nil && b.attempt.recall() {
+			b.attempt = nil
+		}
+		var late, left []*pending
+		for _, p := range b.calls {
+			if isLate(p) {
+				late = append(late, p)
+			} else if !p.isEnded {
+				left = append(left, p)
+			}
+		}
+		isUnapplied := b.attempt == nil && !b.isInDoubt()
+		leaves := isUnapplied && (left == nil || mayRenumber)
+		for _, p := range late {
+			err := after(l.expiry(p, now), cmp.Or(b.last, cause))
+			if !leaves {
+				err = fmt.Errorf("%w: %w", ErrInDoubt, err)
+			}
+			l.appender.finish(p, "", err)
+		}
+		if left == nil {
+			l.fail(b, nil)
+			continue
+		}
+		if mayRenumber = mayRenumber && isUnapplied; leaves && late != nil {
+			b.calls = left
+			for _, later := range l.batches[i:] {
+				later.unmark()
+			}
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package slotcast
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// rememberDefault is the value of XADD JOB that asks for one day from when the job is due.
+const rememberDefault = 86_400_001
+
+// rememberWord shortens a user's time that happens to be the mark of the default by a millisecond.
+func rememberWord(given time.Duration) int64 {
+	switch ms := milliseconds(given); {
+	case given == 0:
+		return rememberDefault
+	case ms == rememberDefault:
+		return ms - 1
+	default:
+		return ms
+	}
+}
+
+// addition is what a job has beyond an entry.
+type addition struct {
+	queue     locator
+	order     string
+	isDelayed bool
+	isTracked bool         // it has the option JOB, whose replies are longer
+	isRecent  bool         // it has an option that release 0.3 lacks
+	failed    *atomic.Bool // a job of the same AddMany has failed; nil for other calls
+
+	turn    uint32 // its partition, modulo their number
+	hasTurn bool
+	bounce  error // why its key has not taken it, until a node has named the queue's keys
+	bounces int
+
+	isDuplicate bool
+}
+
+// prepare checks a job, and encodes it into a call.
+func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
+	arrival, err := o.arrival()
+	if err := cmp.Or(q.err, err, o.check()); err != nil {
+		return err
+	}
+	if err := q.validate(data); err != nil {
+		return invalid("the data is not valid: %w", err)
+	}
+	payload, err := marshal(data)
+	if err != nil {
+		return invalid("JSON cannot hold the data: %w", err)
+	}
+	args := make([]any, 0, 16)
+	if o.ID != "" {
+		args = append(args, "JOB", rememberWord(q.options.RememberIDs))
+	}
+	if args = append(args, arrival...); o.SkipIfWaiting {
+		args = append(args, "SKIP")
+	}
+	headWords := len(args) + 1
+	args = append(args, "*", "data", payload)
+	if o.ID != "" {
+		args = append(args, "id", o.ID)
+	}
+	if o.Order != "" {
+		args = append(args, "order", o.Order)
+	}
+	if o.Timeout != 0 {
+		args = append(args, "timeout-ms", milliseconds(o.Timeout))
+	}
+	if o.KeepResult {
+		args = append(args, "keep-result", 1)
+	}
+	// Each start has another trace, and other fields would replace the schedule.
+	if o.Every == (Schedule{}) {
+		args = append(args, q.client.traceFields(p.ctx, args[headWords:])...)
+	}
+	words, err := encode(args)
+	if err != nil {
+		return err
+	}
+	p.job = &addition{queue: q, order: o.Order, isDelayed: arrival != nil, isTracked: o.ID != ""}
+	p.job.isRecent = o.ID != "" || o.SkipIfWaiting
+	if key := cmp.Or(o.Order, o.ID, o.Every.Name); key != "" {
+		p.job.turn, p.job.hasTurn = crc32.ChecksumIEEE([]byte(key)), true
+	}
+	return p.setWords(q.name, slices.Clip(words[:headWords]), words[headWords:])
+}
+
+// explain names the cluster version if that may be why a job is refused. A node of release 0.3 takes an option that it
+// does not know for a wrong ID, and tells its version as little as one of 0.4 does.
+func (a *addition) explain(refusal *ReplyError, version uint32) error {
+	switch {
+	case refusal.Reason == "NOT_UPGRADED":
+		return fmt.Errorf("slotcast: adding jobs needs cluster version 14 (release 0.4): %w", refusal)
+	case refusal.Reason == "ERR" && version == 0 && a.isRecent:
+		return fmt.Errorf("%w (the cluster may be too old: adding jobs needs cluster version 14, of release 0.4)", refusal)
+	}
+	return refusal
+}
