@@ -15,25 +15,43 @@ const LONE_SURROGATE = /\p{Surrogate}/u
  * @returns what is wrong with a command, or null
  */
 export function wrongWords(args: readonly Word[]): UsageError | null {
-  let bytesAtMost = 0
-  for (let i = 0; i < args.length; i += 1) {
-    const word = args[i]
-    if (typeof word === 'string') bytesAtMost += word.length * UTF8_BYTES_A_UNIT
-    else if (isBytes(word)) bytesAtMost += word.length
-    else if (word === undefined || typeof word === 'object' || typeof word === 'function')
-      return new UsageError(
-        `${nameOf(args, i)} is ${kindOf(word)}, not a string, a number or bytes`,
-      )
-    else bytesAtMost += NUMBER_BYTES_MAX
-  }
   // The exact size only matters for very large arguments.
-  if (bytesAtMost <= limits.valueBytesMax) return null
+  if (bytesAtMost(args) <= limits.valueBytesMax) return null
+  const wrong = args.findIndex(word => wordBytesAtMost(word) === Infinity)
+  if (wrong >= 0)
+    return new UsageError(
+      `${nameOf(args, wrong)} is ${kindOf(args[wrong])}, not a string, a number or bytes`,
+    )
   const bytes = args.reduce<number>((sum, word) => sum + bytesOf(word), 0)
   const { valueBytesMax, commandBytesMax } = limits
   if (bytes <= commandBytesMax && args.every(word => bytesOf(word) <= valueBytesMax)) return null
   return new UsageError(
     `${args[0]} has ${bytes} bytes; the limit is ${commandBytesMax} for a command, and for each argument ${valueBytesMax}`,
   )
+}
+
+/** What is wrong with the XADD that has these parts, or null. */
+export function wrongAppend(
+  key: Word,
+  head: readonly Word[],
+  fields: readonly Word[],
+): UsageError | null {
+  const bytes = wordBytesAtMost(key) + bytesAtMost(head) + bytesAtMost(fields)
+  return bytes <= limits.valueBytesMax ? null : wrongWords(['XADD', key, ...head, ...fields])
+}
+
+function bytesAtMost(words: readonly Word[]): number {
+  let bytes = 0
+  for (const word of words) bytes += wordBytesAtMost(word)
+  return bytes
+}
+
+/** @returns Infinity: it is not a word */
+function wordBytesAtMost(word: Word | undefined): number {
+  if (typeof word === 'string') return word.length * UTF8_BYTES_A_UNIT
+  if (isBytes(word)) return word.length
+  const isWrong = word === undefined || typeof word === 'object' || typeof word === 'function'
+  return isWrong ? Infinity : NUMBER_BYTES_MAX
 }
 
 /** A string is iterable too, but its characters are not arguments. */

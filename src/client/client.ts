@@ -72,7 +72,7 @@ export class Client implements Executor {
   constructor(settings: ClientSettings) {
     this.#settings = settings
     this.#dispatcher = new Dispatcher(settings)
-    const { cache, topology, unreached } = this.#dispatcher
+    const { cache, topology, unreached, lanes } = this.#dispatcher
     this.#clusterMap = {
       addresses: () => cache.addresses,
       leaderOf: slot => cache.leaderOf(slot),
@@ -85,13 +85,7 @@ export class Client implements Executor {
     }
     topology.start()
     const { propagator, isNamed, producerId } = settings
-    this.streams = new Streams(
-      this,
-      propagator,
-      isNamed ? producerId : null,
-      (args, key, options) =>
-        this.#execute(args, options, Buffer.from(key as string).toString('latin1')),
-    )
+    this.streams = new Streams(this, lanes, propagator, isNamed ? producerId : null)
     this.groups = new Groups(this)
     this.lists = new Lists(this)
     this.keys = new Keys(this)
@@ -102,7 +96,7 @@ export class Client implements Executor {
     this.#requests = new Requests(this, this.streams, settings)
     const calls = new JobCalls(this.#clusterMap, settings, name => locator.keysOf(name).length > 0)
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
-    const adder = new Adder(this, locator, settings, () => this.#dispatcher.open)
+    const adder = new Adder(lanes, locator, settings, () => this.#dispatcher.open)
     this.#jobs = { client: this, propagator, adder, calls, locator }
   }
 
@@ -141,10 +135,6 @@ export class Client implements Executor {
 
   /** Sends any command, with options. */
   execute(args: readonly Word[], options: ExecuteOptions = {}): Promise<Value> {
-    return this.#execute(args, options, '')
-  }
-
-  #execute(args: readonly Word[], options: ExecuteOptions, windowKey: string): Promise<Value> {
     warnOfUnknownOptions(args[0], options)
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
@@ -155,7 +145,6 @@ export class Client implements Executor {
     call.isMarked = options.marked !== false && !routing.reads
     call.lifetime = options.deadlineMs ?? this.#settings.deadlineMs
     call.signal = options.signal ?? null
-    call.windowKey = windowKey
     return this.#dispatcher.submit(call)
   }
 

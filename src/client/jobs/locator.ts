@@ -21,11 +21,13 @@ export type Question = {
   readonly wrongType?: ReplyError | undefined
 }
 
+type Known = { readonly keys: readonly string[]; readonly slots: readonly number[]; turn: number }
+
 export class Locator {
   readonly #calls: Pick<JobCalls, 'repeating'>
   readonly #clusterMap: ClusterMap
   readonly #deadlineMs: number
-  readonly #known = new Map<string, { readonly keys: readonly string[]; turn: number }>()
+  readonly #known = new Map<string, Known>()
   /** The open questions of each queue. They are asked in turn, so that no older answer replaces a newer one. */
   readonly #asking = new Map<string, Map<string, Promise<readonly string[]>>>()
 
@@ -46,7 +48,7 @@ export class Locator {
     if (known === undefined) return undefined
     for (let left = known.keys.length; left >= 0; left -= 1) {
       known.turn = (known.turn + 1) % known.keys.length
-      if (this.#clusterMap.leaderOf(slotOfKey(known.keys[known.turn] as string)) !== '') break
+      if (this.#clusterMap.leaderOf(known.slots[known.turn] as number) !== '') break
       this.#clusterMap.refresh()
     }
     return known.turn
@@ -106,7 +108,8 @@ export class Locator {
     // Without `missing`, the queue may be deleted. Its old keys keep adds from making a stream in its place.
     if (keys.length === 0 && missing !== '') this.forget(queue)
     if (keys.length === 0 || keys[0] === this.keysOf(queue)[0]) return keys
-    this.#known.set(queue, { keys, turn: Math.floor(Math.random() * keys.length) })
+    const turn = Math.floor(Math.random() * keys.length)
+    this.#known.set(queue, { keys, slots: keys.map(slotOfKey), turn })
     if (this.#known.size > QUEUES_MAX) this.forget(this.#known.keys().next().value as string)
     return keys
   }
@@ -123,16 +126,7 @@ export function watchLookUp(
   signal: AbortSignal | undefined,
   fail: (error: Error) => void,
 ): () => void {
-  return watchCall(`no node has told the partitions of ${queue}`, endsAt, signal, fail)
-}
-
-/** Fails a call that waits in the client, at its deadline or signal. @returns ends that */
-export function watchCall(
-  why: string,
-  endsAt: number,
-  signal: AbortSignal | undefined,
-  fail: (error: Error) => void,
-): () => void {
+  const why = `no node has told the partitions of ${queue}`
   const abort = (): void => fail(new AbortedError(signal?.reason))
   const expire = (): void => fail(new DeadlineError(`the deadline passed: ${why}`))
   const timer = setTimeout(expire, Math.max(0, Math.min(endsAt - performance.now(), TIMER_MS_MAX)))

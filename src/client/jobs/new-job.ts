@@ -59,11 +59,10 @@ export type PreparedJob = {
   readonly partitionBy: string | undefined
   /** What its ID begins with. */
   readonly prefix: string
-  /** Those after the key and JOB. */
-  readonly words: readonly Word[]
+  /** The words of XADD between its key and its fields, for a queue without partitions. */
+  readonly head: readonly Word[]
+  readonly fields: readonly Word[]
   readonly dataLength: number
-  /** The option that needs cluster version 11, if any. */
-  readonly optionNeedingUpgrade: string | null
 }
 
 const ofQueue = (setting: string): string => `give ${setting} to configure or work`
@@ -97,29 +96,21 @@ export function prepare(
 
 function withJson(to: Destination, json: string, options: JobOptions): PreparedJob {
   const { id, order, delayMs, at, every, timeoutMs, keepResult, skipIfWaiting } = options
-  const words: Word[] = []
-  addDeliveryWords(words, { delayMs, at, every })
-  const prefix = words.length === 0 ? '' : LATER
-  if (skipIfWaiting) words.push('SKIP')
-  words.push('*', 'data', json)
-  if (id !== undefined) words.push('id', id)
-  if (order !== undefined) words.push('order', order)
-  if (timeoutMs !== undefined) words.push('timeout-ms', timeoutMs)
-  if (keepResult) words.push('keep-result', 1)
+  const head: Word[] = id === undefined ? [] : ['JOB', rememberWordOf(to)]
+  const isLater = (delayMs ?? at ?? every) !== undefined
+  if (isLater) addDeliveryWords(head, { delayMs, at, every })
+  if (skipIfWaiting) head.push('SKIP')
+  head.push('*')
+  const fields: Word[] = ['data', json]
+  if (id !== undefined) fields.push('id', id)
+  if (order !== undefined) fields.push('order', order)
+  if (timeoutMs !== undefined) fields.push('timeout-ms', timeoutMs)
+  if (keepResult) fields.push('keep-result', 1)
   // Another context would be other fields, which replace the schedule.
-  if (every === undefined) addContextWords(words, to.propagator)
-  const optionNeedingUpgrade = keepResult ? 'a result' : skipIfWaiting ? 'skipIfWaiting' : null
+  if (every === undefined) addContextWords(fields, to.propagator)
   const partitionBy = order ?? id ?? every?.name
-  return {
-    to,
-    id,
-    order,
-    partitionBy,
-    prefix,
-    words,
-    dataLength: json.length,
-    optionNeedingUpgrade,
-  }
+  const prefix = isLater ? LATER : ''
+  return { to, id, order, partitionBy, prefix, head, fields, dataLength: json.length }
 }
 
 /** The argument of JOB. A user's time that happens to be the mark of the default is shortened by a millisecond. */

@@ -1,36 +1,76 @@
 // Sends each job to its queue or partition, and again if that was the wrong place.
 //
-// The jobs on their way to one stream are a lane. After a miss, the lane holds further jobs until all that it has sent
+// The jobs on their way to one stream are a route. After a miss, the route holds further jobs until all that it has sent
 // are answered and the partitions are looked up. Then it places them anew, in the order of their calls.
 
+import { isAscii } from '../../base/ascii.ts'
+import { OOM_RETRY_LEVEL } from '../../base/level.ts'
+import { entryIn } from '../../base/partitions.ts'
+import type { Append, Appender, AppendLimits, Receiver } from '../append/append.ts'
 import { AbortedError, DeadlineError, QueueFullError, ReplyError } from '../errors.ts'
-import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
 import { isWrongType, type Locator, type Question, watchLookUp } from './locator.ts'
 import type { AddedJob, PreparedJob } from './new-job.ts'
 
 const LOOK_UPS_MAX = 3
+/** The cluster version of release 0.4. */
+const JOBS_VERSION = OOM_RETRY_LEVEL
 
-export type Partition = { readonly key: string; readonly index: number }
-/** @returns null: the partition does not exist */
-type Send = (job: PreparedJob, to: Partition | null, call: CallOptions) => Promise<AddedJob | null>
 type Limits = Pick<ClientSettings, 'deadlineMs' | 'maxQueued'>
+type Answered = (add: Add, outcome: string | null | Error, isDuplicate: boolean) => void
 
-type Add = {
-  readonly job: PreparedJob
-  readonly number: number
-  readonly endsAt: number
-  readonly resolve: (added: AddedJob) => void
-  readonly reject: (error: unknown) => void
-  call: CallOptions
-  /** Modulo the count, it is the partition. */
-  hash: number | undefined
-  lookUps: number
+/** Gets the outcome of each job that it has added, once. */
+export interface JobCaller {
+  settle(outcome: AddedJob | Error, add: Add): void
 }
 
-type Lane = {
+/** One job on its way. */
+export class Add implements Receiver {
+  readonly job: PreparedJob
+  readonly caller: JobCaller
+  /** Its place among the jobs of its caller. */
+  readonly position: number
+  limits: AppendLimits
+  number = 0
+  endsAt = 0
+  /** Modulo the count, it is the partition. */
+  hash: number | undefined = undefined
+  lookUps = 0
+  route: Route | null = null
+  /** Its last attempt. */
+  append: Append | null = null
+  readonly #answered: Answered
+
+  constructor(
+    job: PreparedJob,
+    limits: AppendLimits,
+    caller: JobCaller,
+    position: number,
+    answered: Answered,
+  ) {
+    this.job = job
+    this.limits = limits
+    this.caller = caller
+    this.position = position
+    this.#answered = answered
+  }
+
+  stored(id: string | null, isDuplicate: boolean): void {
+    this.#answered(this, id, isDuplicate)
+  }
+
+  failed(error: Error): void {
+    this.#answered(this, error, false)
+  }
+
+  end(outcome: AddedJob | Error): void {
+    this.caller.settle(outcome, this)
+  }
+}
+
+type Route = {
   readonly queue: string
-  /** The queue's partitions as they were known when the lane began. */
+  /** The queue's partitions as they were known when the route began. */
   readonly keys: readonly string[]
   readonly index: number
   sent: number
@@ -42,16 +82,16 @@ type Lane = {
 export class Partitioner {
   readonly #locator: Locator
   readonly #limits: Limits
-  readonly #send: Send
-  /** The lanes of each queue that have jobs, oldest first. */
-  readonly #lanes = new Map<string, Lane[]>()
+  readonly #appender: Appender
+  /** The routes of each queue that have jobs, oldest first. */
+  readonly #routes = new Map<string, Route[]>()
   #number = 0
   #held = 0
 
-  constructor(locator: Locator, limits: Limits, send: Send) {
+  constructor(locator: Locator, limits: Limits, appender: Appender) {
     this.#locator = locator
     this.#limits = limits
-    this.#send = send
+    this.#appender = appender
   }
 
   /** How many jobs wait here. */
@@ -59,34 +99,49 @@ export class Partitioner {
     return this.#held
   }
 
-  add(job: PreparedJob, call: CallOptions): Promise<AddedJob> {
+  /** `caller` may get an error before this returns. */
+  add(job: PreparedJob, limits: AppendLimits, caller: JobCaller, position = 0): Add {
     const { deadlineMs, maxQueued } = this.#limits
-    return new Promise((resolve, reject) => {
-      if (this.#held >= maxQueued) throw new QueueFullError(maxQueued)
-      const endsAt = performance.now() + (call.deadlineMs ?? deadlineMs)
-      const number = ++this.#number
-      this.#place({ job, number, endsAt, resolve, reject, call, hash: undefined, lookUps: 0 })
-    })
+    const add = new Add(job, limits, caller, position, this.#answered)
+    add.number = ++this.#number
+    add.endsAt = performance.now() + (limits.deadlineMs ?? deadlineMs)
+    if (this.#held >= maxQueued) add.end(new QueueFullError(maxQueued))
+    else this.#place(add)
+    return add
+  }
+
+  /** Fails a job with `error`, unless it may have been stored. @returns whether it did */
+  withdraw(add: Add, error: Error): boolean {
+    if (add.route?.held.has(add) !== true)
+      return add.append !== null && this.#appender.withdraw(add.append, error)
+    this.#release(add.route, add)
+    add.end(error)
+    return true
   }
 
   #place(add: Add): void {
     const { name, partitions } = add.job.to
     const keys = this.#locator.keysOf(name)
-    const lane = this.#laneOf(add, keys)
-    if (lane.keys !== keys || lane.isLookingUp || lane.held.size > 0) this.#hold(lane, add, null)
+    const route = this.#routeOf(add, keys)
+    add.route = route
+    if (route.keys !== keys || route.isLookingUp || route.held.size > 0)
+      this.#hold(route, add, null)
     else if (partitions !== undefined && partitions !== keys.length)
-      this.#hold(lane, add, { partitions })
-    else void this.#attempt(lane, add)
-    this.#advance(lane)
+      this.#hold(route, add, { partitions })
+    else {
+      this.#attempt(route, add)
+      return
+    }
+    this.#advance(route)
   }
 
-  /** A lane of former keys comes first, since it may have earlier jobs. */
-  #laneOf(add: Add, keys: readonly string[]): Lane {
+  /** A route of former keys comes first, since it may have earlier jobs. */
+  #routeOf(add: Add, keys: readonly string[]): Route {
     const queue = add.job.to.name
-    const lanes = this.#lanes.get(queue) ?? []
-    for (const lane of lanes) if (lane.index === this.#indexOf(add, lane.keys)) return lane
+    const routes = this.#routes.get(queue) ?? []
+    for (const route of routes) if (route.index === this.#indexOf(add, route.keys)) return route
     const index = this.#indexOf(add, keys)
-    const lane = {
+    const route = {
       queue,
       keys,
       index,
@@ -94,9 +149,9 @@ export class Partitioner {
       isLookingUp: false,
       held: new Map(),
     }
-    lanes.push(lane)
-    this.#lanes.set(queue, lanes)
-    return lane
+    routes.push(route)
+    this.#routes.set(queue, routes)
+    return route
   }
 
   #indexOf(add: Add, keys: readonly string[]): number {
@@ -106,98 +161,122 @@ export class Partitioner {
     return (add.hash ?? 0) % keys.length
   }
 
-  async #attempt(lane: Lane, add: Add): Promise<void> {
-    const { job } = add
-    const { index } = lane
-    const key = lane.keys[index]
-    lane.sent += 1
-    try {
-      const added = await this.#send(job, key === undefined ? null : { key, index }, add.call)
-      if (added === null) this.#hold(lane, add, { partitions: job.to.partitions, missing: key })
-      else add.resolve(added)
-    } catch (error) {
-      if (key === undefined && isWrongType(error)) this.#hold(lane, add, { wrongType: error })
-      else add.reject(error)
-    }
-    lane.sent -= 1
-    this.#advance(lane)
+  #attempt(route: Route, add: Add): void {
+    const { to, head, fields, order } = add.job
+    const key = route.keys[route.index]
+    const words = key === undefined ? head : ['NOMKSTREAM', ...head]
+    route.sent += 1
+    add.append = this.#appender.append(key ?? to.name, words, fields, add.limits, add, order)
   }
 
-  #hold(lane: Lane, add: Add, question: Question | null): void {
-    const { signal } = add.call
-    if (signal?.aborted) add.reject(new AbortedError(signal.reason))
-    else if (question !== null && ++add.lookUps > LOOK_UPS_MAX) add.reject(stillMissing(lane))
+  readonly #answered: Answered = (add, outcome, duplicate) => {
+    const route = add.route as Route
+    const { job } = add
+    const key = route.keys[route.index]
+    if (typeof outcome === 'string') {
+      // The reply to JOB has the prefix already, since a duplicate may have another one.
+      const entry = job.id === undefined ? job.prefix + outcome : outcome
+      const entryId = entryIn(key === undefined ? null : route.index, entry)
+      add.end({ id: job.id ?? entryId, entryId, duplicate })
+    } else if (outcome === null)
+      this.#hold(route, add, { partitions: job.to.partitions, missing: key })
+    else if (key === undefined && isWrongType(outcome))
+      this.#hold(route, add, { wrongType: outcome })
+    else add.end(explained(outcome, job, this.#appender.clusterVersion))
+    route.sent -= 1
+    this.#advance(route)
+  }
+
+  #hold(route: Route, add: Add, question: Question | null): void {
+    const { signal, progress, deadlineMs = this.#limits.deadlineMs } = add.limits
+    if (progress !== undefined) add.endsAt = Math.max(add.endsAt, progress.at + deadlineMs)
+    if (signal?.aborted) add.end(new AbortedError(signal.reason))
+    else if (question !== null && ++add.lookUps > LOOK_UPS_MAX) add.end(stillMissing(route))
     else {
-      const unwatch = watchLookUp(lane.queue, add.endsAt, signal, error => {
-        this.#release(lane, add)
-        add.reject(error)
+      const unwatch = watchLookUp(route.queue, add.endsAt, signal, error => {
+        this.#release(route, add)
+        add.end(error)
       })
-      lane.held.set(add, { question, unwatch })
+      route.held.set(add, { question, unwatch })
       this.#held += 1
     }
   }
 
-  #release(lane: Lane, add: Add): void {
-    lane.held.get(add)?.unwatch()
-    lane.held.delete(add)
+  #release(route: Route, add: Add): void {
+    route.held.get(add)?.unwatch()
+    route.held.delete(add)
     this.#held -= 1
   }
 
-  #advance(lane: Lane): void {
-    if (lane.sent > 0 || lane.isLookingUp) return
-    for (const [add, { question }] of lane.held) {
+  #advance(route: Route): void {
+    if (route.sent > 0 || route.isLookingUp) return
+    for (const [add, { question }] of route.held) {
       if (question === null) continue
-      void this.#lookUp(lane, question, add.endsAt)
+      void this.#lookUp(route, question, add.endsAt)
       return
     }
-    this.#dissolve(lane)
+    this.#dissolve(route)
   }
 
-  async #lookUp(lane: Lane, question: Question, endsAt: number): Promise<void> {
-    lane.isLookingUp = true
+  async #lookUp(route: Route, question: Question, endsAt: number): Promise<void> {
+    route.isLookingUp = true
     try {
       const deadlineMs = Math.max(endsAt - performance.now(), this.#limits.deadlineMs)
-      await this.#locator.locate(lane.queue, question, { deadlineMs })
+      await this.#locator.locate(route.queue, question, { deadlineMs })
     } catch (error) {
       // Jobs with more time, or with another declared count, may fare better.
-      for (const add of error instanceof DeadlineError ? [] : lane.held.keys()) {
+      for (const add of error instanceof DeadlineError ? [] : route.held.keys()) {
         if (add.job.to.partitions !== question.partitions) continue
-        this.#release(lane, add)
-        add.reject(error)
+        this.#release(route, add)
+        add.end(error as Error)
       }
     }
-    this.#dissolve(lane)
+    this.#dissolve(route)
   }
 
-  #dissolve(lane: Lane): void {
-    const lanes = this.#lanes.get(lane.queue) as Lane[]
-    lanes.splice(lanes.indexOf(lane), 1)
-    if (lanes.length === 0) this.#lanes.delete(lane.queue)
-    if (lane.held.size === 0) return
+  #dissolve(route: Route): void {
+    const routes = this.#routes.get(route.queue) as Route[]
+    routes.splice(routes.indexOf(route), 1)
+    if (routes.length === 0) this.#routes.delete(route.queue)
+    if (route.held.size === 0) return
     const now = performance.now()
-    for (const add of [...lane.held.keys()].sort((a, b) => a.number - b.number)) {
+    for (const add of [...route.held.keys()].sort((a, b) => a.number - b.number)) {
       // Its timer is about to fail it.
       if (add.endsAt <= now) continue
-      this.#release(lane, add)
-      add.call = { ...add.call, deadlineMs: Math.ceil(add.endsAt - now) }
+      this.#release(route, add)
+      add.limits = { ...add.limits, deadlineMs: Math.ceil(add.endsAt - now) }
       this.#place(add)
     }
   }
 }
 
-function stillMissing({ queue }: Lane): ReplyError {
+function stillMissing({ queue }: Route): ReplyError {
   return new ReplyError(
     `TRYAGAIN the job was not added: its partition of ${queue} is still missing`,
     true,
   )
 }
 
+/** A node that tells no version may be of release 0.3, which takes an option that it does not know for a bad ID. */
+function explained(error: Error, { head }: PreparedJob, version: number): Error {
+  if (!(error instanceof ReplyError) || version >= JOBS_VERSION) return error
+  const mayBeOld = error.reason === 'ERR' && (head.includes('JOB') || head.includes('SKIP'))
+  if (error.reason !== 'NOT_UPGRADED' && !mayBeOld) return error
+  const need = `adding jobs needs cluster version ${JOBS_VERSION} (release 0.4) or later`
+  return new ReplyError(`${error.message}; ${need}`, false, error.reason)
+}
+
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte
+  for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (-(crc & 1) & 0xedb8_8320)
+  return crc
+})
+
 /** That of zlib, which Node.js offers only from 20.15 on. */
 function crc32(text: string): number {
+  const bytes = isAscii(text) ? text : Buffer.from(text).toString('latin1')
   let crc = -1
-  for (const byte of Buffer.from(text)) {
-    crc ^= byte
-    for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (-(crc & 1) & 0xedb8_8320)
-  }
+  for (let i = 0; i < bytes.length; i += 1)
+    crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ bytes.charCodeAt(i)) & 0xff] as number)
   return ~crc >>> 0
 }

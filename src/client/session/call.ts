@@ -1,5 +1,8 @@
 // One command on its way: its arguments, its promise and its state.
 
+import type { ProtobufWriter } from '../../base/protobuf-writer.ts'
+import { InDoubtError } from '../errors.ts'
+import type { Timed } from './deadlines.ts'
 import type { Value } from './value.ts'
 
 /** An argument of a command. Text is sent in UTF-8, numbers in decimal. */
@@ -11,17 +14,33 @@ export type As = 'text' | 'bytes'
 /** No key: any node answers. */
 export const NO_SLOT = -1
 
-/** A limit on how far later calls may run ahead of this one (window.ts). */
-type CallWindow = { readonly isIdle: boolean; settled(): void }
+/** The appends that a call carries (append/batch.ts). */
+export interface CallBatch {
+  /** How many callers wait for it. */
+  callers: number
+  /** The size of the entries. */
+  readonly bytes: number
+  /** It is sent as XADDMANY, and the shard applies it only after the batch before it. */
+  readonly isMany: boolean
+  /** false: it has to wait for the batch before it. */
+  readonly mayLeave: boolean
+  /** When its last caller gives up. */
+  readonly deadlineAt: number
+  /** Makes the arguments of an attempt, which `writeEntries` continues. */
+  beginAttempt(): void
+  writeEntries(writer: ProtobufWriter): void
+}
 
-export class Call {
-  readonly args: readonly Word[]
+export class Call implements Timed<Call> {
+  args: readonly Word[]
   readonly as: As
   readonly slot: number
   /** The command changes nothing, so it can be repeated. */
   readonly reads: boolean
   /** The command may block at the leader, so it has a session of its own. */
   readonly blocks: boolean
+  /** The entries that follow `args`, if the call carries appends. */
+  batch: CallBatch | null = null
   resolve: (value: Value) => void = none
   reject: (error: Error) => void = none
   signal: AbortSignal | null = null
@@ -38,6 +57,10 @@ export class Call {
   /** An attempt ended without an answer, so it may have been done. */
   isDoubtful = false
   isSettled = false
+  /** Rises with each attempt of any call of the client; 0: it has made none. */
+  attempt = 0
+  /** The delay that the last refusal has asked for, in milliseconds. */
+  delayMs = 0
   /** Failed attempts, without redirects. */
   failures = 0
   redirects = 0
@@ -46,20 +69,17 @@ export class Call {
   /** The error of the last attempt. */
   lastError: Error | null = null
   onAbort: (() => void) | null = null
-  /** The windows that it has entered or waits for. */
-  shardWindow: CallWindow | null = null
-  keyWindow: CallWindow | null = null
-  /** The stream whose idempotent IDs limit how far later calls may run ahead; empty: none. */
-  windowKey = ''
+  /** The window that it has entered or waits for (window.ts). */
+  window: { settled(): void } | null = null
+  /** How much of the window a batch takes. */
+  weight = 0
   /** Counts it among the unanswered calls of its slot (in-flight.ts). */
   inFlight: { calls: number } | null = null
   /** The slot that the last redirect has named. A call without a key goes to its leader. */
   redirectSlot = NO_SLOT
   /** The session of a blocking call. */
   node: { settled(call: Call): void } | null = null
-  /** The time until the call's deadline, in milliseconds; Infinity: it has none. */
   lifetime = Number.POSITIVE_INFINITY
-  // Links of the list of calls with the same lifetime, oldest first.
   deadlineAt = Number.POSITIVE_INFINITY
   earlier: Call | null = null
   later: Call | null = null
@@ -80,9 +100,17 @@ export class Call {
 
 function none(): void {}
 
+/** The error of a call that is given up, if it may have been done. */
+export function unproven(call: Call): InDoubtError | null {
+  if (call.reads || !(call.isSent || call.isDoubtful)) return null
+  const last = call.lastError?.message ?? 'no answer came'
+  const why = call.isSent && last.startsWith('MOVED') ? `no answer came after ${last}` : last
+  return new InDoubtError(`gave up while the outcome was unknown: ${why}`, call.lastError)
+}
+
 /** About how many bytes the arguments of a call have. */
 export function bytesHint(call: Call): number {
-  let bytes = 0
+  let bytes = call.batch?.bytes ?? 0
   for (const word of call.args)
     bytes += typeof word === 'object' || typeof word === 'string' ? word.length : 8
   return bytes

@@ -1,14 +1,21 @@
 // Deadlines of many calls, at the cost of a few pointers each. Calls with the same time to live expire in the order in
 // which they were made, so one list for each time to live and one timer are enough.
 
-import type { Call } from './call.ts'
-
 const TICK_MS = 20
 
-type List = { first: Call | null; last: Call | null }
+export interface Timed<Call> {
+  /** The time until the deadline, in milliseconds; Infinity: it has none. */
+  readonly lifetime: number
+  deadlineAt: number
+  // These link the calls with the same lifetime, oldest first.
+  earlier: Call | null
+  later: Call | null
+}
 
-export class Deadlines {
-  readonly #lists = new Map<number, List>()
+type List<Call> = { first: Call | null; last: Call | null }
+
+export class Deadlines<Call extends Timed<Call>> {
+  readonly #lists = new Map<number, List<Call>>()
   readonly #expired: (call: Call) => void
   #timer: NodeJS.Timeout | null = null
   #size = 0

@@ -4,6 +4,7 @@
 // it only reads, or it is numbered in the producer session. Any other call ends in doubt.
 
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
+import { type LaneHost, Lanes } from '../append/lanes.ts'
 import {
   AbortedError,
   ClosedError,
@@ -21,7 +22,7 @@ import { RetryBudget } from '../routes/retry-budget.ts'
 import { SlotCache } from '../routes/slot-cache.ts'
 import { TopologyWatch } from '../routes/topology.ts'
 import { UnreachedAddresses } from '../routes/unreached.ts'
-import { type Call, NO_SLOT } from './call.ts'
+import { type Call, NO_SLOT, unproven } from './call.ts'
 import { Deadlines } from './deadlines.ts'
 import { InFlight } from './in-flight.ts'
 import { Node, type NodeHost } from './node.ts'
@@ -55,11 +56,12 @@ export type Stats = {
   watches: number
 }
 
-export class Dispatcher implements NodeHost {
+export class Dispatcher implements NodeHost, LaneHost {
   readonly cache = new SlotCache()
   readonly topology: TopologyWatch
   readonly unreached: UnreachedAddresses
   readonly producerEpoch: number
+  readonly lanes: Lanes
   readonly stats: Stats = {
     ...{ sent: 0, redirects: 0, retries: 0, lost: 0 },
     ...{ questions: 0, watches: 0 },
@@ -69,7 +71,7 @@ export class Dispatcher implements NodeHost {
   readonly #nodes = new Map<string, Node>()
   readonly #budget: RetryBudget
   readonly #parking: Parking
-  readonly #deadlines: Deadlines
+  readonly #deadlines: Deadlines<Call>
   readonly #windows = new Windows(this.cache, call => this.#route(call))
   readonly #inFlight = new InFlight()
   readonly #listeners = new Set<() => void>()
@@ -77,6 +79,7 @@ export class Dispatcher implements NodeHost {
   #open = 0
   #order = 0
   #sequence = 0
+  #attempts = 0
   #isReleasing = false
   #isClosed = false
   #idleTimer: NodeJS.Timeout | undefined
@@ -90,7 +93,8 @@ export class Dispatcher implements NodeHost {
     this.#bulkyId = settings.producerId + BULKY
     this.#budget = new RetryBudget(settings.retriesPerSecond, performance.now())
     this.#parking = new Parking(TICK_MS, () => this.#release())
-    this.#deadlines = new Deadlines(call => this.#expire(call))
+    this.#deadlines = new Deadlines<Call>(call => this.#expire(call))
+    this.lanes = new Lanes(this, settings.deadlineMs)
     this.topology = new TopologyWatch({ ...settings, chance }, this.cache, this.stats, () => {
       for (const listener of this.#listeners) listener()
       this.#leaveFormerLeaders()
@@ -98,9 +102,9 @@ export class Dispatcher implements NodeHost {
     })
   }
 
-  /** Calls without a result. */
+  /** Calls without a result. Each append is one, whatever its batch. */
   get open(): number {
-    return this.#open
+    return this.#open + this.lanes.open
   }
 
   /** Calls `listener` after each change of the map. @returns ends that */
@@ -123,7 +127,7 @@ export class Dispatcher implements NodeHost {
     if (this.#isClosed || this.#idleTimer !== undefined) return
     let lastOrder = this.#order
     this.#idleTimer = setInterval(() => {
-      const isIdle = this.#order === lastOrder && this.#open === 0 && this.#listeners.size === 0
+      const isIdle = this.#order === lastOrder && this.open === 0 && this.#listeners.size === 0
       lastOrder = this.#order
       if (!isIdle || this.#isDisconnected) return
       this.#isDisconnected = true
@@ -143,49 +147,55 @@ export class Dispatcher implements NodeHost {
     this.#isClosed = true
     clearInterval(this.#idleTimer)
     this.topology.close()
+    this.lanes.close()
     const calls = [...this.#nodes.values()].flatMap(node => node.close())
-    for (const call of calls) this.#fail(call, this.#unproven(call) ?? new ClosedError())
+    for (const call of calls) this.fail(call, unproven(call) ?? new ClosedError())
     for (const line of this.#parking.take(Number.POSITIVE_INFINITY))
-      for (const call of line) this.#fail(call, this.#unproven(call) ?? new ClosedError())
+      for (const call of line) this.fail(call, unproven(call) ?? new ClosedError())
   }
 
   #submit(call: Call): void {
     const { signal } = call
-    const refusal = this.#refusal(signal)
+    const refusal = this.accept(signal)
     if (refusal !== null) {
       call.reject(refusal)
       return
     }
-    this.#reconnect()
     const now = performance.now()
-    this.#order += 1
-    call.order = this.#order
     this.#open += 1
     this.#deadlines.add(call, now)
     if (signal !== null) {
-      call.onAbort = () => this.#fail(call, this.#unproven(call) ?? new AbortedError(signal.reason))
+      call.onAbort = () => this.fail(call, unproven(call) ?? new AbortedError(signal.reason))
       signal.addEventListener('abort', call.onAbort, { once: true })
     }
+    if (!this.lanes.holds(call)) this.admit(call, now)
+  }
+
+  accept(signal: AbortSignal | null): SlotcastError | null {
+    const { maxQueued } = this.#settings
+    if (this.#isClosed) return new ClosedError()
+    if (this.open >= maxQueued) return new QueueFullError(maxQueued)
+    if (signal?.aborted === true) return new AbortedError(signal.reason)
+    this.#reconnect()
+    return null
+  }
+
+  admit(call: Call, now = performance.now()): void {
+    this.#order += 1
+    call.order = this.#order
     if (call.isMarked && call.slot !== NO_SLOT) {
-      this.#sequence += 1
-      call.sequence = this.#sequence
+      call.sequence = this.#sequence + 1
+      // A batch takes its next number whenever it is sent again with fewer entries.
+      this.#sequence += call.batch?.callers ?? 1
       if (!this.#windows.enter(call)) return
     }
     this.#route(call, now)
   }
 
-  /** Why a call is refused; null: it is accepted. */
-  #refusal(signal: AbortSignal | null): SlotcastError | null {
-    const { maxQueued } = this.#settings
-    if (this.#isClosed) return new ClosedError()
-    if (this.#open >= maxQueued) return new QueueFullError(maxQueued)
-    return signal?.aborted === true ? new AbortedError(signal.reason) : null
-  }
-
   #route(call: Call, now = performance.now()): void {
     if (call.isSettled) return
     if (this.#isClosed) {
-      this.#fail(call, new ClosedError())
+      this.fail(call, new ClosedError())
       return
     }
     if (this.#parking.has(call.slot)) {
@@ -194,14 +204,20 @@ export class Dispatcher implements NodeHost {
     }
     const node = this.#nodeFor(call, now)
     if (node === null) this.#parking.add(call, now + LOOK_MS)
-    else if (this.#inFlight.isElsewhere(call, node.address)) this.#parking.add(call, 0)
+    else if (this.#wouldOvertake(call, node)) this.#parking.add(call, 0)
     else this.#send(node, call)
   }
 
+  #wouldOvertake(call: Call, node: Node): boolean {
+    return this.#inFlight.isElsewhere(call, node.address) || call.batch?.mayLeave === false
+  }
+
   #send(node: Node, call: Call): void {
+    this.#attempts += 1
+    call.attempt = this.#attempts
     if (call.blocks) call.node = node
     this.#inFlight.add(call, node.address)
-    this.stats.sent += 1
+    this.stats.sent += call.batch?.callers ?? 1
     node.send(call)
   }
 
@@ -268,7 +284,7 @@ export class Dispatcher implements NodeHost {
   }
 
   #mayLeave(call: Call, node: Node, now: number): boolean {
-    if (this.#inFlight.isElsewhere(call, node.address)) return false
+    if (this.#wouldOvertake(call, node)) return false
     return !call.isRetry || this.#budget.take(now)
   }
 
@@ -313,20 +329,29 @@ export class Dispatcher implements NodeHost {
 
   failed(call: Call, { code, text, retryDelay, reason }: ErrorMessage): void {
     this.#leave(call)
+    if (reason === 'OUT_OF_ORDER' && call.batch !== null) {
+      // The batch before it has the cause, and decides when both are sent again.
+      this.#parking.add(call, 0)
+      this.#releaseSoon()
+      return
+    }
     const reply = new ReplyError(text, retryDelay !== undefined, reason)
     call.lastError = reply
     if (code === 'INDOUBT') {
       call.isDoubtful = true
       if (call.isRepeatable && reply.reason !== 'REPLY_FORGOTTEN') this.#again(call, 0)
-      else this.#fail(call, new InDoubtError(text))
+      else this.fail(call, new InDoubtError(text))
     } else if (retryDelay !== undefined) {
       // The node may be cut off, and then cannot name its successor.
       if (code === 'CLUSTERDOWN') this.topology.refresh()
       this.#again(call, Number(retryDelay.seconds) * 1_000 + retryDelay.nanos / 1e6)
+    } else if (reason === 'NOT_UPGRADED' && call.batch?.isMany === true) {
+      // Another node has told the version, so the map of this one lags.
+      this.#again(call, 0)
     } else {
       const error = reply.reason === 'PRODUCER_FENCED' ? new FencedError(text) : reply
       call.lastError = error
-      this.#fail(call, (UNASKED.includes(reply.reason) ? this.#unproven(call) : null) ?? error)
+      this.fail(call, (UNASKED.includes(reply.reason) ? unproven(call) : null) ?? error)
     }
   }
 
@@ -353,14 +378,14 @@ export class Dispatcher implements NodeHost {
       const wasSent = call.isSent && refusal === null
       this.#leave(call)
       call.lastError = reason
-      if (refusal?.retryable === false && call.deadlineAt < now + LOGIN_MS)
-        this.#fail(call, this.#unproven(call) ?? refusal)
+      if (refusal?.retryable === false && (call.batch ?? call).deadlineAt < now + LOGIN_MS)
+        this.fail(call, unproven(call) ?? refusal)
       else if (!wasSent) this.#parking.add(call, 0)
       else if (call.isRepeatable) {
         call.isDoubtful = true
         this.#again(call, 0)
       } else {
-        this.#fail(
+        this.fail(
           call,
           new InDoubtError(`no answer from ${node.address}: ${reason.message}`, reason),
         )
@@ -383,34 +408,27 @@ export class Dispatcher implements NodeHost {
     const wait = fullJitter(call.failures, RETRY_BASE_MS, RETRY_CAP_MS, this.#chance)
     call.failures += 1
     call.isRetry = true
+    call.delayMs = leastMs
     this.#parking.add(call, performance.now() + Math.max(leastMs, wait))
   }
 
   // Results.
 
   #expire(call: Call): void {
-    const last = call.lastError
     const slot = call.slot === NO_SLOT ? call.redirectSlot : call.slot
+    this.fail(call, unproven(call) ?? this.lateError(slot, call.lastError))
+  }
+
+  lateError(slot: number, last: Error | null): Error {
     const why =
       this.unreached.explain(this.cache.namedLeaderOf(slot)) ??
       last?.message ??
       'no leader was found, it did not answer, or earlier calls were still on their way to it'
     const refusal = last instanceof RefusedError && !last.retryable ? last : this.topology.refusal
-    this.#fail(
-      call,
-      this.#unproven(call) ?? refusal ?? new DeadlineError(`the deadline passed: ${why}`, last),
-    )
+    return refusal ?? new DeadlineError(`the deadline passed: ${why}`, last)
   }
 
-  /** The error of a call that is given up: in doubt if it may have been done. */
-  #unproven(call: Call): SlotcastError | null {
-    if (call.reads || !(call.isSent || call.isDoubtful)) return null
-    const last = call.lastError?.message ?? 'no answer came'
-    const why = call.isSent && last.startsWith('MOVED') ? `no answer came after ${last}` : last
-    return new InDoubtError(`gave up while the outcome was unknown: ${why}`, call.lastError)
-  }
-
-  #fail(call: Call, error: Error): void {
+  fail(call: Call, error: Error): void {
     if (call.isSettled) return
     // A blocking call is cancelled at its node first, while it is certain that it has no answer.
     if (call.node !== null) {
@@ -423,7 +441,7 @@ export class Dispatcher implements NodeHost {
 
   #settle(call: Call): void {
     call.isSettled = true
-    this.#open -= 1
+    if (call.batch === null) this.#open -= 1
     this.#deadlines.remove(call)
     if (call.onAbort !== null) call.signal?.removeEventListener('abort', call.onAbort)
     this.#inFlight.remove(call)

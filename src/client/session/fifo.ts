@@ -34,9 +34,14 @@ export class Fifo<T> {
     return item
   }
 
+  /** All items, oldest first. */
+  toArray(): T[] {
+    return this.#items.slice(this.#from) as T[]
+  }
+
   /** Removes and returns all items, oldest first. */
   drain(): T[] {
-    const items = this.#items.slice(this.#from) as T[]
+    const items = this.toArray()
     this.#items = []
     this.#from = 0
     return items

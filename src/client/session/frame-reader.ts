@@ -11,6 +11,7 @@ import { ErrorValue, Pairs, type Value } from './value.ts'
 // Tags (number << 3 | wire type) of SessionResponse, CallResult and Reply.
 const FRAME_RESULTS = 0x0a
 const FRAME_CONFIG_EPOCH = 0x10
+const FRAME_CLUSTER_VERSION = 0x18
 const RESULT_TAG = 0x08
 const RESULT_REPLY = 0x12
 const REPLY_NULL = 0x0a
@@ -55,6 +56,17 @@ export class FrameReader {
       else fields.skip(tag)
     }
     return epoch
+  }
+
+  /** The cluster version in `frame`; 0: its node tells none. @throws ProtobufError */
+  versionOf(frame: Buffer): number {
+    const fields = this.#fields
+    fields.begin(frame)
+    for (let tag = fields.tag(); tag !== 0; tag = fields.tag()) {
+      if (tag === FRAME_CLUSTER_VERSION) return fields.varint()
+      fields.skip(tag)
+    }
+    return 0
   }
 
   #result(listener: AnswerListener): void {

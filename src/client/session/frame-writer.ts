@@ -2,7 +2,7 @@
 // has them into the frame.
 
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import type { Call } from './call.ts'
+import type { Call, Word } from './call.ts'
 
 /** More than the fields of a call take without its arguments and its producer ID. */
 const CALL_OVERHEAD_BYTES = 64
@@ -11,6 +11,21 @@ const HEAD_BYTES = 2
 const HEAD_BYTES_MAX = 6
 /** More than a number takes in decimal. */
 const NUMBER_BYTES = 24
+/** Longer text is measured, since three bytes for each of its units would waste memory. */
+const LONG_TEXT = 2_048
+
+/** The room that `writeWord` needs. */
+export function wordBytesAtMost(word: Word): number {
+  if (typeof word === 'object') return word.length + HEAD_BYTES_MAX
+  const text = typeof word === 'string' ? word : String(word)
+  return (text.length > LONG_TEXT ? Buffer.byteLength(text) : text.length * 3) + HEAD_BYTES_MAX
+}
+
+/** Writes an argument of a call. */
+export function writeWord(writer: ProtobufWriter, word: Word): void {
+  if (typeof word === 'object') writer.bytes(2, word, true)
+  else writer.text(2, typeof word === 'string' ? word : String(word))
+}
 
 export class FrameWriter {
   readonly #writer = new ProtobufWriter()
@@ -30,6 +45,7 @@ export class FrameWriter {
     const writer = this.#writer
     // About as many as it takes, and as many more as text may take that is not ASCII.
     let bytes = CALL_OVERHEAD_BYTES + (hasProducer ? this.#producer.length : 0)
+    bytes += call.batch?.bytes ?? 0
     let more = 0
     for (const word of call.args) {
       const length =
@@ -40,10 +56,8 @@ export class FrameWriter {
     writer.reserve(bytes + more)
     const at = writer.open(1, bytes)
     writer.uint(1, tag)
-    for (const word of call.args) {
-      if (typeof word === 'object') writer.bytes(2, word, true)
-      else writer.text(2, typeof word === 'string' ? word : String(word))
-    }
+    for (const word of call.args) writeWord(writer, word)
+    call.batch?.writeEntries(writer)
     if (hasProducer) {
       const producer = writer.open(3)
       writer.raw(this.#producer)

@@ -9,6 +9,7 @@ import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
 import { type As, bytesHint, Call, NO_SLOT } from './call.ts'
 import type { CallEvents, Connection } from './connection.ts'
+import { atEndOfTurn } from './end-of-turn.ts'
 import { Fifo } from './fifo.ts'
 import { type AnswerListener, FrameReader } from './frame-reader.ts'
 import { FrameWriter } from './frame-writer.ts'
@@ -44,6 +45,8 @@ export interface SessionHost {
   failed(call: Call, error: ErrorMessage): void
   /** The config epoch of the node's map. */
   onEpoch(epoch: number): void
+  /** Gets the cluster version of each frame before its answers, for as long as it needs one. */
+  readonly lanes: { readonly needsVersion: boolean; onVersion(version: number): void }
 }
 
 export type SessionLimits = { readonly maxInFlight: number; readonly silenceMs: number }
@@ -146,7 +149,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   #schedule(): void {
     if (this.#isScheduled || this.#isFull) return
     this.#isScheduled = true
-    setImmediate(() => {
+    atEndOfTurn(() => {
       this.#isScheduled = false
       this.#flush()
     })
@@ -179,6 +182,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     this.#sent[tag] = call
     this.#inFlight += 1
     call.isSent = true
+    call.batch?.beginAttempt()
     const host = this.#host
     const id = call.sequence > 0 ? host.producerOf(call) : ''
     this.#writer.add(call, tag, id, host.producerEpoch)
@@ -203,6 +207,8 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     if (this.#isOver) return
     this.#backoff.onAnswer()
     try {
+      const { lanes } = this.#host
+      if (lanes.needsVersion) lanes.onVersion(this.#reader.versionOf(frame))
       const epoch = this.#reader.read(frame, this)
       this.#host.onEpoch(epoch)
     } catch (error) {

@@ -1,8 +1,8 @@
-// The windows of one producer: one for each shard, and one for each stream with idempotent IDs (window.ts).
+// The windows of one producer: one for each shard (window.ts).
 
 import type { SlotCache } from '../routes/slot-cache.ts'
 import type { Call } from './call.ts'
-import { KEY_WINDOW, SHARD_WINDOW, Window } from './window.ts'
+import { SHARD_WINDOW, Window } from './window.ts'
 
 type Owners = Pick<SlotCache, 'shardOf' | 'ownerChanges'>
 
@@ -10,7 +10,6 @@ export class Windows {
   readonly #cache: Owners
   readonly #send: (call: Call) => void
   readonly #ofShards = new Map<number, Window>()
-  readonly #ofKeys = new Map<string, Window>()
   #ownerChanges = 0
 
   /** @param send called for each call that had to wait, when it may be sent */
@@ -21,30 +20,14 @@ export class Windows {
 
   /** @returns false: it waits for earlier calls, and is sent after them */
   enter(call: Call): boolean {
-    const key = call.windowKey
-    if (key === '') return this.#enterShard(call)
-    let window = this.#ofKeys.get(key)
-    if (window === undefined) {
-      window = new Window(KEY_WINDOW, waiting => this.#sendByShard(waiting))
-      this.#ofKeys.set(key, window)
-    }
-    call.keyWindow = window
-    return window.enter(call) && this.#enterShard(call)
+    this.#followSlots()
+    return this.#assignWindow(call).enter(call)
   }
 
   /** `call` has a result, so the calls that waited for it may be sent. */
-  settled({ shardWindow, keyWindow, windowKey }: Call): void {
+  settled({ window }: Call): void {
     this.#followSlots()
-    shardWindow?.settled()
-    if (keyWindow === null) return
-    keyWindow.settled()
-    if (keyWindow.isIdle && this.#ofKeys.get(windowKey) === keyWindow)
-      this.#ofKeys.delete(windowKey)
-  }
-
-  #enterShard(call: Call): boolean {
-    this.#followSlots()
-    return this.#assignWindow(call).enter(call)
+    window?.settled()
   }
 
   /** Gives `call` the window of the shard that has its slot now. */
@@ -55,12 +38,8 @@ export class Windows {
       window = new Window(SHARD_WINDOW, this.#send)
       this.#ofShards.set(shard, window)
     }
-    call.shardWindow = window
+    call.window = window
     return window
-  }
-
-  #sendByShard(call: Call): void {
-    if (this.#enterShard(call)) this.#send(call)
   }
 
   /**
@@ -75,6 +54,6 @@ export class Windows {
       for (const call of window.takeEntered(({ slot }) => this.#cache.shardOf(slot) !== shard))
         this.#assignWindow(call).adopt(call)
     waiting.sort((a, b) => a.order - b.order)
-    for (const call of waiting) if (!call.isSettled) this.#sendByShard(call)
+    for (const call of waiting) if (!call.isSettled && this.enter(call)) this.#send(call)
   }
 }

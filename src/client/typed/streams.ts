@@ -1,5 +1,6 @@
 // Streams: append, read, trim, retention.
 
+import type { Appender } from '../append/append.ts'
 import { checkFields } from '../arguments.ts'
 import { type Entry, entriesOf, type Fields, type FieldsOf, wordsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
@@ -8,6 +9,7 @@ import { addContextWords, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
 import { type Ack, type AppendOptions, addDeliveryWords } from './append-options.ts'
+import { warnOfUnknownOptions } from './command-options.ts'
 import { companionKeyOf } from './companion-key.ts'
 import { type EntryLife, lifeOf } from './entry-life.ts'
 import {
@@ -19,30 +21,32 @@ import {
 
 export type RangeOptions = CallOptions & { readonly count?: number }
 
-/** Runs a command within the window of a stream's idempotent IDs. */
-type DedupeExecute = (args: readonly Word[], key: Word, options: ExecuteOptions) => Promise<Value>
+const NO_OPTIONS = {}
+const PLAIN_HEAD: readonly Word[] = ['*']
+
+type AnyAppendOptions = AppendOptions & { readonly acks?: readonly Ack[] }
 
 export class Streams {
   readonly #executor: Executor
+  readonly #appender: Appender
   readonly #propagator: Propagator | null
   /** null: the producer has no permanent id. */
   readonly #producerId: string | null
-  readonly #dedupe: DedupeExecute
 
   constructor(
     executor: Executor,
+    appender: Appender,
     propagator: Propagator | null,
     producerId: string | null,
-    dedupe: DedupeExecute,
   ) {
     this.#executor = executor
     this.#propagator = propagator
     this.#producerId = producerId
-    this.#dedupe = dedupe
+    this.#appender = appender
   }
 
   /**
-   * Appends an entry.
+   * Appends an entry. The appends of one turn travel as a batch, and a stream stores them in the order of their calls.
    *
    * @returns its ID. With `delayMs`, `at` or `every` it is the ID under which the entry waits, for `cancel`.
    */
@@ -65,9 +69,23 @@ export class Streams {
   append(
     key: Word,
     fields: Fields,
-    options: AppendOptions & { readonly acks?: readonly Ack[] } = {},
+    options: AnyAppendOptions = NO_OPTIONS,
   ): Promise<string | null> {
-    const args: Word[] = ['XADD', key]
+    const head = options === NO_OPTIONS ? PLAIN_HEAD : this.#headOf(options)
+    const words = fieldWordsOf(fields)
+    addContextWords(words, this.#propagator)
+    // The node refuses an entry without fields, and would refuse its whole batch.
+    if (words.length === 0 || isForOneCommand(options))
+      return this.#executor.execute(['XADD', key, ...head, ...words], options) as Promise<string>
+    if (options !== NO_OPTIONS) warnOfUnknownOptions('XADD', options)
+    return new Promise((stored, failed) => {
+      this.#appender.append(key, head, words, options, { stored, failed })
+    })
+  }
+
+  /** The words of XADD between its key and its fields. */
+  #headOf(options: AnyAppendOptions): Word[] {
+    const args: Word[] = []
     if (options.dedupe !== undefined) {
       if (this.#producerId === null || options.id !== undefined)
         throw new UsageError(
@@ -78,17 +96,7 @@ export class Streams {
     if (options.maxLength !== undefined) args.push('MAXLEN', '~', options.maxLength)
     addDeliveryWords(args, options)
     args.push(options.id ?? '*')
-    if (Array.isArray(fields)) for (const word of wordsOf(fields)) args.push(word)
-    else {
-      checkFields(fields)
-      for (const name in fields) args.push(name, (fields as Record<string, Word>)[name] as Word)
-    }
-    addContextWords(args, this.#propagator)
-    const done =
-      options.dedupe === undefined
-        ? this.#executor.execute(args, options)
-        : this.#dedupe(args, key, options)
-    return done as Promise<string | null>
+    return args
   }
 
   /**
@@ -166,4 +174,18 @@ export class Streams {
     const count = options.count === undefined ? [] : ['COUNT', options.count]
     return this.#executor.execute([name, key, from, to, ...count], { ...options, as: 'bytes' })
   }
+}
+
+/** Unlike `wordsOf`, it makes no array for each field of an object. */
+function fieldWordsOf(fields: Fields): Word[] {
+  if (Array.isArray(fields)) return wordsOf(fields)
+  checkFields(fields)
+  const words: Word[] = []
+  for (const name in fields) words.push(name, (fields as Record<string, Word>)[name] as Word)
+  return words
+}
+
+/** These options of `execute` cannot be shared with other appends. */
+function isForOneCommand({ marked, as, key }: ExecuteOptions): boolean {
+  return marked === false || as === 'bytes' || key !== undefined
 }

@@ -5,8 +5,10 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { msOf } from '../../../src/client/consume/duration.ts'
 import { ReplyError } from '../../../src/client/errors.ts'
+import { rememberWordOf } from '../../../src/client/jobs/new-job.ts'
 import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
 import { JobServiceWorkResponse } from '../../../src/gen/slotcast/v1/work.ts'
+import { REMEMBER_DEFAULT } from '../../../src/machine/stream/jobs/format.ts'
 import { eventually, until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
@@ -178,4 +180,11 @@ test('an error has the reason that its node has sent, or that of a released text
       new ReplyError('ERR not before all nodes are upgraded', false, sent).reason,
       'NOT_UPGRADED',
     )
+})
+
+test('only a queue without rememberIdsMs asks for the default', () => {
+  assert.deepEqual(
+    [undefined, 1_000, REMEMBER_DEFAULT].map(rememberIdsMs => rememberWordOf({ rememberIdsMs })),
+    [REMEMBER_DEFAULT, 1_000, 86_400_000],
+  )
 })

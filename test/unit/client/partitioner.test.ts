@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { splitEntry } from '../../../src/base/partitions.ts'
 import { ReplyError } from '../../../src/client/errors.ts'
 import { Locator } from '../../../src/client/jobs/locator.ts'
 import { Partitioner } from '../../../src/client/jobs/partitioner.ts'
@@ -27,14 +28,20 @@ async function rig(keys: string[] = []) {
     { leaderOf: slot => (slot === slotOfKey('down') ? '' : 'n1'), refresh() {} },
     60_000,
   )
-  const partitioner = new Partitioner(locator, { deadlineMs: 60_000, maxQueued: 4 }, (job, to) =>
-    wait(sent, `${job.id} ${to?.key ?? 'q'}`),
-  )
+  const appender = {
+    clusterVersion: 15,
+    append(key, _head, [id], _limits, receiver) {
+      const reject = error => receiver.failed(error)
+      sent.push({ what: `${id} ${key}`, resolve: reply => receiver.stored(reply, false), reject })
+    },
+  }
+  const partitioner = new Partitioner(locator, { deadlineMs: 60_000, maxQueued: 4 }, appender)
   const add = (id, { partitions, ...call } = {}) => {
     const order = /^[a-z]/.exec(id)?.[0]
-    return partitioner
-      .add({ to: { name: 'q', partitions }, id, order, partitionBy: order }, call)
-      .catch(error => error.code)
+    const to = { name: 'q', partitions }
+    const job = { to, id, order, partitionBy: order, head: [], fields: [id] }
+    return new Promise(settle => partitioner.add(job, call, { settle }))
+      .then(outcome => outcome.code ?? splitEntry(outcome.entryId).entry)
       .then(outcome => Object.assign(outcomes, { [id]: outcome }))
   }
   await Promise.all([locator.locate('q', {}, {}), settle(asked, '', keys)])

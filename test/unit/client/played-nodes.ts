@@ -32,7 +32,7 @@ import { PubSubServiceService } from '../../../src/gen/slotcast/v1/pubsub_servic
 import { SlotMoved, Topology } from '../../../src/gen/slotcast/v1/topology.ts'
 
 export type SubscribeStream = ServerDuplexStream<SubscribeRequest, SubscribeResponse>
-type CommandStream = ServerDuplexStream<SessionRequest, SessionResponse>
+export type CommandStream = ServerDuplexStream<SessionRequest, SessionResponse>
 export type ConsumeStream = ServerDuplexStream<ConsumeRequest, ConsumeResponse>
 
 export class PlayedNode {
@@ -57,6 +57,8 @@ export class PlayedNode {
   readonly #unsaid: (() => void)[] = []
   /** The node that commands are sent to instead. */
   redirectTo = ''
+  /** Gets the frames of commands, which the test then answers. */
+  onCalls: ((stream: CommandStream, calls: SessionRequest['calls']) => void) | null = null
   /** Commands get `CLUSTERDOWN`. */
   isCutOff = false
   /** The error with which every call ends that begins from now on. */
@@ -179,7 +181,8 @@ export class PlayedNode {
     call.on('data', ({ calls }: SessionRequest) => {
       if (hangUps !== this.#hangUps) return
       this.heard += 1
-      if (this.isMute) this.#unsaid.push(() => this.#answer(call, calls))
+      if (this.onCalls !== null) this.onCalls(call, calls)
+      else if (this.isMute) this.#unsaid.push(() => this.#answer(call, calls))
       else this.#answer(call, calls)
     })
   }

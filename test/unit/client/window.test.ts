@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
 import type { Call } from '../../../src/client/session/call.ts'
-import { KEY_WINDOW, SHARD_WINDOW, Window } from '../../../src/client/session/window.ts'
+import { SHARD_WINDOW, Window } from '../../../src/client/session/window.ts'
 import { Windows } from '../../../src/client/session/windows.ts'
 import { ProducerSessions, ProducerState } from '../../../src/machine/producers/sessions.ts'
 import { integer } from '../../../src/machine/replies/reply.ts'
@@ -11,7 +12,7 @@ import { integer } from '../../../src/machine/replies/reply.ts'
 /** IDs that a stream remembers of a producer by default. */
 const IDS = 100
 
-type Write = { isSettled: boolean; readonly number: number }
+type Write = { isSettled: boolean; readonly number: number; readonly weight: number }
 
 /**
  * The worst that may happen to a write: the last of a full window is not done, the window's first is the last of
@@ -23,7 +24,7 @@ function worstOrder(size: number): number[] {
   const entered: Write[] = []
   const window = new Window(size, call => entered.push(call as unknown as Write))
   for (let number = 1; number <= 4 * size; number += 1) {
-    const write: Write = { isSettled: false, number }
+    const write: Write = { isSettled: false, number, weight: 0 }
     if (window.enter(write as unknown as Call)) entered.push(write)
   }
   const unlucky = size - 1
@@ -48,7 +49,7 @@ test('a delayed write is not taken for a repeated one, however many others ran a
 })
 
 test('fewer writes of a stream run ahead than the stream remembers', () => {
-  assert.ok(worstOrder(KEY_WINDOW).length <= IDS)
+  assert.ok(worstOrder(DEDUPE_WINDOW).length <= IDS)
 })
 
 test('a write without a result holds back the writes of the shard to which its slot has moved', () => {
@@ -57,7 +58,7 @@ test('a write without a result holds back the writes of the shard to which its s
   const sent: Call[] = []
   const windows = new Windows(cache, call => sent.push(call))
   const write = (slot: number): Call => {
-    const call = { slot, isSettled: false, windowKey: '', keyWindow: null } as Call
+    const call = { slot, isSettled: false, weight: 0 } as Call
     if (windows.enter(call)) sent.push(call)
     return call
   }

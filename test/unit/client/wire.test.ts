@@ -102,7 +102,10 @@ test('answers are read as the generated code writes them', () => {
         tag: BigInt(i + 1),
         outcome: { $case: 'reply' as const, value },
       }))
-      const frame = SessionResponse.encode({ results, configEpoch: BigInt(epoch) }).finish()
+      const clusterVersion = epoch % 20
+      const response = { results, configEpoch: BigInt(epoch), clusterVersion }
+      const frame = SessionResponse.encode(response).finish()
+      assert.equal(new FrameReader().versionOf(Buffer.from(frame)), clusterVersion)
       const found: Value[] = []
       const told = new FrameReader().read(Buffer.from(frame), {
         formOf: () => 'bytes',

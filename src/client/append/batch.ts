@@ -1,0 +1,144 @@
+// Appends with the same head that travel as one call, XADD or XADDMANY, under one producer mark.
+
+import type { ProtobufWriter } from '../../base/protobuf-writer.ts'
+import { ProtocolError, ReplyError } from '../errors.ts'
+import { Call, type CallBatch, type Word } from '../session/call.ts'
+import { ErrorValue, type Value } from '../session/value.ts'
+import { WINDOW_WEIGHT } from '../session/window.ts'
+import type { Append } from './append.ts'
+
+export const BATCH_ENTRIES_MAX = 512
+export const BATCH_BYTES_MAX = 256 * 1024
+/** So many bytes weigh as much as an entry in the window of a shard. */
+const WEIGHT_BYTES = 1024
+/** However large they are, so many batches fit into that window. */
+const LARGE_BATCHES = 8
+
+/** Gets the outcome of each append: an ID, null or an error. */
+type Settle = (append: Append, outcome: string | null | Error, isDuplicate: boolean) => void
+
+/** The lane of a batch, as it is before the batch joins it. */
+type Place = {
+  readonly key: Word
+  readonly slot: number
+  readonly newest: Batch | null
+  readonly dedupes: number
+}
+
+export class Batch implements CallBatch {
+  readonly call: Call
+  readonly isMany: boolean
+  /** It is a plain XADD that may overtake an earlier one, as in a cluster that has no XADDMANY. */
+  readonly isLoose: boolean
+  /** How many appends with an idempotent ID the lane had sent before. */
+  readonly dedupesBefore: number
+  readonly order: string | undefined
+  /** The entries of the last attempt. Those whose callers have left stay while the batch may have been applied. */
+  appends: readonly Append[]
+  callers: number
+  bytes: number
+  // These link the batches of the lane that have no result.
+  earlier: Batch | null
+  later: Batch | null = null
+  readonly #key: Word
+  readonly #head: readonly Word[]
+  #wasWritten = false
+
+  constructor(lane: Place, appends: readonly Append[], bytes: number, canChain: boolean) {
+    const { head, order } = appends[0] as Append
+    this.#key = lane.key
+    this.#head = head
+    this.order = order
+    this.appends = appends
+    this.callers = appends.length
+    this.bytes = bytes
+    this.earlier = lane.newest
+    this.isMany = canChain && (appends.length > 1 || this.earlier !== null)
+    this.isLoose = !canChain && this.earlier !== null
+    this.dedupesBefore = lane.dedupes
+    this.call = new Call(head, 'text', lane.slot, false, false)
+    this.call.batch = this
+    this.call.isMarked = true
+    // The reply to a job with an `id` is about twice as long, and the shard has to remember it.
+    const entries = appends.length * (head.includes('JOB') ? 2 : 1)
+    const size = Math.min(Math.floor(bytes / WEIGHT_BYTES), WINDOW_WEIGHT / LARGE_BATCHES)
+    this.call.weight = Math.max(entries, size)
+  }
+
+  /**
+   * A batch is sent only behind the present attempt of the one before it. Otherwise the shard would refuse it, after it
+   * has used up the quota that the earlier one waits for.
+   */
+  get mayLeave(): boolean {
+    if (!this.isMany || this.earlier === null) return true
+    const { inFlight, attempt } = this.earlier.call
+    return inFlight !== null && attempt > this.call.attempt
+  }
+
+  get deadlineAt(): number {
+    return this.appends.reduce(
+      (latest, { isSettled, deadlineAt }) => (isSettled ? latest : Math.max(latest, deadlineAt)),
+      0,
+    )
+  }
+
+  beginAttempt(): void {
+    const { call, earlier } = this
+    if (this.callers < this.appends.length && !call.isDoubtful) {
+      this.appends = this.appends.filter(append => !append.isSettled)
+      this.bytes = this.appends.reduce((sum, { from, to }) => sum + to - from, 0)
+      // A mark stands for one command. The dispatcher has left a number free for each entry.
+      if (this.#wasWritten) call.sequence += 1
+    }
+    this.#wasWritten = true
+    const key = this.#key
+    const count = this.appends.length
+    if (!this.isMany) call.args = ['XADD', key, ...this.#head]
+    else if (earlier === null) call.args = ['XADDMANY', key, count, ...this.#head]
+    else call.args = ['XADDMANY', key, count, 'AFTER', earlier.call.sequence, ...this.#head]
+  }
+
+  writeEntries(writer: ProtobufWriter): void {
+    const first = this.appends[0] as Append
+    let { buffer } = first
+    let from = this.isMany ? first.from : first.fieldsFrom
+    let to = first.from
+    for (const append of this.appends) {
+      if (append.buffer !== buffer || append.from !== to) {
+        writer.raw(buffer, from, to)
+        buffer = append.buffer
+        from = append.from
+      }
+      to = append.to
+    }
+    writer.raw(buffer, from, to)
+  }
+
+  /** Gives each append its part of the reply, which for XADDMANY has runs: a count, and the reply to the first. */
+  distribute(reply: Value, settle: Settle): void {
+    const { appends } = this
+    const runs = this.isMany && Array.isArray(reply) ? reply : [appends.length, reply]
+    let next = 0
+    for (let i = 0; i + 1 < runs.length; i += 2) {
+      const end = Math.min(next + Number(runs[i]), appends.length)
+      const [first, duplicate] = Array.isArray(runs[i + 1]) ? runs[i + 1] : [runs[i + 1], 0]
+      const outcome = outcomeOf(first)
+      const isDuplicate = duplicate === 1
+      if (typeof outcome !== 'string' || end === next + 1) {
+        for (; next < end; next += 1) settle(appends[next] as Append, outcome, isDuplicate)
+        continue
+      }
+      const time = outcome.slice(0, outcome.lastIndexOf('-') + 1)
+      for (let number = Number(outcome.slice(time.length)); next < end; next += 1, number += 1)
+        settle(appends[next] as Append, time + number, isDuplicate)
+    }
+    for (; next < appends.length; next += 1)
+      settle(appends[next] as Append, new ProtocolError('a batch has too few replies'), false)
+  }
+}
+
+function outcomeOf(reply: Value): string | null | Error {
+  if (reply === null || typeof reply === 'string') return reply
+  if (reply instanceof ErrorValue) return new ReplyError(reply.text)
+  return new ProtocolError('the reply to an append is not an ID')
+}

@@ -1,0 +1,243 @@
+// Gathers the appends of one turn into batches, with a lane for each stream, and gives each caller its own outcome.
+//
+// The dispatcher sends a batch like any other call, until it has an answer or its last caller has left. Deadlines and
+// signals belong to the appends.
+
+import { isAscii } from '../../base/ascii.ts'
+import { BATCH_LEVEL } from '../../base/level.ts'
+import { wrongAppend } from '../arguments.ts'
+import { AbortedError, ClosedError, type SlotcastError } from '../errors.ts'
+import { Call, NO_SLOT, unproven, type Word } from '../session/call.ts'
+import { Deadlines } from '../session/deadlines.ts'
+import { atEndOfTurn } from '../session/end-of-turn.ts'
+import type { Value } from '../session/value.ts'
+import { Append, type Appender, type AppendLimits, type Receiver } from './append.ts'
+import type { Batch } from './batch.ts'
+import { Lane, UNKNOWN_VERSION } from './lane.ts'
+
+/** What the lanes need of the dispatcher. */
+export interface LaneHost {
+  /** Makes the client ready for another call. @returns why it takes none */
+  accept(signal: AbortSignal | null): SlotcastError | null
+  /** Numbers a call, and sends it. */
+  admit(call: Call): void
+  fail(call: Call, error: Error): void
+  /** The error of a call whose deadline has passed, and which was not done. */
+  lateError(slot: number, last: Error | null): Error
+}
+
+export class Lanes implements Appender {
+  clusterVersion = UNKNOWN_VERSION
+  /** Appends without a result. */
+  open = 0
+  readonly #host: LaneHost
+  readonly #deadlineMs: number
+  readonly #lanes = new Map<string, Lane>()
+  readonly #deadlines = new Deadlines<Append>(append => this.#expire(append))
+  #due: Lane[] = []
+  /** No key of a lane is longer. */
+  #keyLengthMax = 0
+  /** When the reply came that is being distributed. */
+  #answeredAt = 0
+
+  constructor(host: LaneHost, deadlineMs: number) {
+    this.#host = host
+    this.#deadlineMs = deadlineMs
+  }
+
+  append(
+    key: Word,
+    head: readonly Word[],
+    fields: readonly Word[],
+    { deadlineMs, signal, progress }: AppendLimits,
+    receiver: Receiver,
+    order?: string,
+  ): Append | null {
+    const refusal = wrongAppend(key, head, fields) ?? this.#host.accept(signal ?? null)
+    if (refusal !== null) {
+      receiver.failed(refusal)
+      return null
+    }
+    const lane = this.#laneOf(key)
+    const append = new Append(lane.name, head, fields, receiver)
+    const now = performance.now()
+    this.#schedule(lane)
+    if (signal) this.#watch(append, signal)
+    append.order = order
+    append.lifetime = deadlineMs ?? this.#deadlineMs
+    if (progress !== undefined) append.renewal = { progress, ms: append.lifetime, from: now }
+    this.#deadlines.add(append, now)
+    this.open += 1
+    lane.waiting.push(append)
+    // A later command on a stream that it acknowledges must not overtake it.
+    if (head.length > 1 && head.includes('ACK')) this.#send(lane)
+    return append
+  }
+
+  withdraw(append: Append, error: Error): boolean {
+    if (append.isSettled || doubtOf(append) !== null) return false
+    this.#leave(append, error)
+    return true
+  }
+
+  /**
+   * Sends the appends to the keys of another command ahead of it. Any of its words may be a key.
+   *
+   * @returns true: some have to wait, and the command is admitted after them
+   */
+  holds(call: Call): boolean {
+    if (this.#lanes.size === 0) return false
+    if (call.slot === NO_SLOT) this.#sendDue()
+    for (let i = 1; i < call.args.length; i += 1) {
+      const word = call.args[i] as Word
+      if (((word as string).length ?? 0) > this.#keyLengthMax) continue
+      const lane = this.#lanes.get(nameOf(word))
+      if (lane === undefined) continue
+      this.#send(lane)
+      if (lane.waiting.length === 0 || lane.slot !== call.slot) continue
+      lane.waiting.push(call)
+      return true
+    }
+    return false
+  }
+
+  /** Whether a node can still tell a version that changes how appends are sent. */
+  get needsVersion(): boolean {
+    return this.clusterVersion < BATCH_LEVEL
+  }
+
+  onVersion(version: number): void {
+    if (version <= this.clusterVersion) return
+    this.clusterVersion = version
+    for (const lane of this.#lanes.values()) this.#schedule(lane)
+  }
+
+  /** Fails what waits in the lanes. The dispatcher, which is closed, fails the batches. */
+  close(): void {
+    for (const lane of this.#lanes.values())
+      for (const each of lane.waiting.drain()) {
+        if (each instanceof Call) this.#host.fail(each, new ClosedError())
+        else this.#settle(each, new ClosedError(), false)
+      }
+  }
+
+  #laneOf(key: Word): Lane {
+    const name = nameOf(key)
+    let lane = this.#lanes.get(name)
+    if (lane === undefined) {
+      lane = new Lane(name, key)
+      this.#lanes.set(name, lane)
+      this.#keyLengthMax = Math.max(this.#keyLengthMax, name.length)
+    }
+    return lane
+  }
+
+  #schedule(lane: Lane): void {
+    if (lane.isDue) return
+    lane.isDue = true
+    if (this.#due.push(lane) === 1) atEndOfTurn(this.#sendDue, true)
+  }
+
+  readonly #sendDue = (): void => {
+    const due = this.#due
+    this.#due = []
+    for (const lane of due) {
+      lane.isDue = false
+      this.#send(lane)
+    }
+  }
+
+  #send(lane: Lane): void {
+    for (let next = lane.take(this.clusterVersion); next; next = lane.take(this.clusterVersion))
+      this.#host.admit(next instanceof Call ? next : this.#callOf(lane, next))
+    this.#dropIfIdle(lane)
+  }
+
+  #callOf(lane: Lane, batch: Batch): Call {
+    const { call } = batch
+    call.resolve = reply => this.#answered(lane, batch, reply)
+    call.reject = error => {
+      for (const append of batch.appends) this.#settle(append, error, false)
+      this.#remove(lane, batch, false)
+    }
+    return call
+  }
+
+  #answered(lane: Lane, batch: Batch, reply: Value): void {
+    this.#answeredAt = performance.now()
+    lane.storedAt = this.#answeredAt
+    batch.distribute(reply, this.#settle)
+    this.#remove(lane, batch, true)
+  }
+
+  #remove(lane: Lane, batch: Batch, isAnswered: boolean): void {
+    // The window of the shard may keep the call for much longer.
+    batch.appends = []
+    lane.remove(batch, isAnswered)
+    if (lane.waiting.length > 0) this.#schedule(lane)
+    else this.#dropIfIdle(lane)
+  }
+
+  #dropIfIdle(lane: Lane): void {
+    if (lane.isIdle && this.#lanes.get(lane.name) === lane) this.#lanes.delete(lane.name)
+  }
+
+  #watch(append: Append, signal: AbortSignal): void {
+    const abort = (): void =>
+      this.#leave(append, doubtOf(append) ?? new AbortedError(signal.reason))
+    signal.addEventListener('abort', abort, { once: true })
+    append.unwatch = () => signal.removeEventListener('abort', abort)
+  }
+
+  #expire(append: Append): void {
+    const { call, renewal } = append
+    const lane = this.#lanes.get(append.laneName) as Lane
+    if (renewal !== null) {
+      const now = performance.now()
+      const since = Math.max(renewal.from, renewal.progress.at, lane.storedAt)
+      // A quota admits a batch whole, and lets the next one wait for all of its entries.
+      const leftMs = since + renewal.ms + (lane.oldest?.call.delayMs ?? 0) - now
+      if (leftMs > 0) {
+        this.#deadlines.remove(append)
+        append.lifetime = Math.ceil(leftMs)
+        this.#deadlines.add(append, now)
+        return
+      }
+    }
+    const last = lane.lastError ?? call?.lastError ?? null
+    this.#leave(append, doubtOf(append) ?? this.#host.lateError(lane.slot, last))
+  }
+
+  /** The caller of `append` waits no longer. */
+  #leave(append: Append, error: Error): void {
+    const { call } = append
+    this.#settle(append, error, false)
+    if (call === null) this.#schedule(this.#lanes.get(append.laneName) as Lane)
+    else if (call.batch?.callers === 0) this.#host.fail(call, error)
+  }
+
+  readonly #settle = (append: Append, outcome: string | null | Error, isDuplicate: boolean) => {
+    if (append.isSettled) return
+    append.isSettled = true
+    this.open -= 1
+    this.#deadlines.remove(append)
+    append.unwatch?.()
+    if (append.call?.batch) append.call.batch.callers -= 1
+    if (outcome !== null && typeof outcome !== 'string') append.receiver.failed(outcome)
+    else {
+      if (append.renewal !== null) append.renewal.progress.at = this.#answeredAt
+      append.receiver.stored(outcome, isDuplicate)
+    }
+  }
+}
+
+function doubtOf({ call }: Append): Error | null {
+  return call === null ? null : unproven(call)
+}
+
+/** Text and bytes that are the same key have the same name. */
+function nameOf(key: Word): string {
+  if (typeof key === 'object') return Buffer.from(key).toString('latin1')
+  const text = String(key)
+  return isAscii(text) ? text : Buffer.from(text).toString('latin1')
+}

@@ -1,0 +1,24 @@
+// Runs tasks at the end of this turn of the event loop. A task that another one adds runs in the same turn, so an
+// append passes its lane and its session without a second wait.
+
+const tasks: (() => void)[] = []
+let isScheduled = false
+
+/** @param isFirst the task makes calls, which should share a frame with those that wait already */
+export function atEndOfTurn(task: () => void, isFirst = false): void {
+  if (isFirst) tasks.unshift(task)
+  else tasks.push(task)
+  if (isScheduled) return
+  isScheduled = true
+  setImmediate(runTasks)
+}
+
+function runTasks(): void {
+  try {
+    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task()
+  } finally {
+    // A task that throws must not stop those of other clients.
+    isScheduled = tasks.length > 0
+    if (isScheduled) setImmediate(runTasks)
+  }
+}

@@ -1,0 +1,314 @@
+// Batches of appends and jobs, against a node whose answers each test gives in the order that it chooses.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
+import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
+import { eventually } from '../../support/until.ts'
+import { PlayedCluster } from './played-nodes.ts'
+
+const OOM = { code: 'OOM', text: 'OOM full', reason: 'OOM', retryDelay: { nanos: 1e6 } }
+const OUT_OF_ORDER = { ...OOM, code: 'TRYAGAIN', text: 'TRYAGAIN', reason: 'OUT_OF_ORDER' }
+const IN_DOUBT = { code: 'INDOUBT', text: 'INDOUBT no leader', reason: 'INDOUBT' }
+
+function replyOf(value) {
+  if (value === null) return { kind: { $case: 'null', value: {} } }
+  if (Array.isArray(value))
+    return { kind: { $case: 'array', value: { items: value.map(replyOf) } } }
+  if (value instanceof Error) return { kind: { $case: 'error', value: { text: value.message } } }
+  if (typeof value === 'number') return { kind: { $case: 'integer', value: BigInt(value) } }
+  return { kind: { $case: 'bulk', value: Buffer.from(value) } }
+}
+
+const outcomeOf = promise => promise.catch(error => error.code)
+const numbers = length => Array.from({ length }, (_, n) => n)
+
+/** The client knows the `version` of the node, unless `isFresh`. */
+function scenario(title, run, { version = 15, isFresh = false, ...options } = {}) {
+  test(title, () =>
+    PlayedCluster.run(1, async cluster => {
+      const client = await cluster.client({ silenceMs: 60_000, deadlineMs: 60_000, ...options })
+      const node = { version, came: [] }
+      cluster.node(1).onCalls = (stream, calls) => {
+        for (const { tag, argv, producer } of calls) {
+          const say = ($case, value) => {
+            const results = [{ tag, outcome: { $case, value } }]
+            stream.write(SessionResponse.fromPartial({ results, clusterVersion: node.version }))
+          }
+          const reply = value => say('reply', replyOf(value))
+          const refuse = error => say('error', error)
+          const sequence = Number(producer?.sequence ?? 0)
+          if (String(argv[0]) === 'PING') reply('PONG')
+          else node.came.push({ text: argv.join(' '), argv, sequence, reply, refuse })
+        }
+      }
+      /** Waits until the client has the answers so far, and the node all that the client has sent since. */
+      const settle = async () => {
+        for (let i = 0; i < 2; i += 1) await client.command('PING')
+      }
+      /** Returns the next `count` calls, and checks that no other has come. */
+      const take = async count => {
+        await eventually(() => node.came.length >= count)
+        if (!isFresh) await settle()
+        assert.equal(node.came.length, count, node.came.map(call => call.text.slice(0, 60)).join())
+        return node.came.splice(0)
+      }
+      if (!isFresh) await settle()
+      const append = (value, more) => outcomeOf(client.streams.append('s', { f: value }, more))
+      await run({ client, node, take, settle, append })
+    }),
+  )
+}
+
+const textsOf = calls => calls.map(call => call.text)
+
+scenario('one append is an XADD, and those of one turn are a batch', async ({ take, append }) => {
+  const alone = append('a')
+  const [single] = await take(1)
+  const bytes = Buffer.from('c')
+  const many = ['b', bytes, 'é', 7].map(value => append(value))
+  bytes.fill('x')
+  const [batch] = await take(1)
+  assert.deepEqual(textsOf([single, batch]), [
+    'XADD s * f a',
+    `XADDMANY s 4 AFTER ${single.sequence} * 1 f b 1 f c 1 f é 1 f 7`,
+  ])
+  single.reply('1-0')
+  batch.reply([2, '1-9', 1, new Error('WRONGTYPE no'), 1, '2-0'])
+  assert.deepEqual(await Promise.all([alone, ...many]), ['1-0', '1-9', '1-10', 'WRONGTYPE', '2-0'])
+})
+
+scenario('a bad append fails alone', async ({ client, take, append }) => {
+  const all = [append('a'), append(undefined), append('x'.repeat(2 ** 24 + 1)), append('b')]
+  const empty = outcomeOf(client.streams.append('s', {}))
+  const [batch, single] = await take(2)
+  assert.deepEqual(textsOf([batch, single]), ['XADDMANY s 2 * 1 f a 1 f b', 'XADD s *'])
+  batch.reply([2, '1-0'])
+  single.refuse({ code: 'ERR', text: 'ERR wrong number of arguments' })
+  assert.deepEqual(await Promise.all([...all, empty]), ['1-0', 'USAGE', 'USAGE', '1-1', 'ERR'])
+})
+
+scenario('another head or command on the key ends a batch', async ({ client, take, append }) => {
+  void append('a')
+  void outcomeOf(client.command('GET', 'other'))
+  void outcomeOf(client.streams.append(Buffer.from('s'), { f: 'b' }))
+  for (const value of ['c', 'd']) void append(value, { maxLength: 5 })
+  void outcomeOf(client.command('DEL', 'first', 's'))
+  void append('e', { marked: false })
+  void append('f')
+  const calls = await take(6)
+  assert.deepEqual(textsOf(calls), [
+    'GET other',
+    'XADDMANY s 2 * 1 f a 1 f b',
+    `XADDMANY s 2 AFTER ${calls[1].sequence} MAXLEN ~ 5 * 1 f c 1 f d`,
+    'DEL first s',
+    'XADD s * f e',
+    `XADDMANY s 1 AFTER ${calls[2].sequence} * 1 f f`,
+  ])
+  assert.equal(calls[4].sequence, 0)
+})
+
+scenario('batches and what is in flight have bounds', async ({ client, take, append }) => {
+  for (const n of numbers(5_000)) void append(n)
+  const first = await take(8)
+  assert.ok(first.every(({ argv }) => String(argv[2]) === '512'))
+  first[1].reply([512, '1-512'])
+  await take(0)
+  first[0].reply([512, '1-0'])
+  for (const call of [...first.slice(2), ...(await take(2))]) call.reply([512, '2-0'])
+
+  void outcomeOf(client.queue('q').addMany(numbers(3_000).map(n => ({ data: n, id: `${n}` }))))
+  for (const call of await take(4)) call.reply([512, ['1-0', 0]])
+  for (const call of await take(2)) call.reply([512, ['1-0', 0]])
+
+  for (const _ of numbers(5)) void append(Buffer.alloc(100_000))
+  assert.deepEqual(
+    (await take(3)).map(({ argv }) => Number(argv[2])),
+    [2, 2, 1],
+  )
+})
+
+scenario(
+  'each append counts for maxQueued',
+  async ({ append }) => {
+    for (const n of numbers(3)) void append(n)
+    assert.equal(await append(3), 'QUEUEFULL')
+  },
+  { maxQueued: 3 },
+)
+
+scenario(
+  'no more appends with dedupe run ahead than the stream remembers',
+  async ({ take, append }) => {
+    for (const n of numbers(DEDUPE_WINDOW + 1)) void append(n, { dedupe: `${n}` })
+    void append('plain')
+    const [oldest, ...others] = await take(DEDUPE_WINDOW)
+    for (const call of others) call.reply([1, '1-1'])
+    await take(0)
+    oldest.reply('1-0')
+    assert.deepEqual(
+      (await take(2)).map(({ argv }) => String(argv.at(-1))),
+      [`${DEDUPE_WINDOW}`, 'plain'],
+    )
+  },
+  { producer: { id: 'p', epoch: 1 } },
+)
+
+scenario('refused batches are sent again oldest first', async ({ take, append }) => {
+  const all = []
+  for (const value of ['a', 'b', 'c']) {
+    all.push(append(value))
+    await nextTurn()
+  }
+  const [a, b, c] = await take(3)
+  c.refuse(OUT_OF_ORDER)
+  b.refuse(OUT_OF_ORDER)
+  await take(0)
+  a.refuse(OOM)
+  const again = await take(3)
+  assert.deepEqual(
+    again.map(call => [call.text, call.sequence]),
+    [a, b, c].map(call => [call.text, call.sequence]),
+  )
+  again[1].refuse({ code: 'NOPERM', text: 'NOPERM no' })
+  again[2].refuse(OUT_OF_ORDER)
+  again[0].reply('1-0')
+  const [last] = await take(1)
+  assert.equal(last.sequence, c.sequence)
+  assert.match(last.text, new RegExp(`^XADDMANY s 1 (AFTER ${a.sequence} )?\\* 1 f c$`))
+  last.refuse({ code: 'ERR', text: 'ERR not yet', reason: 'NOT_UPGRADED' })
+  ;(await take(1))[0].reply([1, '1-1'])
+  assert.deepEqual(await Promise.all(all), ['1-0', 'NOPERM', '1-1'])
+})
+
+scenario('a caller that is told "not stored" is never sent', async ({ take, settle, append }) => {
+  const [unsent, refused] = [new AbortController(), new AbortController()]
+  const all = [append('a', { signal: unsent.signal }), append('b', { signal: refused.signal })]
+  all.push(append('c'), append('d'))
+  unsent.abort()
+  const [first] = await take(1)
+  all.push(append('e'))
+  const [next] = await take(1)
+  first.refuse({ ...OOM, retryDelay: { seconds: 1n } })
+  next.refuse(OUT_OF_ORDER)
+  await settle()
+  refused.abort()
+  const [rebuilt, follower] = await take(2)
+  assert.deepEqual(textsOf([first, rebuilt, follower]), [
+    'XADDMANY s 3 * 1 f b 1 f c 1 f d',
+    'XADDMANY s 2 * 1 f c 1 f d',
+    `XADDMANY s 1 AFTER ${rebuilt.sequence} * 1 f e`,
+  ])
+  assert.ok(first.sequence < rebuilt.sequence && rebuilt.sequence < follower.sequence)
+  rebuilt.reply([2, '1-0'])
+  follower.reply([1, '1-2'])
+  assert.deepEqual(await Promise.all(all), ['ABORTED', 'ABORTED', '1-0', '1-1', '1-2'])
+})
+
+scenario('a batch that may have been applied never changes', async ({ take, append }) => {
+  const stop = new AbortController()
+  const all = [append('a', { signal: stop.signal }), append('b')]
+  const [first] = await take(1)
+  stop.abort()
+  first.refuse(IN_DOUBT)
+  ;(await take(1))[0].refuse(OOM)
+  const [again] = await take(1)
+  assert.deepEqual([again.text, again.sequence], [first.text, first.sequence])
+  again.reply([2, '1-0'])
+  assert.deepEqual(await Promise.all(all), ['INDOUBT', '1-1'])
+})
+
+scenario('a late append names the refusal of its predecessor', async ({ client, take, settle }) => {
+  void outcomeOf(client.streams.append('s', { f: 'a' }))
+  ;(await take(1))[0].refuse({ ...OOM, retryDelay: { seconds: 60n } })
+  await settle()
+  const late = client.streams.append('s', { f: 'b' }, { deadlineMs: 1 })
+  await assert.rejects(late, { code: 'DEADLINE', message: /OOM full/ })
+})
+
+scenario('close fails unsent appends, and leaves sent ones in doubt', async scene => {
+  const { client, take, append } = scene
+  const sent = numbers(4_096).map(n => append(n))
+  await take(8)
+  const unsent = [append('in the window')]
+  await nextTurn()
+  unsent.push(append('in the lane'))
+  await client.close()
+  assert.deepEqual(new Set(await Promise.all(sent)), new Set(['INDOUBT']))
+  assert.deepEqual(await Promise.all([...unsent, append('after')]), ['CLOSED', 'CLOSED', 'CLOSED'])
+})
+
+scenario(
+  'the first append asks for the version, and other commands keep their places',
+  async ({ client, take, append }) => {
+    for (const value of ['a', 'b', 'c']) void append(value)
+    void outcomeOf(client.streams.trim('s', 1))
+    const [first] = await take(1)
+    first.reply('1-0')
+    assert.deepEqual(textsOf([first, ...(await take(2))]), [
+      'XADD s * f a',
+      'XADDMANY s 2 * 1 f b 1 f c',
+      'XTRIM s MAXLEN 1',
+    ])
+  },
+  { isFresh: true },
+)
+
+scenario(
+  'an older cluster gets single commands, which drain before the first batch',
+  async ({ client, node, take }) => {
+    const add = (data, order) => void outcomeOf(client.queue('q').add(data, { order }))
+    for (const [data, order] of ['a', 'b', 'a', 'a', 'a'].entries()) add(data, order)
+    const [a0, b1] = await take(2)
+    a0.reply('1-0')
+    const [a2] = await take(1)
+    assert.equal(a2.text, 'XADD q * data 2 order a')
+    node.version = 15
+    b1.reply('1-1')
+    await take(0)
+    a2.reply('1-2')
+    assert.match((await take(1))[0].text, /^XADDMANY q 2 \* /)
+  },
+  { version: 0 },
+)
+
+scenario(
+  'a job that an older cluster may not know names the version that it needs',
+  async ({ client, take }) => {
+    const added = client.queue('q').add(1, { id: 'a' })
+    const refused = assert.rejects(added, { code: 'ERR', message: /^ERR what; .* version 14 / })
+    ;(await take(1))[0].refuse({ code: 'ERR', text: 'ERR what' })
+    await refused
+  },
+  { version: 0 },
+)
+
+scenario('addMany sends no more after an error or an abort', async ({ client, take }) => {
+  const jobs = numbers(3_000).map(n => ({ data: n, id: `${n}` }))
+  const stop = new AbortController()
+  for (const cause of ['NOPERM', 'ABORTED']) {
+    const run = client.queue('q').addMany(jobs, { signal: stop.signal })
+    const ended = run.catch(error => error)
+    const calls = await take(4)
+    if (cause === 'ABORTED') stop.abort()
+    else calls.pop().reply([511, ['1-0', 0], 1, new Error('NOPERM no')])
+    for (const call of calls) call.reply([512, ['1-0', 0]])
+    const { outcomes, cause: error } = await ended
+    assert.deepEqual([outcomes.length, error.code], [2_048, cause])
+    await take(0)
+  }
+})
+
+scenario('addMany waits for as long as a quota asks', async ({ client, take, settle }) => {
+  void outcomeOf(client.queue('q').add(0))
+  const quota = { ...OOM, code: 'TRYAGAIN', reason: 'QUOTA', retryDelay: { seconds: 60n } }
+  ;(await take(1))[0].refuse(quota)
+  await settle()
+  const stop = new AbortController()
+  const run = client.queue('q').addMany([{ data: 1 }], { deadlineMs: 1, signal: stop.signal })
+  assert.equal(await outcomeOf(client.queue('q').add(2, { deadlineMs: 30 })), 'DEADLINE')
+  stop.abort()
+  const { outcomes, cause } = await run.catch(error => error)
+  assert.deepEqual([outcomes, cause.code], [[], 'ABORTED'])
+})
