@@ -247,6 +247,7 @@ const IN_BAND = new Set([
   '/slotcast.v1.CommandService/Session',
   '/slotcast.v1.GroupService/Consume',
   '/slotcast.v1.JobService/Add',
+  '/slotcast.v1.JobService/AddBatch',
   '/slotcast.v1.PubSubService/Subscribe',
   '/slotcast.v1.PubSubService/PublishBatch',
 ])
@@ -322,7 +323,8 @@ test('every command needs a login and its right', () => {
     )
     if (isOpen) continue
     // A command that stands for others has their rights instead of its own.
-    const right = facts.standsFor === undefined ? facts.name : 'xgroup|cfgset'
+    const other = facts.name === 'xaddmany' ? 'xadd' : 'xgroup|cfgset'
+    const right = facts.standsFor === undefined ? facts.name : other
     setUser('most', 'allkeys', 'allchannels', '+@all', `-${right}`)
     const most = rig.client()
     most.ask('AUTH', 'most', 'most')

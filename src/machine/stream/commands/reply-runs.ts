@@ -3,6 +3,7 @@
 // Within a run each ID is one higher than the one before. A batch therefore has a short reply as a rule, which matters
 // because a shard remembers only 256 KiB of a producer's replies.
 
+import { limits } from '../../../base/limits.ts'
 import { array, fail, integer, type Reply, text, ZERO } from '../../replies/reply.ts'
 import { formatId } from '../stream-id.ts'
 
@@ -54,8 +55,9 @@ function follows(reply: Reply, first: Reply, steps: number): boolean {
     const { ms, seq } = first.id
     return typeof seq === 'number' && reply.id.seq === seq + steps && reply.id.ms === ms
   }
-  const [location, firstLocation] = [addedJobIn(reply), addedJobIn(first)]
-  return location !== null && firstLocation !== null && location === raised(firstLocation, steps)
+  // Nothing else appends to a stream during a batch, so its added jobs have consecutive IDs unless those overflow.
+  const location = addedJobIn(reply) === null ? null : addedJobIn(first)
+  return location !== null && (steps > 1 || raised(location, limits.batchEntriesMax) !== null)
 }
 
 /** The ID or location in a reply of XADD, which may have come from another node. */

@@ -16,6 +16,10 @@ const id = (i: number, size: number): string => `${1 + some(i, size)}-0`
 /** By full name. */
 export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   // Streams
+  xaddmany: [
+    i => ['XADDMANY', 's', 2, '*', 1, 'f', i, 1, 'f', i],
+    i => ['XADDMANY', 'q', 2, 'JOB', 60_000, '*', 1, 'id', `a${i}`, 1, 'id', `b${i}`],
+  ],
   xadd: [
     i => ['XADD', 'q', 'DELAY', 60_000 + i, '*', 'k', i],
     (i, size) => ['XADD', 'q', 'TTL', 60_000, 'ACK', 'q', 'g', id(i, size), '*', 'k', i],
