@@ -25,8 +25,9 @@ async def soon(holds: Callable[[], object]) -> None:
     await asyncio.to_thread(until, holds)
 
 
-def error(text: str, *, passes: bool = False) -> Outcome:
-    return {"error": {"code": text.split()[0], "text": text, "retry_delay": {"nanos": 10**6} if passes else None}}
+def error(text: str, *, passes: bool = False, reason: str = "", delay: float = 0.001) -> Outcome:
+    retry_delay = {"seconds": int(delay), "nanos": round(delay % 1 * 10**9)} if passes else None
+    return {"error": {"code": text.split()[0], "text": text, "reason": reason, "retry_delay": retry_delay}}
 
 
 def redirect(address: str, slot: int = 0, epoch: int = 1) -> Outcome:
@@ -41,6 +42,7 @@ class FakeNode:
     def __init__(self) -> None:
         self.address = ""
         self.topology_delay = 0
+        self.version = 0
         self.outcomes: list[Outcome | grpc.StatusCode | None] = []
         self.calls: list[Call] = []
         self.requests: list[ConsumeRequest] = []
@@ -76,7 +78,8 @@ class FakeNode:
                 if isinstance(outcome, grpc.StatusCode):
                     await context.abort(outcome, "NOAUTH" if outcome.name == "UNAUTHENTICATED" else "ended")
                 elif outcome:
-                    yield SessionResponse(results=[CallResult(tag=call.tag, **outcome)]).SerializeToString()
+                    results = [CallResult(tag=call.tag, **outcome)]
+                    yield SessionResponse(results=results, cluster_version=self.version).SerializeToString()
 
     async def consume(self, frames: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
         async def read() -> None:

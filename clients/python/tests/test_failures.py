@@ -74,6 +74,7 @@ async def test_a_redirect_is_followed_and_remembered() -> None:
 
 async def test_no_write_runs_more_than_511_ahead_of_an_unanswered_one() -> None:
     async with fake_node() as node, connect(node.address) as client:
+        await client.command("GET", "key")
         node.outcomes = [None]
         oldest, *others = [asyncio.create_task(client.append("key", {"a": "b"})) for _ in range(600)]
         await asyncio.gather(*others[:511])

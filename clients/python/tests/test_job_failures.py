@@ -17,18 +17,22 @@ def entry(entry_id: bytes) -> Outcome:
     return {"reply": {"bulk": entry_id}}
 
 
-@pytest.mark.parametrize("refusal", ["ERR not before all nodes are upgraded", "ERR Invalid stream ID specified"])
-async def test_an_old_cluster_gets_the_script_in_order(refusal: str) -> None:
+@pytest.mark.parametrize("refusal", ["ERR not before all nodes are upgraded", "ERR in any words"])
+async def test_a_cluster_that_is_too_old_for_a_job_is_named(refusal: str) -> None:
     async with fake_node() as node, connect(node.address) as client:
-        duplicate = {"reply": {"array": {"items": [{"bulk": b"1-0"}, {"integer": 1}]}}}
-        node.outcomes = [error(refusal), duplicate, entry(b"2-0"), error(refusal)]
-        assert await client.queue("q").add_many([NewJob(1, id="a"), NewJob(2)]) == [("1-0", True), ("2-0", False)]
-        assert b" ".join(node.calls[1].argv[2:]) == b"2 q {q}:id:a 86400001  * data 1 id a"
-        with pytest.raises(ReplyError, match="cluster version 11"):
-            await client.queue("q").run(1)
+        node.outcomes = [error(refusal), error(refusal), error("ERR other"), error("ERR other")]
+        for options in list[Any]([{"id": "a"}, {"every": ("a", 1), "skip_if_waiting": True}]):
+            with pytest.raises(ReplyError, match=f"{refusal}.*cluster version 14") as raised:
+                await client.queue("q").add(1, **options)
+            assert raised.value.reason == "NOT_UPGRADED"
+        with pytest.raises(ReplyError, match=r"^ERR other$"):
+            await client.queue("q").add(1)
+        node.version = 15
+        with pytest.raises(ReplyError, match=r"^ERR other$"):
+            await client.queue("q").add(1, id="a")
 
 
-async def test_a_batch_is_repeated_in_order_with_its_marks() -> None:
+async def test_single_commands_are_repeated_in_order_with_their_marks() -> None:
     async with fake_node() as node, connect(node.address) as client:
         node.outcomes = [entry(b"1-0"), grpc.StatusCode.UNAVAILABLE, error("TRYAGAIN later", passes=True)]
         assert len(await client.queue("q").add_many(map(NewJob, range(1, 5)))) == 4

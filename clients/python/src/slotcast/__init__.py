@@ -2,7 +2,6 @@
 
 from . import aio
 from ._adding import AddManyError, NewJob, NotSentError
-from ._batches import Added
 from ._errors import (
     ClosedError,
     ConnectError,
@@ -16,6 +15,7 @@ from ._errors import (
 )
 from ._job import DeadLetter, Propagator
 from ._job_info import JobInfo, JobState, PartitionInfo, QueueInfo
+from ._router import Added
 from ._settings import Every, QueueSettings, Rate
 from ._subscription import Message
 from ._sync.client import Client, connect

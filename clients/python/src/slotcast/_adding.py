@@ -1,25 +1,28 @@
-"""Checks new jobs, and gathers them into batches."""
+"""Checks and encodes new jobs, and reads those of `add_many` in chunks."""
 
+import asyncio
 import contextlib
-from collections.abc import Iterator
+import time
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from typing import Any
 
-from ._arguments import Duration, Word, encode, flag, milliseconds, name_of
-from ._batches import Added, Addition, Sender
-from ._command import Command
-from ._dispatcher import LARGE
-from ._errors import SlotcastError, text_of
+from ._arguments import Duration, encode, flag, milliseconds, name_of
+from ._command import size_of
+from ._errors import DeadlineError, SlotcastError, text_of
 from ._job import Format
 from ._link import Link
 from ._partitions import Locator
+from ._router import Added, Addition, Caller
 from ._settings import arrival
 
 # Jobs wait in another stream, whose IDs may equal those of the queue.
 LATER = "later:"
-# Half of a producer's window, which leaves room for other calls.
-_BATCH_JOBS = 256
+# A chunk is stored before the next is read. One that fills quickly may be larger, to have several batches in flight.
+_CHUNK_JOBS, _CHUNK_BYTES = 256, 2**17
+_QUICK_CHUNK_JOBS, _QUICK_CHUNK_BYTES = 2048, 3 * 2**20
+_QUICK_SECONDS = 0.05
 # The value of XADD JOB that asks for one day from when the job is due. Older clusters take it as a time.
 REMEMBER_DEFAULT = 86_400_001
 
@@ -48,46 +51,73 @@ class AddManyError(SlotcastError):
 
 
 class NotSentError(SlotcastError):
-    """An outcome of `add_many`: the job was not added, unlike a later one for another partition."""
+    """An outcome of `add_many`: the job was not added, unlike a later one."""
 
 
 class Adder:
     """Serves one call. `put` works in any thread, so a blocking caller's iterator stays in its own."""
 
-    def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None) -> None:
-        self._sender = Sender(link, queue)
+    def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None, is_many: bool) -> None:
+        self._link = link
+        self._caller = Caller(queue, is_many)
         self._key = queue.key
         self._format = format
         # A user's time that happens to be the mark of the default is shortened by a millisecond.
         self._remember_ms = REMEMBER_DEFAULT - 1 if remember_ms == REMEMBER_DEFAULT else remember_ms or REMEMBER_DEFAULT
-        self._batch: list[Addition] = []
+        self._chunk: list[Addition] = []
         self._bytes = 0
+        self._quick_until = 0.0
         self._outcomes: list[Added | SlotcastError] = []
 
     @property
     def added(self) -> list[Added]:
         return [outcome for outcome in self._outcomes if isinstance(outcome, Added)]
 
+    async def add_one(self, new: NewJob) -> str:
+        job, routers = self._prepare(new), self._link.routers
+        self._link.cluster.check_open()
+        if job.order and routers.is_taken(self._key, job.order):
+            try:
+                async with asyncio.timeout(self._link.deadline), routers.turn(self._key, [job.order]):
+                    routers.add(job)
+            except TimeoutError:
+                raise DeadlineError("the deadline passed: an earlier add_many has jobs with the same order") from None
+        else:
+            routers.add(job)
+        await self._wait([job])
+        if isinstance(outcome := job.outcome.result(), Exception):
+            raise outcome
+        assert isinstance(outcome, Added)
+        return outcome.entry_id
+
+    async def add_all(self, jobs: Iterable[NewJob]) -> None:
+        """Later calls wait for the orders that are known to come: all of a list, or else those of the first chunk."""
+        is_full = self._fill(rest := iter(jobs))
+        orders = self._orders() | (_orders_of(jobs) if is_full and isinstance(jobs, Sequence) else set())
+        async with self._link.routers.turn(self._key, orders):
+            while is_full:
+                await self._collect(self._send())
+                is_full = self._fill(rest)
+            chunk = self._send()
+        await self._collect(chunk)
+
     def put(self, job: NewJob) -> bool:
         """Returns whether it is time to `flush`."""
         try:
-            self._batch.append(prepared := self._prepare(job))
+            self._chunk.append(prepared := self._prepare(job))
         except Exception as error:
-            if index := len(self._outcomes) + len(self._batch):
+            if index := len(self._outcomes) + len(self._chunk):
                 error.add_note(f"in the job at index {index}")
             raise
-        self._bytes += prepared.command.size
-        return len(self._batch) == _BATCH_JOBS or self._bytes > LARGE // 2
+        self._bytes += prepared.size
+        if time.monotonic() < self._quick_until:
+            return len(self._chunk) >= _QUICK_CHUNK_JOBS or self._bytes > _QUICK_CHUNK_BYTES
+        return len(self._chunk) >= _CHUNK_JOBS or self._bytes > _CHUNK_BYTES
 
     async def flush(self) -> None:
-        batch, self._batch, self._bytes = self._batch, [], 0
-        try:
-            if batch:
-                await self._sender.send(batch)
-        finally:
-            while batch and batch[-1].outcome is None:
-                batch.pop()
-            self._outcomes += [job.outcome or NotSentError("the job was not sent") for job in batch]
+        async with self._link.routers.turn(self._key, self._orders()):
+            chunk = self._send()
+        await self._collect(chunk)
 
     @contextlib.contextmanager
     def telling_outcomes(self) -> Iterator[None]:
@@ -98,33 +128,79 @@ class Adder:
             error.outcomes = self._outcomes
             raise error from cause
 
+    def _fill(self, jobs: Iterator[NewJob]) -> bool:
+        """Returns whether there may be more."""
+        return any(self.put(job) for job in jobs)
+
+    def _orders(self) -> set[bytes]:
+        return {job.order for job in self._chunk if job.order}
+
+    def _send(self) -> list[Addition]:
+        chunk, self._chunk, self._bytes = self._chunk, [], 0
+        if chunk:
+            self._link.cluster.check_open()
+        for job in chunk:
+            self._link.routers.add(job)
+        return chunk
+
+    async def _wait(self, jobs: list[Addition]) -> None:
+        try:
+            for job in reversed(jobs):
+                await job.outcome
+        except asyncio.CancelledError:
+            for job in jobs:
+                job.outcome.cancel()
+                self._link.lanes.notice_withdrawal(job.lane_key)
+            raise
+
+    async def _collect(self, chunk: list[Addition]) -> None:
+        """Raises the first failure."""
+        await self._wait(chunk)
+        outcomes: list[Any] = [job.outcome.result() for job in chunk]
+        while outcomes and outcomes[-1] is None:
+            outcomes.pop()
+        self._outcomes += [outcome or NotSentError("the job was not sent") for outcome in outcomes]
+        if self._caller.has_failed:
+            raise next(outcome for outcome in outcomes if isinstance(outcome, Exception))
+        self._quick_until = time.monotonic() + _QUICK_SECONDS
+
     def _prepare(self, job: NewJob) -> Addition:
         if not isinstance(job, NewJob):
             raise TypeError(f"each job must be a slotcast.NewJob, not {type(job).__name__}")
-        options = arrival(job.delay, job.at, job.every)
+        options = [encode(word) for word in arrival(job.delay, job.at, job.every)]
         prefix = LATER if options else ""
-        fields: list[Word] = ["data", self._format.write_data(job.data)]
+        fields = [b"data", self._format.write_data(job.data)]
         id = order = None
         if flag(job.skip_if_waiting, "skip_if_waiting"):
             if job.every is None:
                 raise ValueError("skip_if_waiting needs every")
-            options.append("SKIP")
+            options.append(b"SKIP")
         if job.id is not None:
             if job.every is not None:
                 raise ValueError("a recurring job cannot have an id")
-            options = ["JOB", self._remember_ms, *options]
-            fields += ["id", id := name_of(job.id, "id")]
+            options = [b"JOB", b"%d" % self._remember_ms, *options]
+            fields += [b"id", id := name_of(job.id, "id")]
         if job.order is not None:
-            fields += ["order", order := name_of(job.order, "order")]
+            fields += [b"order", order := name_of(job.order, "order")]
         if job.timeout is not None:
-            fields += ["timeout-ms", milliseconds(job.timeout, "timeout", 0.001)]
+            fields += [b"timeout-ms", b"%d" % milliseconds(job.timeout, "timeout", 0.001)]
         if flag(job.keep_result, "keep_result"):
             if job.id is None:
                 raise ValueError("keep_result needs an id")
-            fields += ["keep-result", 1]
+            fields += [b"keep-result", b"1"]
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
-            fields += self._format.write_context()
-        command = Command(["XADD", self._key, *options, "*", *fields])
+            fields += map(encode, self._format.write_context())
+        head, outcome = (*options, b"*"), self._link.lanes.loop.create_future()
         schedule = encode(job.every[0]) if job.every else None
-        return Addition(command, prefix, id, order, schedule, bool(id) or job.skip_if_waiting, job.keep_result)
+        size = size_of(self._key, head, fields)
+        return Addition(self._caller, head, fields, size, outcome, prefix, id, order, schedule)
+
+
+def _orders_of(jobs: Sequence[NewJob]) -> set[bytes]:
+    """Leaves out a bad order, whose job fails when it is read."""
+    orders = set()
+    for order in {job.order for job in jobs if isinstance(job, NewJob) and isinstance(job.order, str | bytes)}:
+        with contextlib.suppress(ValueError):
+            orders.add(encode(order))
+    return orders

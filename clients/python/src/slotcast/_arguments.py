@@ -2,7 +2,7 @@
 
 import inspect
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
 
 Word = str | bytes | int | float
@@ -24,12 +24,31 @@ def encode(word: Word, what: str = "an argument") -> bytes:
         raise ValueError(f"{what} has a lone surrogate, which UTF-8 cannot hold") from None
 
 
+def encode_fields(fields: Mapping[str, Word]) -> list[bytes]:
+    if type(fields) is not dict and not isinstance(fields, Mapping):
+        raise TypeError(f"fields must be a mapping, not {type(fields).__name__}")
+    if not fields:
+        raise ValueError("an entry needs at least one field")
+    words: list[bytes] = []
+    try:
+        for name, value in fields.items():
+            words.append(name.encode() if type(name) is str else encode(name))
+            words.append(value if type(value) is bytes else value.encode() if type(value) is str else encode(value))
+    except (TypeError, ValueError):
+        pass  # the slow way escapes surrogates, and names the field in an error
+    else:
+        return words
+    return [encode(word, f"the field {field[0]!r}") for field in fields.items() for word in field]
+
+
 def decode(word: bytes) -> str:
     """Loses nothing: `encode` restores bytes that are not UTF-8."""
     return word.decode(errors="surrogateescape")
 
 
 def name_of(name: Name, what: str) -> bytes:
+    if type(name) is str and name and name.isascii():
+        return name.encode()
     if not isinstance(name, str | bytes):
         raise TypeError(f"{what} must be str or bytes, not {type(name).__name__}")
     if not name:

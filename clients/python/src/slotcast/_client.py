@@ -4,9 +4,22 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Self, Unpack, overload
 
-from ._arguments import Duration, Name, Word, check_callable, encode, milliseconds, name_of, names_of, time_limit, whole
+from ._arguments import (
+    Duration,
+    Name,
+    Word,
+    check_callable,
+    encode,
+    encode_fields,
+    milliseconds,
+    name_of,
+    names_of,
+    time_limit,
+    whole,
+)
+from ._batch import Entry
 from ._cluster import Cluster
-from ._command import Command, value_of
+from ._command import Command, size_of, value_of
 from ._consumer import Consumer, unique_name
 from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
@@ -38,17 +51,29 @@ class Client:
     async def command(self, *words: Word, binary: bool = False, deadline: Duration | None = None) -> Any:
         """Sends any command. Strings in the reply are str, or bytes with `binary`."""
         limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
-        return value_of(await self._link.dispatcher.execute(Command(words), limit), binary)
+        command = Command(words)
+        turn = self._link.lanes.turn_after(command.key) if command.is_marked else None
+        return value_of(await self._link.dispatcher.execute(command, limit, turn=turn), binary)
 
     async def append(self, stream: Name, fields: Mapping[str, Word], *, maxlen: int | None = None) -> str:
-        """Appends an entry exactly once, and returns its ID. `maxlen` trims the stream to about that length."""
-        if not isinstance(fields, Mapping):
-            raise TypeError(f"fields must be a mapping, not {type(fields).__name__}")
-        if not fields:
-            raise ValueError("an entry needs at least one field")
-        trim: list[Word] = [] if maxlen is None else ["MAXLEN", "~", whole(maxlen, "maxlen")]
-        words = [encode(word, f"the field {field[0]!r}") for field in fields.items() for word in field]
-        return str(await self._link.ask("XADD", name_of(stream, "the name of a stream"), *trim, "*", *words))
+        """Appends an entry exactly once, and returns its ID. `maxlen` trims the stream to about that length.
+
+        Appends to one stream that run at the same time travel in batches, and are stored in the order of their start.
+        """
+        words = encode_fields(fields)
+        head = (b"*",) if maxlen is None else (b"MAXLEN", b"~", b"%d" % whole(maxlen, "maxlen"), b"*")
+        key, lanes = name_of(stream, "the name of a stream"), self._link.lanes
+        entry = Entry(head, words, size_of(key, head, words), lanes.loop.create_future())
+        self._link.cluster.check_open()
+        lanes.add(key, entry)
+        try:
+            outcome = await entry.outcome
+        except asyncio.CancelledError:
+            lanes.notice_withdrawal(key)
+            raise
+        if isinstance(outcome, Exception):
+            raise outcome
+        return str(outcome)
 
     @overload
     def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
@@ -178,6 +203,7 @@ class Client:
         await asyncio.gather(*(worker.close() for worker in self._workers()))
         self._link.is_closing = True
         await asyncio.gather(*(reader.close() for reader in self._link.readers))
+        self._link.lanes.close()
         await self._link.dispatcher.close()
         await self._link.cluster.close()
 

@@ -43,6 +43,8 @@ class Cluster:
         _process.claim()
         self.slots = SlotMap(target.addresses)
         self.unreached = UnreachedAddresses(target.addresses)
+        self.version: int | None = None
+        """The highest cluster version that a session has shown. Nodes before 0.5 show 0."""
         self._seeds = target.addresses
         self._metadata = target.metadata()
         self._credentials = target.tls.credentials() if target.tls else None

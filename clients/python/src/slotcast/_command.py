@@ -9,6 +9,7 @@ from ._generated.commands import COMMANDS
 from ._generated.reply_pb2 import Reply
 from ._slots import slot_of
 
+LARGE = 2**18
 _BYTES_MAX = 32 * 2**20
 _ARGUMENT_BYTES_MAX = 16 * 2**20
 # An argument costs a node more than its bytes, and a frame may have only so many.
@@ -23,6 +24,15 @@ _INSTEAD = {
     **dict.fromkeys([b"MONITOR", b"READONLY"], "use a Redis client"),
     b"QUIT": "use close()",
 }
+
+
+def size_of(key: bytes, head: Sequence[bytes], fields: list[bytes]) -> int:
+    """What an entry adds to a batch. Raises ValueError if its XADD would be over a limit."""
+    size = sum(map(len, fields)) + _BYTES_AN_ARGUMENT * (len(fields) + 1)
+    # The head of a recurring job has words that the caller chooses.
+    if size + len(key) > LARGE or head[0] == b"EVERY":
+        return Command([b"XADD", key, *head, *fields]).size
+    return size
 
 
 class Command:
@@ -47,7 +57,8 @@ class Command:
             self.blocks = b"BLOCK" in options[:count]
             position = first + count + 1
         has_key = 0 < position < len(words) and not (is_counted and self.argv[position - 1] == b"0")
-        self.slot = slot_of(self.argv[position]) if has_key else None
+        self.key = self.argv[position] if has_key else None
+        self.slot = None if self.key is None else slot_of(self.key)
         self.is_marked = not self.reads and name not in _UNMARKED
 
 

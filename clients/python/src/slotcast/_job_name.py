@@ -4,11 +4,11 @@ import re
 from collections.abc import Awaitable, Callable
 
 from ._arguments import text_name
-from ._batches import Added
 from ._errors import ReplyError
 from ._generated.job_pb2 import JobSelector
 from ._job_info import JobInfo
 from ._partitions import split_entry
+from ._router import Added
 
 JobName = str | Added | JobInfo
 

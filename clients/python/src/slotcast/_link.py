@@ -8,8 +8,10 @@ from ._cluster import Cluster
 from ._command import Command, value_of
 from ._dispatcher import Dispatcher
 from ._errors import ClosedError
+from ._lane import Lanes
 from ._pacer import Pacer
 from ._partitions import Directory
+from ._router import Routers
 
 # A connection carries only so many calls, and waits for jobs must leave room for those that finish the jobs.
 _WAITS_MAX = 1024
@@ -24,10 +26,11 @@ class Link:
         self.cluster = cluster
         self.dispatcher = Dispatcher(cluster)
         self.deadline = deadline
+        self.lanes = Lanes(self.dispatcher, deadline)
+        self.routers = Routers(self.lanes)
         self.directory = Directory(cluster, deadline)
         self.readers: set[Reader] = set()
         self.is_closing = False
-        self.is_upgraded = False  # known to have cluster version 11
         self.pacer = Pacer()
         self.waits = asyncio.Semaphore(_WAITS_MAX)
 

@@ -75,11 +75,11 @@ class Locator:
             await self.locate(self.declared)
             self.is_unchecked = False
 
-    async def for_adding(self) -> Layout:
-        """Keys with the declared count need no check, since an add finds out if they are stale."""
+    def for_adding(self) -> Layout | None:
+        """None if it must be looked up. Keys with the declared count are trusted until an add finds them stale."""
         layout = self.known
         if self.declared and len(layout.keys) != self.declared:
-            layout = await self.locate(self.declared)
+            return None
         self.is_unchecked = False
         return layout
 

@@ -16,7 +16,6 @@ from google.protobuf.message import Message
 from . import _dead_letters
 from ._adding import LATER, REMEMBER_DEFAULT, Adder, NewJob
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
-from ._batches import Added
 from ._cluster import Response
 from ._duplex import PATIENCE
 from ._errors import DeadlineError, JobError
@@ -28,6 +27,7 @@ from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queu
 from ._job_name import JobName, selector_of
 from ._link import Link
 from ._partitions import Locator, split_entry
+from ._router import Added
 from ._settings import GROUP, QueueSettings, refuse_options, unix_ms, write_settings
 from ._slots import HASH_TAG, companion
 from ._worker import Worker
@@ -97,11 +97,9 @@ class Queue(Generic[Data]):
                 async for job in jobs:
                     if adder.put(job):
                         await adder.flush()
+                await adder.flush()
             else:
-                for job in jobs:
-                    if adder.put(job):
-                        await adder.flush()
-            await adder.flush()
+                await adder.add_all(jobs)
         return adder.added
 
     async def run(
@@ -274,14 +272,12 @@ class Queue(Generic[Data]):
     def _text(self) -> str:
         return text_name(self._key, "the name of a queue")
 
-    def _adder(self, remember_ms: int | None = None) -> Adder:
-        return Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms)
+    def _adder(self) -> Adder:
+        return Adder(self._link, self._locator, self._format, self._remember_ms, is_many=True)
 
     async def _add(self, job: NewJob, remember_ms: int | None = None) -> str:
-        adder = self._adder(remember_ms)
-        adder.put(job)
-        await adder.flush()
-        return adder.added[0].entry_id
+        adder = Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms, is_many=False)
+        return await adder.add_one(job)
 
     async def _ask(self, method: str, request: Message, response: type[Response], blocks: float = 0) -> Response:
         await self._locator.declare()

@@ -86,6 +86,9 @@ class Backoff:
     def reset(self) -> None:
         self._ceiling = 0.0
 
+    def next(self) -> float:
+        ceiling, self._ceiling = self._ceiling, min(1.0, 2 * self._ceiling or 0.025)
+        return random.uniform(0, ceiling)
+
     async def wait(self, least: float = 0) -> None:
-        await asyncio.sleep(least + random.uniform(0, self._ceiling))
-        self._ceiling = min(1.0, 2 * self._ceiling or 0.025)
+        await asyncio.sleep(least + self.next())

@@ -3,9 +3,11 @@
 import asyncio
 import itertools
 from collections import OrderedDict
+from collections.abc import Callable
 
 from ._cluster import Cluster
-from ._duplex import PATIENCE, Duplex
+from ._command import LARGE
+from ._duplex import Duplex
 from ._errors import ClosedError, ReplyError
 from ._generated.command_service_pb2 import Call, CallResult, SessionRequest, SessionResponse
 from ._generated.producer_pb2 import Producer
@@ -18,33 +20,47 @@ _PING = Call(tag=0, argv=[b"PING"])
 
 
 class Attempt:
-    """One sending of a command. It ends with the node's result, or with what ended the session."""
+    """One sending of a command. `on_end` gets the node's result, or what has ended the session."""
 
-    def __init__(self, tag: int) -> None:
+    __slots__ = ("_session", "address", "is_sent", "on_end", "tag")
+
+    def __init__(self, session: "Session", tag: int, on_end: Callable[[CallResult | Exception], object]) -> None:
+        self._session = session
+        self.address = session.address
         self.tag = tag
+        self.on_end = on_end
         self.is_sent = False
-        self.outcome: asyncio.Future[CallResult | Exception] = asyncio.Future()
+
+    def forget(self) -> None:
+        self._session.forget(self.tag)
 
 
 class Session:
-    def __init__(self, cluster: Cluster, address: str, patience: float = PATIENCE) -> None:
+    def __init__(self, cluster: Cluster, address: str, patience: float) -> None:
+        self.address = address
+        self._cluster = cluster
         self._duplex = Duplex(cluster, address, "CommandService/Session", SessionResponse, patience)
         self._tags = itertools.count(1)
         self._attempts: dict[int, Attempt] = {}
-        self._unsent: OrderedDict[int, Call] = OrderedDict()
+        self._unsent: OrderedDict[int, tuple[Call, int]] = OrderedDict()  # calls with their sizes
         self._was_served = False
         self.task = asyncio.create_task(self._run())
 
-    def send(self, argv: list[bytes], mark: Producer | None) -> Attempt:
-        attempt = Attempt(next(self._tags))
+    def send(
+        self, argv: list[bytes], size: int, mark: Producer | None, on_end: Callable[[CallResult | Exception], object]
+    ) -> Attempt:
+        attempt = Attempt(self, next(self._tags), on_end)
         self._attempts[attempt.tag] = attempt
-        self._unsent[attempt.tag] = Call(tag=attempt.tag, argv=argv, producer=mark)
+        self._unsent[attempt.tag] = Call(tag=attempt.tag, argv=argv, producer=mark), size
         self._duplex.wake()
         return attempt
 
-    def forget(self, attempt: Attempt) -> None:
-        self._attempts.pop(attempt.tag, None)
-        self._unsent.pop(attempt.tag, None)
+    def forget(self, tag: int) -> None:
+        self._attempts.pop(tag, None)
+        self._unsent.pop(tag, None)
+
+    def extend_patience(self, patience: float) -> None:
+        self._duplex.patience = max(self._duplex.patience, patience)
 
     def close(self) -> None:
         self.task.cancel()
@@ -60,28 +76,33 @@ class Session:
             self._fail(error)
 
     def _next_frame(self) -> SessionRequest | None:
-        calls = [self._unsent.popitem(last=False)[1] for _ in range(min(len(self._unsent), _CALLS_A_FRAME))]
-        for call in calls:
+        calls: list[Call] = []
+        # A node answers nothing of a frame until all of it has arrived, so a large one would look like silence.
+        room = LARGE
+        while self._unsent and len(calls) < _CALLS_A_FRAME and room > 0:
+            tag, (call, size) = self._unsent.popitem(last=False)
+            calls.append(call)
+            room -= size
             if call is not _PING:
-                self._attempts[call.tag].is_sent = True
+                self._attempts[tag].is_sent = True
         return SessionRequest(calls=calls) if calls else None
 
     async def _receive(self, frame: SessionResponse) -> None:
         self._was_served = True
+        self._cluster.version = max(self._cluster.version or 0, frame.cluster_version)
         for result in frame.results:
-            attempt = self._attempts.pop(result.tag, None)
-            if attempt and not attempt.outcome.done():
-                attempt.outcome.set_result(result)
+            if attempt := self._attempts.pop(result.tag, None):
+                attempt.on_end(result)
 
     def _expects_frame(self, quiet: float) -> bool:
         if quiet == _PING_AFTER:
-            self._unsent[_PING.tag] = _PING
+            self._unsent[_PING.tag] = _PING, 0
             self._duplex.wake()
         # Once begun, the count goes on, so that calls with short deadlines also find a hung node.
         return bool(self._attempts) or quiet > 0
 
     def _fail(self, error: Exception) -> None:
         self._unsent.clear()
-        for attempt in self._attempts.values():
-            if not attempt.outcome.done():
-                attempt.outcome.set_result(error)
+        attempts, self._attempts = self._attempts, {}
+        for attempt in attempts.values():
+            attempt.on_end(error)

@@ -10,12 +10,12 @@ from typing import Any, Unpack
 from .. import _queue, _worker
 from .._adding import NewJob
 from .._arguments import Duration, check_callable
-from .._batches import Added
 from .._errors import RetryLater, UnrecoverableError, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
+from .._router import Added
 from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
 from .._work_call import Attempt
