@@ -1,4 +1,4 @@
-// The client in Java where the contracts do not lead it. The cases are methods of Checks.java.
+// The client in Java where the contracts do not lead it. The cases are methods of Checks.java and BatchChecks.java.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -6,14 +6,27 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection } from '../../chaos/connection.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import {
+  earlierBuild,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_4,
+} from '../../support/earlier-build.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
 import { JobProgram } from './job-program.ts'
 import { java, javaCommand } from './languages/java.ts'
+
+type Checks = {
+  readonly seed: number
+  check(method: string): Promise<void>
+  end(): Promise<void>
+}
 
 const RUN_MS_MAX = 120_000
 const CASES: Readonly<Record<string, string>> = {
@@ -25,34 +38,58 @@ const CASES: Readonly<Record<string, string>> = {
   failingHandlers: 'skips no entry whose handler throws',
   plainGroups: 'creates a plain group, and claims idle entries',
   leases: 'notices lost leases, and finishes or passes on entries at a shutdown',
+  'batches.mixedAppends': 'batches appends of all sizes, around bad ones and a trim',
+  'batches.mixedJobs': 'batches the jobs of an order, with duplicates, delays and a bad one',
+  'batches.blockingCallbacks': 'lets the callbacks of one batch wait for each other',
+  'batches.underQuota': 'keeps appends and jobs in order under a quota',
+  'batches.onFullNode': 'keeps appends and jobs in order on a full node',
+  'batches.leavingCallers': 'stores the rest of a batch whose callers cancel',
+}
+const SLOW_CASES: Readonly<Record<string, string>> = {
+  'batches.lateCallers': 'never stores an append that it has called unavailable',
+  'batches.longAddMany': 'waits for a quota that its own jobs have used up',
+  'batches.boundAndClose': 'bounds the appends that wait, and ends them at a close',
 }
 const CERTIFICATES = await makeCertificates()
 
-test('the client in Java', { skip: java.missing() }, async t => {
+/** Starts Checks.java with the leader of `{log}` as its seed. */
+async function startChecks(t: TestContext, cluster: LocalCluster): Promise<Checks> {
   const [file = '', ...args] = javaCommand('Checks')
   const hosts = join(CERTIFICATES.ca, '../hosts')
   writeFileSync(hosts, '127.0.0.1 localhost my_node\n')
   args.unshift(`-Djdk.net.hosts.file=${hosts}`)
-  await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
-    await cluster.awaitHome()
-    const seed = await cluster.leaderOf('log')
-    args.push(cluster.grpcAddress(seed), `127.0.0.1:${cluster.respPort(seed)}`, CERTIFICATES.ca)
-    const child = spawn(file, args, { timeout: RUN_MS_MAX })
-    t.after(() => child.kill())
-    const exit = once(child, 'exit')
-    let log = ''
-    child.stderr.on('data', text => {
-      log += text
-    })
-    child.stdin.on('error', () => {})
-    const answers = createInterface(child.stdout)[Symbol.asyncIterator]()
-    const check = async (method: string): Promise<void> => {
+  const seed = await cluster.leaderOf('log')
+  args.push(cluster.grpcAddress(seed), `127.0.0.1:${cluster.respPort(seed)}`, CERTIFICATES.ca)
+  const child = spawn(file, args, { timeout: RUN_MS_MAX })
+  t.after(() => child.kill())
+  const exit = once(child, 'exit')
+  let log = ''
+  child.stderr.on('data', text => {
+    log += text
+  })
+  child.stdin.on('error', () => {})
+  const answers = createInterface(child.stdout)[Symbol.asyncIterator]()
+  return {
+    seed,
+    async check(method) {
       child.stdin.write(`${method}\n`)
       assert.equal((await answers.next()).value ?? `it has ended: ${log}`, 'ok')
-    }
+    },
+    async end() {
+      child.stdin.end()
+      assert.deepEqual(await exit, [0, null], 'a closed client lets the JVM end')
+    },
+  }
+}
+
+test('the client in Java', { skip: java.missing() }, async t => {
+  java.build()
+  await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
+    await cluster.awaitHome()
+    const { seed, check, end } = await startChecks(t, cluster)
     const killAmidAppends = async (): Promise<void> => {
       const connection = await Connection.open(cluster.respPort(seed))
-      const length = async () => Number(await connection.ask(['XLEN', 'log'], RUN_MS_MAX))
+      const length = async () => Number(await connection.ask(['XLEN', '{log}'], RUN_MS_MAX))
       // A redirect is no number, and ends the wait too.
       await until(async () => !((await length()) < 500), 'appends', RUN_MS_MAX, 1)
       connection.close()
@@ -60,11 +97,30 @@ test('the client in Java', { skip: java.missing() }, async t => {
     }
 
     for (const [method, name] of Object.entries(CASES)) await t.test(name, () => check(method))
-    await t.test('appends and reads each entry once while its only seed stays down', async () => {
+    await t.test('keeps appends and jobs in order while its only seed stays down', async () => {
       await Promise.all([check('failover'), killAmidAppends()])
     })
-    child.stdin.end()
-    assert.deepEqual(await exit, [0, null], 'a closed client lets the JVM end')
+    await end()
+  })
+})
+
+test('the batches of Java at their limits', { skip: ONLY_FULL || java.missing() }, async t => {
+  java.build()
+  await LocalCluster.run({ nodes: 1 }, async cluster => {
+    const { check, end } = await startChecks(t, cluster)
+    for (const [method, name] of Object.entries(SLOW_CASES)) await t.test(name, () => check(method))
+    await end()
+  })
+})
+
+test('it sends single appends and jobs to a node of 0.4', { skip: java.missing() }, async t => {
+  const root = earlierBuild(RELEASE_0_4)
+  if (root === null) return t.skip(NO_EARLIER_BUILD)
+  java.build()
+  await LocalCluster.run({ nodes: 1, main: programIn(root) }, async cluster => {
+    const { check, end } = await startChecks(t, cluster)
+    await check('withoutBatches')
+    await end()
   })
 })
 

@@ -1,5 +1,7 @@
 // The cases of java.test.ts. It runs the method that each line of its input names, and prints `ok` or the failure.
 
+import checks.BatchChecks;
+import checks.OrderedLoad;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.Metadata;
 import io.slotcast.ClosedException;
@@ -43,10 +45,13 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
   public static void main(String[] args) throws Exception {
     try (Slotcast client = Slotcast.builder(args[0]).deadline(PATIENCE).connect()) {
       var checks = new Checks(client, args[0], args[1], Path.of(args[2]));
+      var batches = new BatchChecks(client, args[0]);
       var input = new Scanner(System.in);
       while (input.hasNextLine()) {
         try {
-          Checks.class.getDeclaredMethod(input.nextLine()).invoke(checks);
+          String name = input.nextLine();
+          Object owner = name.startsWith("batches.") ? batches : checks;
+          owner.getClass().getDeclaredMethod(name.replace("batches.", "")).invoke(owner);
           System.out.println("ok");
         } catch (InvocationTargetException failure) {
           Throwable error = failure.getCause();
@@ -197,20 +202,26 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
     same(List.of(), client.call("XPENDING", "held", "g", "-", "+", 10, "c"));
   }
 
-  /** The test kills the stream's leader, which has the client's only seed, amid the appends. */
+  /** The test kills the stream's leader, which has the client's only seed, amid the appends and the jobs. */
   void failover() throws Exception {
-    client.append("log", Map.of("n", "old"));
+    client.call("XGROUP", "CREATE", "{log}", "g", 0, "MKSTREAM");
     BlockingQueue<Entry> read = new LinkedBlockingQueue<>();
-    client.tail("log", "$", read::add).ready().join();
-    var appends = IntStream.range(0, 5000).mapToObj(n -> client.appendAsync("log", Map.of("n", n))).toList();
-    appends.forEach(CompletableFuture::join);
-    List<Entry> entries = client.range("log", "-", "+", 10_000);
-    same(appends.size() + 1, entries.size());
-    for (Entry entry : entries.subList(1, entries.size())) {
-      same(entry, read.take());
-      same(entry.id(), appends.get(Integer.parseInt(entry.get("n"))).join());
+    client.tail("{log}", "$", read::add).ready().join();
+    var load = new OrderedLoad(client, "{log}");
+    for (long redirects = client.redirects(); client.redirects() == redirects; Thread.sleep(10)) {
+      load.append(60);
+      load.add(10);
     }
+    load.check(client);
+    for (Entry entry : client.range("{log}", "-", "+", Integer.MAX_VALUE)) same(entry, read.take());
     client.ping();
+  }
+
+  void withoutBatches() {
+    var load = new OrderedLoad(client, "{log}old");
+    load.append(1500);
+    load.add(40);
+    load.check(client);
   }
 
   /** Makes a managed group with one entry, and returns its ID. */

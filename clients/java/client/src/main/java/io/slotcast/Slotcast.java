@@ -3,6 +3,7 @@
 package io.slotcast;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.slotcast.internal.Appends;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Command;
 import io.slotcast.internal.Commands;
@@ -12,8 +13,6 @@ import io.slotcast.jobs.Jobs;
 import io.slotcast.jobs.QueueOptions;
 import java.lang.reflect.Type;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -35,6 +34,7 @@ import tools.jackson.databind.json.JsonMapper;
 public final class Slotcast implements AutoCloseable {
   private final Cluster cluster;
   private final Commands commands;
+  private final Appends appends;
   private final Jobs jobs;
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private boolean closing;
@@ -42,6 +42,7 @@ public final class Slotcast implements AutoCloseable {
   private Slotcast(Cluster cluster, Mappers mappers) {
     this.cluster = cluster;
     commands = new Commands(cluster);
+    appends = new Appends(cluster, commands);
     jobs = new Jobs(cluster, mappers);
   }
 
@@ -88,34 +89,30 @@ public final class Slotcast implements AutoCloseable {
    * @return null, a String, a Long, a List or a Map, with a {@link ReplyException} for an error within it
    */
   public @Nullable Object call(Object... arguments) {
-    return Replies.decode(Cluster.await(commands.run(Command.of(arguments))), false);
+    return Replies.decode(Cluster.await(appends.runInTurn(Command.of(arguments))), false);
   }
 
   /** Is {@link #call}, with byte arrays in place of bulk strings, except for the keys of maps. */
   public @Nullable Object callBinary(Object... arguments) {
-    return Replies.decode(Cluster.await(commands.run(Command.of(arguments))), true);
+    return Replies.decode(Cluster.await(appends.runInTurn(Command.of(arguments))), true);
   }
 
   /** Commands that are under way together have no order. Cancelling the future ends a blocking command. */
   public CompletableFuture<@Nullable Object> callAsync(Object... arguments) {
-    return cluster.handOver(commands.run(Command.of(arguments)), reply -> Replies.decode(reply, false));
+    return cluster.handOver(appends.runInTurn(Command.of(arguments)), reply -> Replies.decode(reply, false));
   }
 
   /** Appends an entry exactly once, and returns its ID. Values are strings, byte arrays and numbers. */
   public String append(String stream, Map<String, ?> fields) {
-    return Replies.text(Cluster.await(commands.run(xadd(stream, fields))));
+    return Cluster.await(appends.add(Check.name(stream, "the stream"), fields, false));
   }
 
-  /** Appends that are under way together may change places in a failover. */
+  /**
+   * Appends to one stream share batches, and are stored in the order of their calls. Below cluster version 15 they may
+   * change places in a failover. The call blocks only while unanswered appends take 64 MiB of the client's memory.
+   */
   public CompletableFuture<String> appendAsync(String stream, Map<String, ?> fields) {
-    return cluster.handOver(commands.run(xadd(stream, fields)), Replies::text);
-  }
-
-  private static Command xadd(String stream, Map<String, ?> fields) {
-    Check.that(!fields.isEmpty(), "an entry needs a field");
-    List<Object> arguments = new ArrayList<>(List.of("XADD", Check.name(stream, "the stream"), "*"));
-    fields.forEach((name, value) -> Collections.addAll(arguments, name, value));
-    return Command.of(arguments.toArray());
+    return appends.add(Check.name(stream, "the stream"), fields, true);
   }
 
   /** Up to {@code count} entries between two IDs, as in XRANGE: {@code -} and {@code +} are the ends of the stream. */

@@ -11,9 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-final class Attempts<T> {
+final class Attempts<T> implements Operation {
   /** A shard may forget a producer after 10 minutes, and would then apply its write again. */
-  private static final long DOUBT_MS_MAX = 9 * 60_000;
+  static final long DOUBT_MS_MAX = 9 * 60_000;
 
   final CompletableFuture<T> result = new CompletableFuture<>();
 
@@ -54,6 +54,10 @@ final class Attempts<T> {
   }
 
   private synchronized RuntimeException expired(long ms) {
+    return expired(ms, last);
+  }
+
+  static RuntimeException expired(long ms, @Nullable RuntimeException last) {
     String text = "the deadline of " + ms + " ms has passed";
     return new UnavailableException(last == null ? text : text + ", after " + last.getMessage(), last);
   }
@@ -96,7 +100,8 @@ final class Attempts<T> {
     else cluster.after(wait, this::next);
   }
 
-  void giveUp(RuntimeException error) {
+  @Override
+  public void giveUp(RuntimeException error) {
     boolean inDoubt;
     synchronized (this) {
       inDoubt = end() != null && safety != Safety.REPEATABLE || doubtSince != null;

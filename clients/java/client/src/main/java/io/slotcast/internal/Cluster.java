@@ -32,10 +32,14 @@ import org.jspecify.annotations.Nullable;
 
 /** What commands, consumers, subscribers and queues share. */
 public final class Cluster {
+  /** The cluster version that has XADDMANY and AddBatch. */
+  public static final int BATCH_VERSION = 15;
+  private static final int UNKNOWN_VERSION = -1;
+
   final Slots slots;
   final Unreached unreached = new Unreached();
   final AtomicLong redirects = new AtomicLong();
-  final Set<Attempts<?>> operations = ConcurrentHashMap.newKeySet();
+  final Set<Operation> operations = ConcurrentHashMap.newKeySet();
 
   private final List<String> seeds;
   private final ChannelCredentials credentials;
@@ -48,7 +52,8 @@ public final class Cluster {
   private final Map<String, Node> nodes = new HashMap<>();
   /** Includes replaced nodes that still have calls. */
   private final Set<Node> watched = ConcurrentHashMap.newKeySet();
-  private boolean closed;
+  private volatile boolean closed;
+  private volatile int version = UNKNOWN_VERSION;
 
   public Cluster(List<String> seeds, ChannelCredentials credentials, Metadata headers, @Nullable Executor executor,
       Duration deadline) {
@@ -99,6 +104,23 @@ public final class Cluster {
 
   public CompletableFuture<Void> ping() {
     return repeat(Slots.NONE, Safety.REPEATABLE, deadline, node -> node.topology().thenAccept(slots::learnMembers));
+  }
+
+  /** Takes the cluster version that a node has told. Its map may lag, but 0 means a node that knows no batches. */
+  public void learnVersion(int told) {
+    if (told > version || told == 0) version = told;
+  }
+
+  boolean knowsVersion() {
+    return version != UNKNOWN_VERSION;
+  }
+
+  public boolean hasBatches() {
+    return version >= BATCH_VERSION;
+  }
+
+  boolean isClosed() {
+    return closed;
   }
 
   public Slots slots() {

@@ -6,11 +6,16 @@ import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A command that is ready to be sent. */
-public record Command(String name, List<ByteString> argv, int slot, Safety safety, boolean blocks) {
+/** A command that is ready to be sent. The key is its first one, or empty. */
+public record Command(String name, List<ByteString> argv, ByteString key, int slot, Safety safety, boolean blocks) {
+  /** The most that a message adds to a word. */
+  static final int WORD_FRAME_BYTES = 5;
+  private static final ByteString XADD = ByteString.copyFromUtf8("XADD");
+  private static final ByteString NEW_ID = ByteString.copyFromUtf8("*");
   // The limits of nodes. An oversized frame would end the session of other commands too.
   private static final int ARGUMENT_BYTES_MAX = 16 << 20;
   private static final int BYTES_MAX = 32 << 20;
@@ -39,13 +44,28 @@ public record Command(String name, List<ByteString> argv, int slot, Safety safet
     boolean hasKey = key > 0 && key < argv.size() && !(row.counted() && word(argv.get(key - 1)).equals("0"));
     // Messages bypass the log that keeps the marks.
     Safety ofWrite = hasKey && !name.equals("SPUBLISH") ? Safety.MARKED : Safety.ONCE;
-    int slot = hasKey ? Slots.of(argv.get(key)) : Slots.NONE;
-    return new Command(name, argv, slot, row.reads() ? Safety.REPEATABLE : ofWrite, blocks);
+    ByteString first = hasKey ? argv.get(key) : ByteString.EMPTY;
+    int slot = hasKey ? Slots.of(first) : Slots.NONE;
+    return new Command(name, argv, first, slot, row.reads() ? Safety.REPEATABLE : ofWrite, blocks);
+  }
+
+  /** The words of the XADD for an entry. */
+  static List<ByteString> xadd(String stream, Map<String, ?> fields) {
+    List<ByteString> argv = new ArrayList<>(Append.HEAD_WORDS + 2 * fields.size());
+    argv.add(XADD);
+    argv.add(encode(stream, 1));
+    argv.add(NEW_ID);
+    fields.forEach((name, value) -> {
+      argv.add(encode(name, argv.size()));
+      argv.add(encode(value, argv.size()));
+    });
+    if (argv.size() == Append.HEAD_WORDS) throw new IllegalArgumentException("an entry needs a field");
+    return checked(argv);
   }
 
   /** Without a mark, it never waits behind other writes. */
   public Command repeatable() {
-    return new Command(name, argv, slot, Safety.REPEATABLE, blocks);
+    return new Command(name, argv, key, slot, Safety.REPEATABLE, blocks);
   }
 
   private static String word(ByteString argument) {
@@ -53,34 +73,45 @@ public record Command(String name, List<ByteString> argv, int slot, Safety safet
   }
 
   private static List<ByteString> encode(Object[] arguments) {
-    if (arguments.length == 0 || arguments.length >= ARGUMENTS_MAX) {
+    List<ByteString> argv = new ArrayList<>(arguments.length);
+    for (Object argument : arguments) argv.add(encode(argument, argv.size()));
+    return checked(argv);
+  }
+
+  private static List<ByteString> checked(List<ByteString> argv) {
+    if (argv.isEmpty() || argv.size() >= ARGUMENTS_MAX) {
       throw new IllegalArgumentException("a command needs a name, and fewer than " + ARGUMENTS_MAX + " arguments");
     }
-    List<ByteString> argv = new ArrayList<>(arguments.length);
     long size = 0;
-    for (Object argument : arguments) {
-      ByteString bytes = encode(argument, argv.size());
+    for (ByteString bytes : argv) {
       if (bytes.size() > ARGUMENT_BYTES_MAX) {
         throw new IllegalArgumentException("a value of " + bytes.size() + " bytes exceeds the limit of 16 MiB");
       }
-      size += bytes.size() + 5;
+      size += bytes.size() + WORD_FRAME_BYTES;
       if (size > BYTES_MAX) throw new IllegalArgumentException("the command exceeds the limit of 32 MiB");
-      argv.add(bytes);
     }
     return argv;
   }
 
   private static ByteString encode(@Nullable Object argument, int position) {
     if (argument instanceof byte[] bytes) return ByteString.copyFrom(bytes);
-    if (argument instanceof CharSequence text) {
+    if (argument instanceof CharSequence) {
+      String text = argument.toString();
       // Java would silently write a question mark.
-      if (text.codePoints().anyMatch(point -> point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE)) {
+      if (hasLoneSurrogate(text)) {
         throw new IllegalArgumentException("argument " + position + " has half of a surrogate pair");
       }
-      return ByteString.copyFromUtf8(text.toString());
+      return ByteString.copyFromUtf8(text);
     }
     if (argument instanceof Number) return ByteString.copyFromUtf8(argument.toString().replace("Infinity", "inf"));
     String type = argument == null ? "null" : "a " + argument.getClass().getName();
     throw new IllegalArgumentException("argument " + position + " is " + type + ", not a string, byte[] or number");
+  }
+
+  private static boolean hasLoneSurrogate(String text) {
+    for (int i = 0; i < text.length(); i++) {
+      if (Character.isSurrogate(text.charAt(i)) && Character.isBmpCodePoint(text.codePointAt(i++))) return true;
+    }
+    return false;
   }
 }

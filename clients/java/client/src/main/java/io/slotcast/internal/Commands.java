@@ -9,6 +9,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import slotcast.v1.CommandServiceOuterClass.Call;
 import slotcast.v1.ReplyOuterClass.Reply;
@@ -19,10 +20,10 @@ public final class Commands {
   private static final Set<String> SMALL_REPLIES = Set.of("XADD", "XACK", "XNACK");
 
   /** A shard without a leader must not stall the others, and large replies must not push small ones out of memory. */
-  private record Lane(int shard, boolean small) {}
+  private record Kind(int shard, boolean small) {}
 
   private final Cluster cluster;
-  private final Map<Lane, Marks> lanes = new ConcurrentHashMap<>();
+  private final Map<Kind, Marks> producers = new ConcurrentHashMap<>();
   /** For blocking writes, which may stay unanswered for any time. */
   private final Queue<Marks> spares = new LinkedBlockingQueue<>(SPARES_MAX);
 
@@ -35,19 +36,27 @@ public final class Commands {
   }
 
   public CompletableFuture<Reply> run(Command command, Duration limit) {
+    return run(command, limit, Runnable::run);
+  }
+
+  /** @param turn starts a marked write when it may go */
+  CompletableFuture<Reply> run(Command command, Duration limit, Executor turn) {
     Call.Builder call = Call.newBuilder().addAllArgv(command.argv());
     var attempts = new Attempts<Reply>(cluster, command.slot(), command.safety(), limit,
         node -> command.blocks() ? Session.runAlone(node, call) : node.sharedSession().run(call));
     if (command.safety() != Safety.MARKED) return attempts.start();
-    var lane = new Lane(cluster.slots.shardOf(command.slot()), SMALL_REPLIES.contains(command.name()));
     Marks marks = command.blocks()
         ? Objects.requireNonNullElseGet(spares.poll(), Marks::new)
-        : lanes.computeIfAbsent(lane, key -> new Marks());
-    marks.admit(attempts.result, mark -> {
+        : marksOf(command.slot(), SMALL_REPLIES.contains(command.name()));
+    turn.execute(() -> marks.admit(attempts.result, mark -> {
       call.setProducer(mark);
       attempts.start();
-    });
+    }));
     if (command.blocks()) attempts.result.whenComplete((reply, error) -> spares.offer(marks));
     return attempts.result;
+  }
+
+  Marks marksOf(int slot, boolean hasSmallReplies) {
+    return producers.computeIfAbsent(new Kind(cluster.slots.shardOf(slot), hasSmallReplies), kind -> new Marks());
   }
 }

@@ -52,7 +52,7 @@ public final class Errors {
   }
 
   /** A node lacks the service. */
-  static final class OldNode extends SlotcastException {
+  public static final class OldNode extends SlotcastException {
     OldNode(String address, @Nullable String service) {
       super(address + " has no " + service + ": nodes must be upgraded before libraries");
     }
@@ -64,6 +64,13 @@ public final class Errors {
         || error instanceof io.grpc.StatusRuntimeException || error instanceof io.grpc.StatusException;
     if (wraps && error.getCause() != null) return of(error.getCause());
     return error instanceof RuntimeException unchecked ? unchecked : new SlotcastException(error.toString(), error);
+  }
+
+  /** The error of a batch. NOT_UPGRADED passes, because only a node whose map lags answers a batch with it. */
+  public static RuntimeException ofBatch(Throwable failure) {
+    RuntimeException error = of(failure);
+    if (!hasReason(error, "NOT_UPGRADED")) return error;
+    return new ReplyException(error.getMessage(), Duration.ofMillis(100), "NOT_UPGRADED");
   }
 
   public static ReplyException of(ReplyOuterClass.Error error) {

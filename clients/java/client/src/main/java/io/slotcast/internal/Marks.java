@@ -45,7 +45,16 @@ final class Marks {
     if (!starting) return null;
     Consumer<Producer> start = waiting.remove(waiting.keySet().iterator().next());
     unanswered.add(++last);
-    Producer mark = Producer.newBuilder().setProducerId(id).setEpoch(1).setSequence(last).build();
+    Producer mark = markOf(last);
     return () -> start.accept(mark);
+  }
+
+  /** A new mark for a write that was admitted. It does not wait, because later writes may be waiting for this one. */
+  synchronized Producer another() {
+    return markOf(++last);
+  }
+
+  private Producer markOf(long sequence) {
+    return Producer.newBuilder().setProducerId(id).setEpoch(1).setSequence(sequence).build();
   }
 }

@@ -102,6 +102,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
   @Override
   public void onMessage(SessionResponse frame) {
     answered = true;
+    node.cluster.learnVersion(frame.getClusterVersion());
     for (CallResult outcome : frame.getResultsList()) {
       CompletableFuture<Reply> result = take(outcome.getTag());
       if (result == null) continue;

@@ -6,8 +6,9 @@ import io.slotcast.ClosedException;
 import io.slotcast.SlotcastException;
 import io.slotcast.UnavailableException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Completions;
 import io.slotcast.internal.Errors;
-import io.slotcast.internal.Safety;
+import io.slotcast.internal.Outcome;
 import io.slotcast.internal.Slots;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -30,14 +31,21 @@ final class Adder {
   private static final int ROOM = 2048;
   private static final int BYTES_PER_ROOM = 32 << 10;
 
+  /** Names a lane. The jobs of an order share one, whichever options their queue was opened with. */
+  private record Key(String queue, String order, @Nullable JobServiceAddRequest options) {}
+
   /** Has one batch on its way at a time. */
-  private record Lane(JobServiceAddRequest queue, String order) {}
+  private static final class Lane {
+    final Deque<Addition> waiting = new ArrayDeque<>();
+    /** The newest job that has left {@code waiting} for a batch. */
+    @Nullable Addition lastSent;
+  }
 
   private final Cluster cluster;
   private final Router router;
   private final JobProducers producers = new JobProducers();
   private final Semaphore room = new Semaphore(ROOM, true);
-  private final Map<Lane, Deque<Batch.Addition>> waiting = new HashMap<>();
+  private final Map<Key, Lane> lanes = new HashMap<>();
 
   Adder(Cluster cluster, Router router) {
     this.cluster = cluster;
@@ -45,8 +53,18 @@ final class Adder {
   }
 
   CompletableFuture<AddedJob> add(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
-    var addition = new Batch.Addition(job);
-    int weight = 1 + job.getSerializedSize() / BYTES_PER_ROOM;
+    return add(new Addition(queue, job, null));
+  }
+
+  /** Returns a future for the user. Cancelling it takes the job back, unless that is in a batch already. */
+  CompletableFuture<String> addAsync(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
+    var caller = new Outcome();
+    add(new Addition(queue, job, caller));
+    return caller;
+  }
+
+  private Addition add(Addition addition) {
+    int weight = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
     try {
       room.acquire(weight);
     } catch (InterruptedException interrupt) {
@@ -54,67 +72,86 @@ final class Adder {
       throw new SlotcastException("the thread was interrupted before the job was sent", interrupt);
     }
     addition.whenComplete((added, error) -> room.release(weight));
-    if (job.getOrder().isEmpty() && router.slotOf(queue) == Slots.EVERY) {
+    String order = addition.job.getOrder();
+    if (order.isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
       // In a lane, a partition that is down would hold up the others.
-      var batch = new Batch(queue, router);
+      var batch = new Batch(cluster, router, false);
       batch.offer(addition);
       send(batch);
     } else {
-      join(new Lane(queue, job.getOrder()), addition);
+      join(new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null), addition);
     }
     return addition;
   }
 
-  private void join(Lane lane, Batch.Addition addition) {
-    synchronized (waiting) {
-      boolean isBusy = waiting.containsKey(lane);
-      waiting.computeIfAbsent(lane, key -> new ArrayDeque<>()).add(addition);
+  private void join(Key key, Addition addition) {
+    synchronized (lanes) {
+      boolean isBusy = lanes.containsKey(key);
+      lanes.computeIfAbsent(key, none -> new Lane()).waiting.add(addition);
       if (isBusy) return;
     }
-    sendNext(lane, null);
+    sendNext(key, null);
   }
 
   /** After a failure, the jobs that have waited for a whole deadline fail too. */
-  private void sendNext(Lane lane, @Nullable RuntimeException failure) {
-    var batch = new Batch(lane.queue(), router);
-    var unsent = new ArrayList<Batch.Addition>();
+  private void sendNext(Key key, @Nullable RuntimeException failure) {
+    Batch batch;
+    var unsent = new ArrayList<Addition>();
     boolean isClosed = failure instanceof ClosedException;
     long since = Cluster.now() - TimeUnit.MILLISECONDS.convert(cluster.deadline());
-    synchronized (waiting) {
-      Deque<Batch.Addition> jobs = waiting.get(lane);
-      while (failure != null && !jobs.isEmpty() && (isClosed || jobs.peek().since <= since)) unsent.add(jobs.remove());
-      while (!jobs.isEmpty() && batch.offer(jobs.peek())) jobs.remove();
-      if (batch.all.isEmpty()) waiting.remove(lane);
+    synchronized (lanes) {
+      Lane lane = lanes.get(key);
+      batch = new Batch(cluster, router, lane.lastSent != null && failure == null);
+      for (Addition job = lane.waiting.peek(); job != null; job = lane.waiting.peek()) {
+        boolean isLate = failure != null && (isClosed || job.since <= since);
+        if (isLate || job.caller != null && job.caller.isDone()) unsent.add(job);
+        else if (batch.offer(job)) lane.lastSent = job;
+        else break;
+        lane.waiting.remove();
+      }
+      if (batch.all.isEmpty()) lanes.remove(key);
     }
-    for (var job : unsent) {
-      String text = "the job was not sent, because an earlier one has failed: " + failure.getMessage();
-      job.completeExceptionally(isClosed ? failure : new UnavailableException(text, null));
+    if (!unsent.isEmpty()) {
+      String why = failure == null ? "it was cancelled" : "an earlier one has failed: " + failure.getMessage();
+      var error = isClosed ? failure : new UnavailableException("the job was not sent, because " + why, null);
+      unsent.forEach(job -> job.error = error);
+      complete(unsent);
     }
     if (batch.all.isEmpty()) return;
-    send(batch).whenComplete((none, error) -> sendNext(lane, error == null ? null : Errors.of(error)));
+    send(batch).whenComplete((none, error) -> sendNext(key, error == null ? null : Errors.of(error)));
   }
 
   private CompletableFuture<Void> send(Batch batch) {
-    var producer = producers.borrow(batch.queue.getQueue());
-    return cluster
-        .repeat(router.slotOf(batch.queue), Safety.MARKED, cluster.deadline(), node -> batch.attempt(node, producer))
-        .whenComplete((none, error) -> {
-          producers.giveBack(producer);
-          batch.end(error);
-        });
+    var producer = producers.borrow(batch.queue().getQueue());
+    return batch.store(producer).whenComplete((none, error) -> {
+      producers.giveBack(producer);
+      complete(batch.all);
+    });
+  }
+
+  private void complete(List<Addition> jobs) {
+    var callers = new ArrayList<Outcome>();
+    for (Addition job : jobs) {
+      if (job.added != null) job.complete(job.added);
+      else job.completeExceptionally(job.error);
+      if (job.caller == null) continue;
+      job.caller.settle(job.added == null ? null : job.added.entryId(), job.error);
+      callers.add(job.caller);
+    }
+    Completions.start(cluster, callers);
   }
 
   <J> List<AddedJob> addMany(JobServiceAddRequest queue, Iterable<J> jobs, Function<J, JobOuterClass.NewJob> encode) {
     var added = new LinkedHashMap<Integer, AddedJob>();
     var failed = new LinkedHashMap<Integer, RuntimeException>();
-    var batch = new Batch(queue, router);
+    var batch = new Batch(cluster, router, false);
     try {
       for (J job : jobs) {
-        var next = new Batch.Addition(encode.apply(job));
+        var next = new Addition(queue, encode.apply(job), null);
         if (batch.offer(next)) continue;
         store(batch, added, failed);
         if (!failed.isEmpty()) break;
-        batch = new Batch(queue, router);
+        batch = new Batch(cluster, router, true);
         batch.offer(next);
       }
     } catch (RuntimeException invalid) {
@@ -126,7 +163,7 @@ final class Adder {
   }
 
   private void store(Batch batch, Map<Integer, AddedJob> added, Map<Integer, RuntimeException> failed) {
-    send(batch);
+    CompletableFuture.allOf(predecessorsOf(batch)).whenComplete((none, error) -> send(batch));
     for (var job : batch.all) {
       int index = added.size() + failed.size();
       try {
@@ -135,5 +172,19 @@ final class Adder {
         failed.put(index, error);
       }
     }
+  }
+
+  /** Returns the jobs in lanes that the batch must not overtake, because they have one of its orders. */
+  private CompletableFuture<?>[] predecessorsOf(Batch batch) {
+    var jobs = new ArrayList<Addition>();
+    synchronized (lanes) {
+      for (String order : batch.orders) {
+        Lane lane = lanes.get(new Key(batch.queue().getQueue(), order, null));
+        if (lane == null) continue;
+        if (lane.lastSent != null) jobs.add(lane.lastSent);
+        jobs.addAll(lane.waiting);
+      }
+    }
+    return jobs.toArray(CompletableFuture[]::new);
   }
 }

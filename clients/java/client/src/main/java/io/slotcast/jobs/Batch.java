@@ -7,6 +7,7 @@ import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Errors;
 import io.slotcast.internal.Node;
+import io.slotcast.internal.Safety;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -16,12 +17,11 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
-import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddResponse;
 
-/** The jobs of one call of Add, which is repeated until each has an outcome. */
+/** The jobs of one call of AddBatch, or of Add in an older cluster. The call is repeated until each has an outcome. */
 final class Batch {
   private static final int JOBS_MAX = 512;
   /** A larger job goes alone. */
@@ -29,95 +29,131 @@ final class Batch {
   /** How often a node may ask for new sequences, as it does after making a missing partition. */
   private static final int RENEWALS_MAX = 3;
 
-  /** A job with the future of its outcome. The caller has given it at the monotonic time {@code since}. */
-  static final class Addition extends CompletableFuture<AddedJob> {
-    final JobOuterClass.NewJob job;
-    final long since = Cluster.now();
-    private @Nullable AddedJob added;
-    private @Nullable RuntimeException error;
-
-    Addition(JobOuterClass.NewJob job) {
-      this.job = job;
-    }
-  }
-
-  final JobServiceAddRequest queue;
   final List<Addition> all = new ArrayList<>();
+  final Set<String> orders = new HashSet<>();
+  private final Cluster cluster;
   private final Router router;
-  private final Set<String> orders = new HashSet<>();
+  /** It never changes, since the two calls use the sequences of a request in different ways. */
+  private final boolean isAddBatch;
   private int bytes;
-  /** The jobs of the next request, and the sequence of its first. */
+  /** The last request, and its jobs. */
+  private JobServiceAddRequest request = JobServiceAddRequest.getDefaultInstance();
   private List<Addition> open = all;
-  private long sequence;
   /** A job of that request may have been added, so each must keep its sequence. */
   private boolean inDoubt;
+  /** Jobs were stored since the last wait for a quota, so they may have used it up. */
+  private boolean hasProgressed;
   private int renewals;
 
-  Batch(JobServiceAddRequest queue, Router router) {
-    this.queue = queue;
+  /** @param followsSuccess the batch before it has just been stored */
+  Batch(Cluster cluster, Router router, boolean followsSuccess) {
+    this.cluster = cluster;
     this.router = router;
+    isAddBatch = cluster.hasBatches();
+    hasProgressed = followsSuccess;
   }
 
-  /** Takes a job if it fits. A node may refuse one job and take the next, so there is only one of each order. */
+  /** Takes a job if it fits. A node of 0.4 may refuse one job and take the next, so Add gets one of each order. */
   boolean offer(Addition next) {
-    int size = next.job.getSerializedSize() + queue.getSerializedSize();
-    if (all.size() == JOBS_MAX || bytes > 0 && bytes + size > BYTES_MAX) return false;
-    if (!next.job.getOrder().isEmpty() && !orders.add(next.job.getOrder())) return false;
+    int size = next.job.getSerializedSize() + next.queue.getSerializedSize();
+    if (!all.isEmpty() && (all.size() == JOBS_MAX || bytes + size > BYTES_MAX || !next.queue.equals(queue()))) {
+      return false;
+    }
+    if (!next.job.getOrder().isEmpty() && !orders.add(next.job.getOrder()) && !isAddBatch) return false;
     bytes += size;
     return all.add(next);
   }
 
-  /** Fails with the error of a job that needs another attempt. */
-  synchronized CompletableFuture<Void> attempt(Node node, JobProducers.Producer producer) {
+  JobServiceAddRequest queue() {
+    return all.get(0).queue;
+  }
+
+  /** Gives each job its outcome. The future fails with the error that has ended the attempts. */
+  CompletableFuture<Void> store(JobProducers.Producer producer) {
+    return store(producer, Duration.ZERO).whenComplete((none, error) -> end(error));
+  }
+
+  private CompletableFuture<Void> store(JobProducers.Producer producer, Duration grace) {
+    Duration limit = cluster.deadline().plus(grace);
+    return cluster.repeat(router.slotOf(queue()), Safety.MARKED, limit, node -> attempt(node, producer))
+        .thenCompose(wait -> wait.isZero() ? CompletableFuture.completedFuture(null) : store(producer, wait));
+  }
+
+  /**
+   * Fails with the error of a job that needs another attempt.
+   *
+   * @return zero at the end, or else how long a quota takes to recover from jobs that were stored. The deadline of the
+   *     rest begins after that time
+   */
+  private synchronized CompletableFuture<Duration> attempt(Node node, JobProducers.Producer producer) {
     if (!inDoubt) {
-      sequence = producer.nextSequence;
+      var next = queue().toBuilder().setWasPartitioned(router.isPartitioned(queue().getQueue()));
+      next.getProducerBuilder().setProducerId(producer.id).setEpoch(1).setSequence(producer.nextSequence);
       producer.nextSequence += open.size();
+      open.forEach(each -> next.addJobs(each.job));
+      request = next.build();
     }
-    var request = queue.toBuilder().setWasPartitioned(router.isPartitioned(queue.getQueue()));
-    request.getProducerBuilder().setProducerId(producer.id).setEpoch(1).setSequence(sequence);
-    open.forEach(each -> request.addJobs(each.job));
-    return node.unary(JobServiceGrpc.getAddMethod(), request.build())
-        .whenComplete((response, error) -> {
-          if (error != null) note(Errors.of(error));
-        })
-        .thenAccept(this::take);
+    if (!isAddBatch) router.askForBatches(node, queue().getQueue());
+    return node.unary(isAddBatch ? JobServiceGrpc.getAddBatchMethod() : JobServiceGrpc.getAddMethod(), request)
+        .handle((response, failure) -> {
+          if (failure == null) return take(response);
+          RuntimeException error = isAddBatch ? Errors.ofBatch(failure) : Errors.of(failure);
+          if (error instanceof Errors.OldNode) cluster.learnVersion(0);
+          note(error);
+          throw error;
+        });
   }
 
   private synchronized void note(RuntimeException error) {
     inDoubt |= Errors.leavesDoubt(error);
   }
 
-  private synchronized void take(JobServiceAddResponse response) {
-    var refused = new LinkedHashMap<Addition, ReplyException>();
+  private synchronized Duration take(JobServiceAddResponse response) {
+    var refused = new LinkedHashMap<Addition, RuntimeException>();
+    String entry = null;
     for (int i = 0; i < open.size(); i++) {
       var outcome = response.getJobs(i);
-      if (!outcome.hasError()) {
-        open.get(i).added = KnownJob.added(outcome.getEntry(), outcome.getDuplicate(), open.get(i).job.getId());
-        router.learn(queue.getQueue(), outcome.getEntry().contains("@"));
-      } else if (open.get(i).added == null) {
-        refused.put(open.get(i), Errors.of(outcome.getError()));
+      Addition job = open.get(i);
+      if (!job.isOpen()) continue;
+      if (outcome.hasError()) {
+        RuntimeException error = Errors.of(outcome.getError());
+        refused.put(job, isAddBatch ? Errors.ofBatch(error) : error);
+      } else {
+        entry = outcome.getEntry();
+        job.added = KnownJob.added(entry, outcome.getDuplicate(), job.job.getId());
+        hasProgressed = true;
       }
     }
+    if (entry != null) router.learn(queue().getQueue(), entry.contains("@"));
     refused.values().forEach(this::note);
-    Optional<ReplyException> passing = refused.values().stream().filter(Errors::passes).findFirst();
+    Optional<RuntimeException> passing = refused.values().stream().filter(Errors::passes).findFirst();
     if (inDoubt && passing.isPresent()) {
-      // Jobs that are added already would use up a quota again and again.
-      int added = open.indexOf(refused.keySet().iterator().next());
-      open = List.copyOf(open.subList(added, open.size()));
-      sequence += added;
+      if (!isAddBatch) skip(open.indexOf(refused.keySet().iterator().next()));
       throw passing.get();
     }
     refused.forEach((job, error) -> {
       boolean renews = Errors.hasReason(error, "PARTITION_MISSING") && renewals < RENEWALS_MAX;
       if (!renews && !Errors.passes(error)) job.error = doubted(error);
     });
-    open = refused.keySet().stream().filter(job -> job.error == null).toList();
+    open = refused.keySet().stream().filter(Addition::isOpen).toList();
     inDoubt = false;
-    if (passing.isPresent()) throw passing.get();
-    if (open.isEmpty()) return;
+    if (open.isEmpty()) return Duration.ZERO;
+    var error = (ReplyException) passing.orElse(refused.get(open.get(0)));
+    if (hasProgressed && error.reason().equals("QUOTA")) {
+      hasProgressed = false;
+      return error.retryDelay().plusMillis(1);
+    }
+    if (passing.isPresent()) throw error;
     renewals++;
-    ReplyException missing = refused.get(open.get(0));
-    throw new ReplyException(missing.getMessage(), Duration.ofMillis(1), missing.reason());
+    throw new ReplyException(error.getMessage(), Duration.ofMillis(1), error.reason());
+  }
+
+  /** Leaves out the first jobs of a request of Add. They are added already, and would use up a quota again. */
+  private void skip(int count) {
+    open = List.copyOf(open.subList(count, open.size()));
+    var rest = request.toBuilder().clearJobs().addAllJobs(request.getJobsList().subList(count, request.getJobsCount()));
+    rest.getProducerBuilder().setSequence(request.getProducer().getSequence() + count);
+    request = rest.build();
   }
 
   /** The refusal of a repetition does not tell what became of the first attempt. */
@@ -125,11 +161,12 @@ final class Batch {
     return inDoubt && !(error instanceof InDoubtException) ? new InDoubtException(error) : error;
   }
 
-  /** Completes all jobs. Those without an outcome get the error that has ended the attempts. */
-  synchronized void end(@Nullable Throwable error) {
+  /** Jobs without an outcome get the error that has ended the attempts. */
+  private synchronized void end(@Nullable Throwable failure) {
+    if (failure == null) return;
+    RuntimeException error = doubted(Errors.of(failure));
     for (Addition job : all) {
-      if (job.added != null) job.complete(job.added);
-      else job.completeExceptionally(job.error == null ? doubted(Errors.of(error)) : job.error);
+      if (job.isOpen()) job.error = error;
     }
   }
 }

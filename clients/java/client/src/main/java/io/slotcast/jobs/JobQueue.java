@@ -96,12 +96,13 @@ public final class JobQueue<T> {
    * 2,000 unanswered adds, or 64 MiB of them.
    */
   public CompletableFuture<String> addAsync(T data, AddOptions options) {
-    return cluster.handOver(jobs.adder.add(queue, encode(data, options)).thenApply(AddedJob::entryId));
+    return jobs.adder.addAsync(queue, encode(data, options));
   }
 
   /**
    * Stores any number of jobs, each exactly once. They keep their order, except that one which a node refuses for a
-   * while can be overtaken by those of another {@code order}. The client's deadline applies to each batch.
+   * while can be overtaken by those of another {@code order}. The client's deadline applies to each batch, and
+   * begins once a quota has recovered from the batch before it.
    *
    * @throws AddManyException soon after the first failure, with the outcomes so far
    */

@@ -17,7 +17,7 @@ import slotcast.v1.Work.WorkOpen;
 public final class Jobs {
   final Cluster cluster;
   final Json json;
-  final Router router = new Router();
+  final Router router;
   final Adder adder;
   private final Set<Worker> workers = ConcurrentHashMap.newKeySet();
   private boolean closed;
@@ -26,6 +26,7 @@ public final class Jobs {
   public Jobs(Cluster cluster, Mappers mappers) {
     this.cluster = cluster;
     json = new Json(mappers);
+    router = new Router(cluster);
     adder = new Adder(cluster, router);
   }
 

@@ -1,0 +1,7 @@
+// Work that must not outlast its client.
+
+package io.slotcast.internal;
+
+interface Operation {
+  void giveUp(RuntimeException error);
+}
