@@ -64,6 +64,7 @@ export type MachinePort = Pick<
   | 'databases'
   | 'size'
   | 'producers'
+  | 'isRepeat'
   | 'scripts'
   | 'load'
   | 'evaluate'

@@ -290,8 +290,6 @@ export interface CommandFunctions<A> {
   waits?(state: Keyspace, args: A, now: Ms): Wait | null
   /** The commands whose rights a user needs for this one, in place of a right of its own. */
   standsFor?(argv: Argv): readonly Argv[]
-  /** For how many commands it counts in quotas and statistics, also if its words are wrong. Absent: one. */
-  countsAs?(argv: Argv): number
   /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
   keyPatterns?(argv: Argv): readonly number[]
   /**

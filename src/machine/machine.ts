@@ -10,6 +10,7 @@ import type { Grants } from '../base/grant.ts'
 import type { Level } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
+import type { ProducerMark } from '../base/producer-mark.ts'
 import {
   type Ranges,
   type SlotExport,
@@ -17,7 +18,7 @@ import {
   slotsIn,
 } from '../base/slot-ownership.ts'
 import type { Watched } from '../base/transaction.ts'
-import type { Index, Ms, Term } from '../base/types.ts'
+import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
@@ -138,6 +139,11 @@ export class Machine implements MachineEnv, AlarmEnv {
     if (this.#keyspace.shared.stopsTime) return next
     for (const { alarms } of this.#keyspace.databases) next = Math.min(next, alarms.next)
     return next
+  }
+
+  /** See `ProducerSessions.isRepeat`. */
+  isRepeat(mark: ProducerMark, slot: Slot): boolean {
+    return this.#ownership.sessionsOf(slot).isRepeat(mark)
   }
 
   /** Number of producer sessions, those in ledgers included, and the bytes of their replies. */

@@ -81,15 +81,8 @@ export class Throttle {
    *
    * @param mayWait it may wait for other clients
    * @param givesUp it runs all the same, and only the next command has to wait
-   * @param count   of the commands that it stands for. A batch above the quota passes whole, and delays the next command
    */
-  refuse(
-    session: Session,
-    argv: Argv,
-    mayWait: boolean,
-    givesUp = false,
-    count = 1,
-  ): ErrorReply | null {
+  refuse(session: Session, argv: Argv, mayWait: boolean, givesUp = false): ErrorReply | null {
     const { user, usage } = session.account
     if (user === null) return null
     if (session.isSurplus) {
@@ -99,7 +92,7 @@ export class Throttle {
     const name = usage.exceeded(user.quotas, mayWait, this.#ports.clock.monotonic())
     if (name !== null && !givesUp) return this.#pause(session, { user, usage }, name)
     if (name !== null && session.ordered) this.#ports.pause(session, RETRY_MS_MIN)
-    usage.take(user.quotas, argv.end - argv.start, count)
+    usage.take(user.quotas, argv.end - argv.start)
     return null
   }
 

@@ -41,10 +41,15 @@ export class Usage {
     return waits > 0 && this.waits >= waits
   }
 
-  /** Counts `count` commands of `bytes` in all. Only for limits that there are: time does not make up for anything else. */
-  take({ commands, bytes: bytesMax }: Quotas, bytes: number, count = 1): void {
-    if (commands > 0) this.#commands.take(count)
+  /** Counts a command of `bytes`. Only for limits that there are: time does not make up for anything else. */
+  take({ commands, bytes: bytesMax }: Quotas, bytes: number): void {
+    if (commands > 0) this.#commands.take(1)
     if (bytesMax > 0) this.#bytes.take(bytes)
+  }
+
+  /** Counts the further commands that a batch stands for. It has been admitted, so only the next command has to wait. */
+  takeMore({ commands }: Quotas, count: number): void {
+    if (commands > 0) this.#commands.take(count)
   }
 
   /** How long it takes until `exceeded` allows a command again, as far as that is known. */

@@ -8,6 +8,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { LEVELS } from '../../base/level.ts'
 import type { Counter } from '../../base/metrics.ts'
+import type { ProducerMark } from '../../base/producer-mark.ts'
 import { Wait } from '../../base/wait.ts'
 import { type CommandInfo, isError } from '../../machine/command.ts'
 import { wrongArity } from '../../machine/commands/table.ts'
@@ -22,7 +23,7 @@ import {
   syntaxError,
 } from '../../machine/replies/reply.ts'
 import { isFcall } from '../../machine/scripts/commands/scripts.ts'
-import { type Batch, predecessorOf, xaddmany } from '../../machine/stream/commands/xaddmany.ts'
+import { countOf, predecessorOf, xaddmany } from '../../machine/stream/commands/xaddmany.ts'
 import type { Announcement } from '../../machine/stream/commands/xjob-definition.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
@@ -461,11 +462,9 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    if (command.spec === xaddmany) {
-      if (request.producer === null && predecessorOf(argv) > 0)
-        return this.#badArguments(command, refusals.needsProducer)
-      this.#context.tally.commands += (parsed as Batch).count - 1
-    }
+    const isBatch = command.spec === xaddmany
+    if (isBatch && request.producer === null && predecessorOf(argv) > 0)
+      return this.#badArguments(command, refusals.needsProducer)
     let bounded = command.isScript
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)
@@ -483,9 +482,17 @@ export class Dispatcher {
     shard.machine.prefetch(command.spec, argv, args, this.#context.ports.clock)
     if (mayWait(command, argv)) session.markWait(position, shard.replica.requests, command.spec)
     const producer = session.account.owned(request.producer)
+    const more = isBatch ? furtherCommands(request, shard, producer) : 0
     this.#context.writeTimes.begin(session.replies, position)
     const refusal = shard.replica.requests.propose(session, position, bounded, producer, grows)
-    return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
+    if (refusal !== null) return this.#router.replicaRefusal(request, refusal)
+    if (more > 0) this.#countMore(session, more)
+    return null
+  }
+
+  #countMore({ account: { user, usage } }: Session, commands: number): void {
+    this.#context.tally.commands += commands
+    if (user !== null) usage.takeMore(user.quotas, commands)
   }
 
   #read(request: Request, shard: Shard, atFollower: boolean): Reply | null {
@@ -572,6 +579,19 @@ function replyOfNode(
   if (reply === null) session.replies.mark(position, SILENT)
   else if (command.alwaysReplies) session.replies.unmark(position, SILENT)
   return reply ?? OK
+}
+
+/**
+ * How many commands a batch stands for beyond the one that the gate has counted. A repetition adds nothing, and must
+ * not use up the quota that the batches after it need.
+ */
+function furtherCommands(
+  { session, position, argv }: Request,
+  { machine }: Shard,
+  producer: ProducerMark | null,
+): number {
+  const slot = session.replies.slot(position)
+  return producer !== null && machine.isRepeat(producer, slot) ? 0 : countOf(argv) - 1
 }
 
 function keyspaceOf({ machine }: Shard, { database }: Argv): Keyspace {

@@ -83,8 +83,7 @@ export class Gate {
     const isWait = !isQueued && mayWait(command, argv)
     // Others may have begun to wait while it was held.
     if (request.isCounted) return isWait ? this.throttle.refuseWait(session) : null
-    const count = command.spec.countsAs?.(argv) ?? 1
-    const refusal = this.throttle.refuse(session, argv, isWait, command.givesUp, count)
+    const refusal = this.throttle.refuse(session, argv, isWait, command.givesUp)
     request.isCounted = refusal === null
     return refusal
   }

@@ -8,10 +8,11 @@ import type { Clock } from '../../base/clock.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Ms } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
-import type { CommandSpec } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import type { Observer } from '../../machine/observer.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { askedWords } from '../../machine/scripts/script-run.ts'
+import { countOf, xaddmany } from '../../machine/stream/commands/xaddmany.ts'
 import type { CommandStats } from './command-stats.ts'
 import { type SlowEntry, textsOf } from './slow-log.ts'
 import { nameClient, type Sender, type WorkMeter } from './work-meter.ts'
@@ -32,8 +33,8 @@ export class EntryMeter implements Observer {
   #bytes: Buffer = EMPTY
   #since: Ms = 0
   #current: CommandStats | null = null
-  /** Set while the current command is a batch, which is timed alone. */
-  #countsAs: CommandSpec['countsAs']
+  /** Whether the current command is a batch, which is timed alone and counts as its XADDs. */
+  #isBatch = false
   #position = 0
   #isAlone = false
   /** Slow commands of the entry whose clients are not known yet. */
@@ -50,16 +51,16 @@ export class EntryMeter implements Observer {
     this.#withoutClient = []
   }
 
-  begin(command: CommandSpec, position: number): void {
+  begin(command: CommandInfo, position: number): void {
     const stats = this.#meter.stats.of(command)
     this.#current = stats
-    this.#countsAs = command.countsAs
+    this.#isBatch = command === xaddmany
     this.#position = position
     if (this.#runLength > 0 && this.#endsRuns(stats)) this.#endRun()
   }
 
   #endsRuns({ brief }: CommandStats): boolean {
-    return this.#isAlone || !brief || this.#countsAs !== undefined
+    return this.#isAlone || !brief || this.#isBatch
   }
 
   end(argv: Argv, outcome: Reply | Wait): void {
@@ -68,7 +69,7 @@ export class EntryMeter implements Observer {
     this.#current = null
     // A command that waits is counted when it is served.
     if (outcome instanceof Wait) return
-    const calls = this.#countsAs?.(argv) ?? 1
+    const calls = this.#isBatch ? countOf(argv) || 1 : 1
     stats.calls += calls
     if (outcome.kind === 'error') stats.failed += calls
     this.#bytes = argv.buffer

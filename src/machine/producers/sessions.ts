@@ -31,7 +31,7 @@
 // time, replies that count without their overhead, and no limit on their sum.
 
 import type { Reader, Writer } from '../../base/bytes.ts'
-import { ownerOf } from '../../base/producer-mark.ts'
+import { ownerOf, type ProducerMark } from '../../base/producer-mark.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
 import { fail, type Reply } from '../replies/reply.ts'
@@ -128,6 +128,12 @@ export class ProducerSessions {
   /** Producers, the one silent for the longest first. */
   producers(): ProducerState[] {
     return [...this.#producers.values()]
+  }
+
+  /** Whether a command with this mark would only get its first reply, or `forgotten`. */
+  isRepeat({ id, epoch, sequence }: ProducerMark): boolean {
+    const producer = this.#producers.get(id)
+    return producer?.epoch === epoch && producer.isPast(sequence)
   }
 
   /**

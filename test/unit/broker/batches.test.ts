@@ -134,6 +134,18 @@ test('a batch above a quota passes whole, and delays the next command by its ent
   assert.equal(values().length, 300)
 })
 
+test('a batch that is refused or repeated counts as one command', () => {
+  const { rig, say, user } = node()
+  const ask = user('~* +@all')
+  const batch = `XADDMANY s 300 * ${entries(300)}`
+  const reply = ask(batch, 1)
+  say('ACL QUOTA u commands 100')
+  assert.deepEqual(ask(batch, 1), reply)
+  rig.memoryFull = true
+  assert.match(ask(batch, 2), /^!OOM/)
+  assert.equal(ask('XLEN s'), 300)
+})
+
 test('statistics count a batch as its XADDs', () => {
   const { say } = node()
   say('XADD s * a 1')

@@ -34,7 +34,7 @@ const DELIVERY_BYTES = 512
 const badCount = fail(`ERR a batch has 1 to ${limits.batchEntriesMax} entries. None was added`)
 const badSequence = fail('ERR AFTER needs a sequence from 1 to 2^53 - 1')
 
-export type Batch = {
+type Batch = {
   readonly argv: Argv
   readonly count: number
   /** Its `firstField` is the word with the first entry's number of pairs. */
@@ -47,7 +47,8 @@ function numberAt(argv: Argv, i: number, max: number): number {
   return typeof value === 'number' && value >= 1 && value <= max ? value : 0
 }
 
-function countOf(argv: Argv): number {
+/** The number of a batch's entries; 0: it is malformed. */
+export function countOf(argv: Argv): number {
   return numberAt(argv, COUNT_AT, limits.batchEntriesMax)
 }
 
@@ -129,7 +130,6 @@ export const xaddmany = command<Batch>('xaddmany', {
   parse: parseBatch,
   level: () => BATCH_LEVEL,
   standsFor: argv => [singleOf(argv)],
-  countsAs: argv => countOf(argv) || 1,
   moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? [],
   prepared: ({ head }, argv, calendar, clock) =>
     head.delivery?.prepared(argv, calendar, clock.now(), headAt(argv)) ?? null,
