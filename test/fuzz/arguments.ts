@@ -132,6 +132,53 @@ const arrival = fc.oneof(
   words('EVERY', consumer, fc.constantFrom('100', '130', '* * * * *', '0 9 * * 1 Asia/Tokyo')),
 )
 
+const none = fc.constant<ArgvBuilder>([])
+const batchEntries = (entry: fc.Arbitrary<ArgvBuilder>) =>
+  fc.array(entry, { minLength: 1, maxLength: 8, size: 'max' })
+
+/** The parts of an XADDMANY. Its `options` end with the ID. */
+export const batches = fc.oneof(
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      key: stream,
+      trim: fc.oneof(none, words(trim, policy)),
+      options: fc.oneof(
+        { weight: 4, arbitrary: words(maybe('NOMKSTREAM'), maybe('TTL', span), '*') },
+        words(fc.oneof(words('IDMPAUTO', consumer), words('IDMP', consumer, digit)), '*'),
+        words('ACK', stream, group, id, '*'),
+        words(fc.oneof(id, hugeId, fc.constantFrom('1200-*', '9007199254740993-*'))),
+      ),
+      entries: batchEntries(fields),
+    }),
+  },
+  fc.record({
+    key: stream,
+    trim: none,
+    options: words(maybe('TTL', span), arrival, '*'),
+    entries: batchEntries(fields),
+  }),
+  fc.record({
+    key: stream,
+    trim: fc.oneof({ weight: 3, arbitrary: none }, trim),
+    options: words('JOB', fc.constantFrom('20', '500'), maybe('DELAY', '200'), '*'),
+    entries: batchEntries(
+      fc.oneof({ weight: 8, arbitrary: words('data', value, 'id', member) }, fields),
+    ),
+  }),
+)
+
+/** The arguments of XADDMANY. */
+export function batchWords(batch: {
+  readonly key: string
+  readonly trim: ArgvBuilder
+  readonly options: ArgvBuilder
+  readonly entries: readonly ArgvBuilder[]
+}): ArgvBuilder {
+  const entries = batch.entries.flatMap(entry => [`${entry.length / 2}`, ...entry])
+  return [batch.key, `${batch.entries.length}`, ...batch.trim, ...batch.options, ...entries]
+}
+
 /** Arguments of each write by its full name, without the words of the name. */
 const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   append: words(
@@ -237,6 +284,9 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       },
     ),
   ),
+  xaddmany: fc
+    .tuple(batches.map(batchWords), fc.constantFrom<ArgvBuilder>([], [], [], [], ['AFTER', '1']))
+    .map(([all, link]) => all.toSpliced(2, 0, ...link)),
   xautoclaim: words(
     stream,
     group,
@@ -421,6 +471,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
 /** More frequent: writes that create data, and reads whose reply might depend on a replica's history. */
 const OFTEN: Readonly<Record<string, number>> = {
   xadd: 24,
+  xaddmany: 6,
   xreadgroup: 12,
   'xgroup|create': 8,
   'xgroup|cfgset': 8,

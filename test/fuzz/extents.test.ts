@@ -55,6 +55,7 @@ function oldWrites(random: Prng): Make[] {
     d => `XTRIM s ${bound(d)} ${d.policy}`,
     d => `XTRIM s MAXLEN ~ 0 LIMIT ${random.below(12)} ${d.policy}`,
     d => `XADD s ${d.policy} ${bound(d)} * f v`,
+    d => `XADDMANY s ${d.batch(d.of(['*', `${d.policy} ${bound(d)} *`]))}`,
     d => `XCFGSET s ${d.of(['MAXLEN 60', 'MAXAGE 90', 'MAXBYTES 700'])} ${d.policy}`,
   ]
 }

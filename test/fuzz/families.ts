@@ -36,6 +36,13 @@ export class Draw {
     return this.of(['KEEPREF', 'DELREF', 'ACKED', 'ACKED'])
   }
 
+  /** The words of XADDMANY after its key. Some entries have the same `id`. */
+  batch(head: string): string {
+    const count = this.of([1, 2, 5, 20])
+    const entry = () => this.of(['1 f v', '1 f w', `2 f v id ${this.#random.below(this.#ids)}`])
+    return `${count} ${head} ${Array.from({ length: count }, entry).join(' ')}`
+  }
+
   /** Some numbers, and sometimes a long word, as consecutive arguments. */
   get values(): string {
     const count = this.of([1, 2, 30])
@@ -64,6 +71,8 @@ const STREAMS: Family = {
   others: [
     d => `XADD s ${d.policy} MAXLEN ${d.of(['0', '3', '10'])} ${d.id} f v`,
     d => `XADD s IDMP ${d.consumer} ${d.of(['1', '2', '3'])} * f v`,
+    d => `XADDMANY s ${d.batch(d.of(['*', d.id, `IDMPAUTO ${d.consumer} *`]))}`,
+    d => `XADDMANY s ${d.batch(`${d.policy} MAXLEN ${d.of(['0', '3', '~ 10'])} *`)}`,
     d => `XIDMPRECORD s ${d.consumer} ${d.of(['1', '2', '3'])} ${d.id}`,
     d => `XCFGSET s IDMP-DURATION 1 IDMP-MAXSIZE ${d.of(['1', '2'])}`,
     d => `XGROUP DESTROY s ${d.group}`,
@@ -119,6 +128,7 @@ const DELIVERY: Family = {
       `XGROUP CFGSET s ${d.group} ${d.of(['RESET', 'FILTER f v', 'RATE 2 3', 'PAUSE 2', 'PREFETCH 2'])}`,
     d =>
       `XADD s ${d.of(['TTL 3', 'DELAY 2', 'TTL 2 DELAY 1', 'EVERY a 100'])} * f ${d.of(['v', 'w'])}`,
+    d => `XADDMANY s ${d.batch(`${d.of(['TTL 3', 'DELAY 2', 'JOB 9', 'JOB 9 DELAY 2'])} *`)}`,
     d => `XADD s ACK s ${d.group} ${d.id} * f w`,
     d => `XNACK s ${d.group} ${d.of(['FAIL', 'FATAL'])} IDS 2 ${d.id} ${d.id}`,
     d => `XGROUP REDRIVE s ${d.group} COUNT 2`,

@@ -61,6 +61,8 @@ export class Trimming {
         runs.drop(0)
         continue
       }
+      // The count of a stored block is in its extent's index, which no forecast has asked for at the limit.
+      if (!this.#allows(1)) break
       const { head } = run
       const count = run.countAt(head)
       if (!this.#allows(count)) break

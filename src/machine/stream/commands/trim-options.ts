@@ -124,10 +124,12 @@ export class Trim {
     return this.#limitGiven && !this.approximate ? limitWithoutTilde : null
   }
 
-  /** Most entries to remove; 0: no limit. */
-  #limitOf(blockEntries: number): number {
-    if (this.#limitGiven || !this.approximate) return this.limit
-    return blockEntries === 0 ? LIMIT_UNBOUND : Math.min(LIMIT_BLOCKS * blockEntries, LIMIT_MAX)
+  /** Most entries to remove; 0: no limit. A batch raises it by its further entries, or it would outgrow its trims. */
+  #limitOf(blockEntries: number, added: number): number {
+    const usual =
+      blockEntries === 0 ? LIMIT_UNBOUND : Math.min(LIMIT_BLOCKS * blockEntries, LIMIT_MAX)
+    const limit = this.#limitGiven || !this.approximate ? this.limit : usual
+    return limit > 0 && added > 1 ? limit + added - 1 : limit
   }
 
   /** Asks for what `apply` will read of extents. @param added entries that the stream gets before */
@@ -140,7 +142,7 @@ export class Trim {
       max: this.maxLength - added,
       minId,
       approximate,
-      limit: this.#limitOf(blockEntries),
+      limit: this.#limitOf(blockEntries, added),
     }
     if (policy === 'keep' || stream.groups.size === 0) foreseeTrim(stream.runs, bounds)
     else foreseeTrimByReferences(stream.runs, bounds, stream.groups, policy)
@@ -148,11 +150,12 @@ export class Trim {
 
   /**
    * @param blockEntries most entries of a stream block; 0: no limit
+   * @param added        entries that the command has appended
    * @returns how many entries were removed
    */
-  apply(stream: Stream, blockEntries: number): number {
+  apply(stream: Stream, blockEntries: number, added = 0): number {
     if (this.strategy === 'none') return 0
-    const limit = this.#limitOf(blockEntries)
+    const limit = this.#limitOf(blockEntries, added)
     const { policy } = this
     const minId = this.strategy === 'minid' ? this.minId : null
     // Without groups there are no references, and whole blocks can be removed at once.

@@ -283,15 +283,16 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   return { kind: 'id', id }
 }
 
-/** Trims a stream that has got entries, and notes the change. */
+/** Trims a stream that has got up to `count` entries, and notes the change. */
 export function finishAppends(
   state: Keyspace,
   key: string,
   stream: Stream,
   trim: Trim,
   at: ApplyContext,
+  count = 1,
 ): void {
-  const trimmed = trim.apply(stream, state.shared.blockEntries)
+  const trimmed = trim.apply(stream, state.shared.blockEntries, count)
   state.touch(key)
   if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
   if (stream.delivery !== null) trimAndReschedule(stepOn(state, key, stream, at))

@@ -14,7 +14,7 @@ import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
 import { Stream } from '../stream.ts'
-import { equalIds, MIN_ID } from '../stream-id.ts'
+import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { ReplyRuns } from './reply-runs.ts'
 import {
   appendMayRead,
@@ -107,15 +107,14 @@ function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyCont
     entry.end = argv.to(entry.count - 1) + 2
     runs.add(applyXadd(state, args, at))
   }
-  if (lastIdAt(state, key) !== before)
-    finishAppends(state, key, state.stream(key) as Stream, head.trim, at)
+  if (!equalIds(lastIdAt(state, key), before))
+    finishAppends(state, key, state.stream(key) as Stream, head.trim, at, count)
   return runs.reply()
 }
 
-/** Each append gives the stream another object. */
-function lastIdAt(state: Keyspace, key: string): object | null {
+function lastIdAt(state: Keyspace, key: string): StreamId {
   const stream = state.stream(key)
-  return stream instanceof Stream ? stream.lastId : null
+  return stream instanceof Stream ? stream.lastId : MIN_ID
 }
 
 /** The XADD that has the batch's options. */
