@@ -1,7 +1,7 @@
 """The background loop, and the means to give asyncio's methods a blocking face."""
 
 import asyncio
-import concurrent.futures
+import contextlib
 import functools
 import inspect
 import threading
@@ -50,7 +50,8 @@ def call(function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
     try:
         # An endless wait would miss a signal that the system gives to another thread.
         while not future.done():
-            concurrent.futures.wait([future], 0.5)
+            with contextlib.suppress(TimeoutError):
+                future.exception(0.5)
         return future.result()
     finally:
         future.cancel()  # after KeyboardInterrupt
