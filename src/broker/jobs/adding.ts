@@ -12,7 +12,15 @@ import { JOB_FIELDS, REMEMBER_DEFAULT } from '../../machine/stream/jobs/format.t
 import { rangeFault } from '../../machine/stream/jobs/queue-settings.ts'
 import { Batch } from './batch.ts'
 import { type Appended, batchWords, runsOf } from './batch-words.ts'
-import { type Done, isWrongType, type JobCommands, onSuccess, type Word } from './commands.ts'
+import {
+  type Done,
+  isWrongType,
+  type JobCommands,
+  onSuccess,
+  RETRY_MS,
+  reasonOf,
+  type Word,
+} from './commands.ts'
 import { declare, queueDeleted, recreatePartition } from './configuring.ts'
 import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
@@ -214,7 +222,7 @@ class Adding {
   }
 
   #sendTo(partition: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
-    const [commands, layout] = [this.#commands, this.#layout]
+    const layout = this.#layout
     const key = layout.keys[partition] as string
     this.#append(key, jobs, replies => {
       const missed = jobs.filter((_, i) => replies[i]?.kind === 'null')
@@ -225,7 +233,7 @@ class Adding {
           : { ...added, entry: layout.qualify(partition, added.entry) }
       }
       if (missed.length === 0 || isRecreated) return done()
-      recreatePartition(commands, layout.name, key, now => {
+      this.#recreate(key, now => {
         if (!(now instanceof Layout))
           for (const { index } of missed)
             this.#added[index] = now ? notRecreated(now) : queueDeleted
@@ -234,6 +242,20 @@ class Adding {
           this.#sendTo(partition, jobs, done, true)
         else done()
       })
+    })
+  }
+
+  /** Waits for a quota. The jobs that have missed the partition may have used it up, and would do so each time. */
+  #recreate(
+    key: string,
+    done: Done<Layout | null>,
+    since: Ms = this.#commands.ports.clock.monotonic(),
+  ): void {
+    const commands = this.#commands
+    recreatePartition(commands, this.#layout.name, key, now => {
+      if (isError(now) && reasonOf(now) === 'QUOTA' && commands.mayRetry(since))
+        commands.after((now.retryMs ?? 0) + RETRY_MS, () => this.#recreate(key, done, since))
+      else done(now)
     })
   }
 

@@ -48,6 +48,7 @@ const CASES: Readonly<Record<string, string>> = {
 const SLOW_CASES: Readonly<Record<string, string>> = {
   'batches.lateCallers': 'never stores an append that it has called unavailable',
   'batches.longAddMany': 'waits for a quota that its own jobs have used up',
+  'batches.missingPartition': 'adds to a missing partition under a quota',
   'batches.boundAndClose': 'bounds the appends that wait, and ends them at a close',
 }
 const CERTIFICATES = await makeCertificates()

@@ -105,6 +105,18 @@ public record BatchChecks(Slotcast client, String address) {
     }
   }
 
+  /** The batch that misses the partition uses up the quota which the node needs to make it again. */
+  public void missingPartition() {
+    var queue = client.queue("lost", Integer.class, QueueOptions.builder().partitions(1).build());
+    queue.describe();
+    for (Object key : (List<?>) client.call("KEYS", "lost*{of*}")) same(1L, client.call("DEL", key));
+    try (var slow = withQuota("slowish", 400, WAIT)) {
+      slow.append("{log}version", Map.of("n", 0));
+      slow.queue("lost", Integer.class).addMany(numbers(512).stream().map(n -> new NewJob<>(n, ORDERED)).toList());
+    }
+    same(numbers(512), queue.list(JobState.WAITING).map(job -> job.data().orElseThrow()).toList());
+  }
+
   public void onFullNode() {
     var load = new OrderedLoad(client, "{log}full");
     load.append(1);
