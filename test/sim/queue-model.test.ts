@@ -13,6 +13,7 @@ const SEEDS = IS_FULL ? 150 : 36
 const MUST_HAPPEN = [
   ...['faults', 'clock jumps', 'add', 'XADD', 'configure', 'describe', 'get', 'wait', 'retry'],
   ...['remove', 'cancel', 'redrive', 'seek', 'deleteGroup', 'delete', 'DEL', 'jobs duplicate'],
+  'addBatch',
   ...['done', 'failed', 'rejected', 'released', 'timeout', 'crashed'].map(how => `attempts ${how}`),
 ]
 

@@ -13,6 +13,9 @@ const REPEAT_AFTER_US = 150_000
 /** The manual asks to repeat these after an error. */
 const REPEATED = new Set(['configure', 'seek', 'delete', 'deleteGroup'])
 
+/** The calls that another method of JobService serves. */
+const SERVED_BY: Readonly<Record<string, string>> = { deleteGroup: 'delete', addBatch: 'add' }
+
 export type Sending = {
   /** The request as JobService takes it. */
   readonly wire?: object
@@ -105,7 +108,7 @@ export class Caller {
     }
     queue.tell(`${label} at n${node}`)
     this.#open.set(call, { node, lost: () => take(undefined) })
-    callJobs(this.#cluster, node, method === 'deleteGroup' ? 'delete' : method, request, take)
+    callJobs(this.#cluster, node, SERVED_BY[method] ?? method, request, take)
   }
 
   /** Sends a command as a library does, which repeats it under its producer mark. */

@@ -39,7 +39,7 @@ export type Request = {
 /** A call takes effect within its span, if at all. The span of a call in doubt lasts until the cluster is calm again. */
 export type Call = Span &
   Request & {
-    /** A method of JobService, `deleteGroup`, `XADD`, `XINFO` or `DEL`. */
+    /** A method of JobService, `addBatch`, `deleteGroup`, `XADD`, `XINFO` or `DEL`. */
     readonly method: string
     tries: number
     /** Its last try has succeeded, so it has taken effect. */

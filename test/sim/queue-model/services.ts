@@ -30,6 +30,7 @@ const LATE_STEPS = 18
 /** Each step, the share of the seeds that have it, and its weight in those. */
 const STEP_TABLE = [
   ['add', 1, 8],
+  ['addBatch', 0.6, 2],
   ['addByCommand', 0.7, 5],
   ['startWorker', 1, 4],
   ['closeWorker', 0.7, 1],
@@ -124,7 +125,8 @@ export class Services {
   }
 
   readonly #steps: Record<Step, () => void> = {
-    add: () => this.#awaits('producers') || this.#add(),
+    add: () => this.#awaits('producers') || this.#add('add'),
+    addBatch: () => this.#awaits('producers') || this.#add('addBatch'),
     addByCommand: () => this.#addByCommand(this.#prng.pick(this.#producers)),
     startWorker: () => this.running.length < WORKERS_MAX && this.start(this.#drawWorker()),
     closeWorker: () => this.#anyOf(this.running)?.close(),
@@ -188,17 +190,21 @@ export class Services {
     if (job !== undefined) this.onJob(method, job, job.id !== '' && this.#prng.chance(0.6))
   }
 
-  #drawJob(add: Call, rememberMs: number | undefined): Job {
+  /** @param like a job whose options it shares, so that one command can add both */
+  #drawJob(add: Call, rememberMs: number | undefined, like?: Job): Job {
     const prng = this.#prng
     const { jobs } = this.queue
     const number = jobs.length + 1
     // An id always has the same order, since it is unique only within a partition.
-    const same = prng.chance(0.25) ? this.#anyOf(jobs.filter(job => job.id !== '')) : undefined
+    const named = jobs.slice(like === undefined ? 0 : -8).filter(job => job.id !== '')
+    const same = like?.id !== '' && prng.chance(0.25) ? this.#anyOf(named) : undefined
+    const hasId = like === undefined ? prng.chance(0.6) : like.id !== ''
+    const delayMs = prng.chance(0.25) ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX]) : 0
     const job: Job = {
       number,
-      id: same?.id ?? (prng.chance(0.6) ? `id${number}` : ''),
+      id: same?.id ?? (hasId ? `id${number}` : ''),
       order: same?.order ?? prng.pick(this.#orders),
-      delayMs: prng.chance(0.25) ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX]) : 0,
+      delayMs: like?.delayMs ?? delayMs,
       timeoutMs: prng.chance(0.05) ? 250 : undefined,
       rememberMs,
       add,
@@ -210,13 +216,16 @@ export class Services {
     return job
   }
 
-  #add(): void {
+  #add(method: 'add' | 'addBatch'): void {
     const { queue } = this
+    const isBatch = method === 'addBatch'
     const { rememberMs, partitions } = this.#prng.pick(this.#producers)
-    const call = this.#caller.begin(queue, 'add', { partitions })
-    const jobs = Array.from({ length: this.#prng.pick([1, 1, 2, 5]) }, () =>
-      this.#drawJob(call, rememberMs),
-    )
+    const call = this.#caller.begin(queue, method, { partitions })
+    const jobs: Job[] = []
+    for (let left = this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]); left > 0; left -= 1) {
+      const like = isBatch && this.#prng.chance(0.75) ? jobs.at(-1) : undefined
+      jobs.push(this.#drawJob(call, rememberMs, like))
+    }
     const id = `${queue.name}${queue.calls.length}`
     const producer = this.#prng.chance(0.7) ? { id, epoch: 1, sequence: 1 } : undefined
     const wireJobs = jobs.map(({ number, id, order, delayMs, timeoutMs }) => {
@@ -224,8 +233,8 @@ export class Services {
       return { data, id, order, delayMs: delayMs || undefined, timeoutMs }
     })
     const options = JSON.stringify({ rememberMs, partitions })
-    this.#caller.send(queue, call, `add ${jobs.map(showJob).join('; ')} ${options}`, {
-      wire: { jobs: wireJobs, rememberMs, producer },
+    this.#caller.send(queue, call, `${method} ${jobs.map(showJob).join('; ')} ${options}`, {
+      wire: { jobs: wireJobs, rememberMs, producer, isBatch },
       ...(producer && { isIncomplete: (added: Added[]) => added.some(mayPassLater) }),
       done: () => {
         const outcomes = (call.result ?? jobs.map(() => call.error)) as (Added | Call['error'])[]
