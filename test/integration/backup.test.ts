@@ -21,7 +21,7 @@ import { WHOLE } from './backup/whole.ts'
 /** The default run has the first cases of each subject. */
 const CASES = [
   ...variants(Object.entries(OPERATING), 2),
-  ...variants(Object.entries(MISTAKES), 2),
+  ...variants(Object.entries(MISTAKES), 3),
   ...variants(Object.entries(SINGLE_KEYS), 3),
   ...variants(Object.entries(QUEUES), 3),
   ...variants(Object.entries(PARTITIONED)),

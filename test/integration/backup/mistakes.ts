@@ -45,6 +45,34 @@ export const MISTAKES: Cases = {
     assert.deepEqual([commands.length, commands[0].command, more], [1, 'RPUSH log 5', true])
   },
 
+  async 'batches are restored, found as XADDs, and undone as a whole'(rig) {
+    await rig.lines('XADDMANY orders 2 * 1 v a 1 v b')
+    await rig.backUp()
+    const jobs = 'XADDMANY mail 3 JOB 86400000 * 2 data 1 id x 2 data 2 id y 2 data 3 id x'
+    await rig.lines(jobs, 'XADD orders * v c', 'XADDMANY orders 2 * 1 v d 1 v e')
+    await rig.backUp()
+    const found = async (...flags: string[]) =>
+      (await rig.find(...flags)).commands.map(({ command }) => command.split(' ', 2).join(' '))
+    const [mail, single, orders] = ['XADDMANY mail', 'XADD orders', 'XADDMANY orders']
+    assert.deepEqual(await found('--key', 'mail'), [mail])
+    assert.deepEqual((await found('--command', 'xadd')).slice(-3), [mail, single, orders])
+    assert.deepEqual((await found('--command', 'xaddmany')).slice(-2), [mail, orders])
+
+    const contents = await rig.contents()
+    await rig.empty()
+    await rig.restore()
+    assert.deepEqual(await rig.contents(), contents)
+    assert.deepEqual(await rig.values('orders'), ['a', 'b', 'c', 'd', 'e'])
+    assert.deepEqual(await rig.values('mail'), ['1', '2'])
+    const [, isDuplicate] = await rig.lines('XADD mail JOB 86400000 * data 4 id y')
+    assert.equal(isDuplicate, 1)
+
+    const { before } = await rig.find('--key', 'orders', '--limit', '1')
+    await rig.empty()
+    await rig.restore('--before', ...before)
+    assert.deepEqual(await rig.values('orders'), ['a', 'b', 'c'])
+  },
+
   async 'the writes that share an entry with the mistake survive'(rig) {
     await rig.backUp()
     const connection = await Connection.open(rig.cluster.respPort(1))
