@@ -10,6 +10,7 @@ import { KiB, MiB, Stage, type StageOptions } from './stage.ts'
 import { Usage } from './usage.ts'
 import type { Tags, Workload } from './workload.ts'
 import { backlogs } from './workloads/backlogs.ts'
+import { batches } from './workloads/batches.ts'
 import { counters } from './workloads/counters.ts'
 import { delays } from './workloads/delays.ts'
 import { extents } from './workloads/extents.ts'
@@ -25,6 +26,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   extents,
   delays,
   counters,
+  batches,
   jobs,
   pubsub,
   histories,
