@@ -12,7 +12,10 @@ import { pastKeys } from '../../src/backup/restore/past-keys.ts'
 import { Catalog } from '../../src/backup/store/catalog.ts'
 import { Argv } from '../../src/base/argv.ts'
 import type { List } from '../../src/machine/list/list.ts'
+import { Stream } from '../../src/machine/stream/stream.ts'
+import { MIN_ID, type StreamId } from '../../src/machine/stream/stream-id.ts'
 import { type ObjectStore, StoreError } from '../../src/objects/object-store.ts'
+import type { BatchLane } from './batch-lane.ts'
 import { EPOCH_MS } from './host.ts'
 import type { Knobs } from './knobs.ts'
 import { MoveScenario } from './move-scenario.ts'
@@ -47,6 +50,19 @@ function storeOf(objects: Map<string, Buffer>): ObjectStore {
 /** When each push of a list was sent, and when it was acknowledged. */
 type Pushes = { readonly sent: number[]; readonly acknowledged: number[] }
 
+function numbersIn(value: List | Stream): number[] {
+  if (!(value instanceof Stream))
+    return Array.from({ length: value.length }, (_, i) => Number(`${value.wordAt(i)}`))
+  const ids: StreamId[] = []
+  value.after(MIN_ID, ({ ms, seq }) => ids.push({ ms, seq }) > 0)
+  const numbers = ids.map(id => {
+    const { bytes, bounds } = value.get(id) ?? assert.fail()
+    return Number(`${Buffer.from(bytes.subarray(bounds[2], bounds[3]))}`)
+  })
+  assert.equal(numbers.length % 3, 0, 'a batch is restored whole or not at all')
+  return numbers
+}
+
 export class BackupScenario extends MoveScenario {
   readonly objects = new Map<string, Buffer>()
   readonly store = storeOf(this.objects)
@@ -56,6 +72,7 @@ export class BackupScenario extends MoveScenario {
   /** Nodes that the agents cannot reach. */
   readonly hidden = new Set<number>()
   readonly pushes = new Map<string, Pushes>()
+  readonly #lanes = new Map<string, BatchLane>()
   isPushing = true
   #hasWoken = false
 
@@ -91,6 +108,25 @@ export class BackupScenario extends MoveScenario {
       })
     }
     next()
+  }
+
+  /** Like `push`, for a stream that gets batches. */
+  pushBatches(key: string, pauseMs: number): void {
+    this.#lanes.set(
+      key,
+      this.sendBatches(key, pauseMs, () => this.isPushing),
+    )
+  }
+
+  /** The pushes of all lists and streams. */
+  get #allPushes(): Map<string, Pushes> {
+    const all = new Map(this.pushes)
+    for (const [key, { batches }] of this.#lanes) {
+      const endings = batches.flatMap(({ entries, ending }) => entries.map(() => ending))
+      const sent = endings.map(ending => EPOCH_MS + (ending?.t0 ?? 0))
+      all.set(key, { sent, acknowledged: endings.map(each => EPOCH_MS + (each?.t1 ?? Infinity)) })
+    }
+    return all
   }
 
   /** After `kill`, nothing that it waits for ever happens. */
@@ -185,7 +221,7 @@ export class BackupScenario extends MoveScenario {
     return work
   }
 
-  /** The length of each list at a moment. Each must be in one shard only, and have its pushes in order. */
+  /** The length of each list and stream at a moment. Each must be in one shard only, and have its pushes in order. */
   async lengthsAt(wanted: Wanted | Moment): Promise<Map<string, number>> {
     const moment = 'stopOf' in wanted ? wanted : await momentOf(this.catalog, wanted)
     const past = new PastCluster(this.catalog, moment)
@@ -196,10 +232,9 @@ export class BackupScenario extends MoveScenario {
     const lengths = new Map<string, number>()
     await past.each(async ({ machine, ranges }) => {
       for (const { record } of pastKeys(machine, ranges, { time: moment.time, patterns: null })) {
-        if (!this.pushes.has(record.key)) continue
+        if (!this.pushes.has(record.key) && !this.#lanes.has(record.key)) continue
         assert.ok(!lengths.has(record.key), `${record.key} is restored twice`)
-        const list = record.value as List
-        const values = Array.from({ length: list.length }, (_, i) => Number(`${list.wordAt(i)}`))
+        const values = numbersIn(record.value as List | Stream)
         assert.deepEqual(
           values,
           Array.from(values.keys(), i => i + 1),
@@ -213,7 +248,7 @@ export class BackupScenario extends MoveScenario {
   /** The lists have all that was acknowledged before `from`, and nothing that was sent after `to`. */
   async expect(wanted: Wanted, from: number, to: number): Promise<void> {
     const lengths = await this.lengthsAt(wanted)
-    for (const [key, { sent, acknowledged }] of this.pushes) {
+    for (const [key, { sent, acknowledged }] of this.#allPushes) {
       const length = lengths.get(key) ?? 0
       const least = acknowledged.filter(time => time < from).length
       const most = sent.filter(time => time <= to).length

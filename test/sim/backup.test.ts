@@ -75,6 +75,7 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1)
     const { cluster, prng } = story
     const keys = [MOVING, STAYING, '{a}', '{b}']
     for (const key of keys) story.push(key, prng.between(20, 80), 40)
+    story.pushBatches(`${MOVING}batches`, 100)
     const keepMs = seed % 2 === 0 ? 6_000 : 2 ** 40
     const skewMs = seed % 3 === 0 ? SKEW_MS : 1
     const bugs: unknown[] = []

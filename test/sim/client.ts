@@ -7,6 +7,7 @@
 // session, in which case it is sent again. Clients live outside the cluster:
 // their time is the world's, and they never crash by themselves.
 
+import { clientErrorOf } from '../../src/base/errors.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
 import type { ProducerMark } from '../../src/broker/ports.ts'
@@ -44,6 +45,10 @@ export type Task = {
   readonly block: number
   /** Error words that are a legal answer, or any. */
   readonly expects?: readonly string[] | 'any'
+  /** Errors, by their whole text, after which it is tried again too. */
+  readonly passing?: readonly string[]
+  /** The words of the next attempt, in place of `args`. Null: it must wait. */
+  readonly nextAttempt?: () => ArgvBuilder | null
   /** The commands between MULTI and the EXEC that `args` says. */
   readonly transaction?: readonly ArgvBuilder[]
   /** Sent here or not at all: what the connection watches counts. */
@@ -94,6 +99,10 @@ type Flight = {
   readonly tried: Set<NodeId>
 }
 
+function nameOf({ word, text }: Refused): string {
+  return word === 'TRYAGAIN' ? clientErrorOf(text).reason : word
+}
+
 export class Client {
   readonly id: number
   readonly #world: World
@@ -105,11 +114,13 @@ export class Client {
   /** How long it waits for an answer before it asks another node. */
   answerWithin: Us
   #tag = 0
+  /** Null: the default user. */
+  #user: string | null = null
   /** How long an operation is tried before it is given up. Infinity: until it is answered. */
   retryTimeout: Us = 8_000_000
   /** The key of the last operation that it sent. */
   lastKey = 'none'
-  /** Replies that made it try again, by their first word. */
+  /** Replies that made it try again, by their first word, and TRYAGAIN by its reason. */
   readonly errors = new Counts()
 
   constructor(world: World, prng: Prng, id: number) {
@@ -154,6 +165,12 @@ export class Client {
     this.#leaders.set(slotOf(Buffer.from(key, 'latin1')), node)
   }
 
+  /** Goes on as `user`, on new connections. */
+  logIn(user: string): void {
+    this.die()
+    this.#user = user
+  }
+
   /** The client's process dies: its operations have no outcome. */
   die(): void {
     for (const connection of this.#connections.values()) connection.hangUp()
@@ -178,14 +195,16 @@ export class Client {
     flight.sent = false
     this.#flights.set(tag, flight)
     const { task } = flight
-    const connection = task.pinned ?? this.#connect(this.#target(task.key, flight.tried), task)
-    if (connection === null || !connection.open) {
+    const args = task.nextAttempt === undefined ? task.args : task.nextAttempt()
+    const connection =
+      args && (task.pinned ?? this.#connect(this.#target(task.key, flight.tried), task))
+    if (args === null || connection === null || !connection.open) {
       this.#later(flight)
       return
     }
     flight.connection = connection
     flight.sent = true
-    if (task.transaction === undefined) connection.send(task.args, tag, task.producer)
+    if (task.transaction === undefined) connection.send(args, tag, task.producer)
     else connection.sendTransaction(task.transaction, tag, task.producer)
     const limit = this.answerWithin + task.block * 1000
     this.#world.scheduler.after(limit, this.id, 'client-timeout', () => {
@@ -227,6 +246,7 @@ export class Client {
         closed: () => this.#drop(connection),
       },
       server,
+      this.#user,
     )
     this.#connections.set(place, connection)
     return connection
@@ -258,7 +278,7 @@ export class Client {
     if (flight === undefined) return
     const { task } = flight
     flight.sent = false
-    if (reply instanceof Refused && RETRIED.has(reply.word)) this.errors.add(reply.word)
+    if (reply instanceof Refused && RETRIED.has(reply.word)) this.errors.add(nameOf(reply))
     if (!(reply instanceof Refused)) {
       // Nothing else tells a client without slots where writes are taken. Else it would try all nodes for each.
       const node = flight.connection?.node
@@ -268,7 +288,7 @@ export class Client {
     } else if (reply.word === 'MOVED') {
       this.#leaders.set(slotOf(Buffer.from(task.key, 'latin1')), reply.leader)
       this.#later(flight, 200)
-    } else if (NOT_DONE.has(reply.word)) {
+    } else if (NOT_DONE.has(reply.word) || task.passing?.includes(reply.text)) {
       this.#leaders.delete(slotOf(Buffer.from(task.key, 'latin1')))
       this.#later(flight)
     } else if (reply.word === 'INDOUBT') {

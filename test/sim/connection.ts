@@ -8,6 +8,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import type { ProducerMark } from '../../src/broker/ports.ts'
 import type { Session } from '../../src/broker/sessions/session.ts'
+import { isError } from '../../src/machine/command.ts'
 import type { Process } from './host.ts'
 import type { Links } from './links.ts'
 import { type Plain, plainOf, Refused } from './plain.ts'
@@ -29,6 +30,14 @@ type Waiting = {
   readonly args: ArgvBuilder
   readonly tag: number
   readonly producer: ProducerMark | null
+}
+
+/** Null: the node does not know the user yet. */
+function accountOf({ access }: Broker, user: string, address: string) {
+  const source = { object: 'GRPC', client: `addr=${address}`, address, server: 'grpc' }
+  const credentials = { name: user, password: Buffer.from('any') }
+  const account = access.identify({ credentials, certificateUser: null, ...source }, () => {})
+  return isError(account) ? null : account
 }
 
 export class Connection {
@@ -53,6 +62,7 @@ export class Connection {
     front: Front,
     listener: ConnectionListener,
     server: 'resp' | 'grpc' = 'resp',
+    user: string | null = null,
   ) {
     this.#scheduler = scheduler
     this.#links = links
@@ -64,7 +74,13 @@ export class Connection {
       const address = `10.0.1.${client % 250}:${client}`
       // Earlier builds call it `door`.
       const named = { server, door: server }
-      const options = { ...named, ordered: true, address, localAddress: '10.0.0.1:1' }
+      const account = user === null ? null : accountOf(front.broker, user, address)
+      if (user !== null && account === null) {
+        this.#dismiss()
+        return
+      }
+      const where = { address, localAddress: '10.0.0.1:1' }
+      const options = { ...named, ...where, ordered: true, ...(account && { account }) }
       const { noSlots } = front.broker
       this.#session = front.broker.connect(
         {

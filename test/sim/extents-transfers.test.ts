@@ -164,6 +164,7 @@ for (const [name, strike] of Object.entries(FAULTS))
       })
     }
     story.write(MOVING, 2, 15)
+    story.writeBatches(`${MOVING}batches`, 50)
     story.begin()
     story.reach('filled')
     readOn(1)

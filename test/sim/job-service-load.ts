@@ -1,6 +1,7 @@
 // Producers, waiters and workers of JobService at random nodes. No job may be lost or added twice, every wait must end,
 // and no state may contradict what the handlers did. A further group, with other options, must get its jobs too.
 
+import { BATCH_LEVEL } from '../../src/base/level.ts'
 import { isError } from '../../src/machine/command.ts'
 import type { Cluster } from './cluster.ts'
 import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
@@ -141,7 +142,9 @@ export class JobServiceLoad {
       return job
     })
     const producer = { id: 'job-service', epoch: 1, sequence }
-    this.#ask('add', { queue, jobs, producer, rememberMs: REMEMBER_MS }, added => {
+    const { knobs, map } = this.#cluster
+    const isBatch = knobs.workloads.has('batches') && map.level >= BATCH_LEVEL && prng.chance(0.5)
+    this.#ask('add', { queue, jobs, producer, rememberMs: REMEMBER_MS, isBatch }, added => {
       for (const [i, each] of added.entries())
         if (!isError(each) && !jobs[i].isAdded) this.#added(jobs[i])
       return this.#isStopped || jobs.every(job => job.isAdded)

@@ -35,6 +35,7 @@ export type FaultName =
   | 'graceful-stop'
   | 'consumer-crash'
   | 'between-steps'
+  | 'memory-full'
 
 /** Mean time between two of a kind. */
 export type Faults = ReadonlyMap<FaultName, Us>
@@ -62,6 +63,7 @@ export type Part =
   | 'long-scripts'
   | 'restores'
   | 'job-service'
+  | 'batches'
   | 'watcher'
   | 'anyone'
   | 'flushes'
@@ -179,12 +181,15 @@ const VERB_TABLE = [
 
 const SLOT_VERBS: ReadonlySet<Verb> = new Set(['shard', 'move', 'pad', 'cancel', 'rebalance'])
 
+/** Their checks take OOM, or what a full node leaves out, for a failure. */
+const NEED_MEMORY: readonly Part[] = ['jobs', 'job-service', 'restores', 'scripts', 'long-scripts']
+
 /** Share of the seeds that have an operator. */
 const OPERATED = 0.2
 
 /** @param isOperated whether there is an operator. Absent: the seed decides */
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
-  const cluster = drawCluster(seed)
+  const cluster = withFullMemory(drawCluster(seed), seed.fork('full memory'))
   const isSick = cluster.sicknesses?.length !== 0
   const drawn = isSick ? withTimeToRead(withCatchUp(cluster)) : cluster
   const memory = seed.fork('memory')
@@ -231,6 +236,15 @@ function withSmallStreams(knobs: Knobs, prng: Prng): Knobs {
     moreStreams: 24,
     memories: [short, ...[2, 3, 4, 5].map(() => (prng.chance(0.5) ? short : undefined))],
   }
+}
+
+/** Batches meet nodes whose memory is full for a while, unless another part does not expect that. */
+function withFullMemory(knobs: Knobs, prng: Prng): Knobs {
+  const { workloads, faults } = knobs
+  const isExpected = workloads.has('batches') && !NEED_MEMORY.some(part => workloads.has(part))
+  if (!isExpected || faults.size === 0) return knobs
+  const mean = prng.logBetween(SECOND / 2, 4 * SECOND)
+  return { ...knobs, faults: new Map([...faults, ['memory-full', mean]]) }
 }
 
 /** Whether the cache is too small for the blocks of one command. */
@@ -349,6 +363,7 @@ function drawCast(prng: Prng): ReadonlySet<Part> {
   if (prng.chance(0.12) && !cast.has('scripts')) cast.add('long-scripts')
   if (prng.fork('restores').chance(0.2) && !cast.has('flushes')) cast.add('restores')
   if (prng.fork('job-service').chance(0.2) && !cast.has('flushes')) cast.add('job-service')
+  if (prng.fork('batches').chance(0.25) && !cast.has('flushes')) cast.add('batches')
   return cast
 }
 

@@ -94,6 +94,7 @@ test('one-slot-of-100000-entries', () => {
   ask(`XREADGROUP GROUP g c COUNT 10000 STREAMS ${JOBS} >`)
   story.write(MOVING, 2, 1)
   story.write(STAYING, 2, 1)
+  story.writeBatches(`${MOVING}batches`, 1)
   story.begin()
   story.reach('filled')
   // One change is to a part of the stream that was sent, the others are to parts that were not.

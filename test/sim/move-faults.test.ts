@@ -7,11 +7,12 @@ import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, STAYING, STEPS, TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
 
-/** A slot with some data and two producers. */
+/** A slot with some data and two producers, of which one sends batches. */
 function loaded(name: string): MoveScenario {
   const story = new MoveScenario(name)
   story.pad(2)
-  story.write(MOVING, 2, 10)
+  story.write(MOVING, 1, 10)
+  story.writeBatches(`${MOVING}batches`, 10)
   story.pass(30)
   return story
 }

@@ -5,9 +5,13 @@ import { Argv } from '../../src/base/argv.ts'
 import type { SlotOwnership } from '../../src/base/slot-ownership.ts'
 import { META_SHARD, type NodeId, type ShardId } from '../../src/base/types.ts'
 import type { Move } from '../../src/topology/slot-map.ts'
+import { BatchLane } from './batch-lane.ts'
+import { laneQuestion } from './batch-rules.ts'
 import { ElasticScenario, slotsOf } from './elastic-scenario.ts'
+import { askAll } from './final-reads.ts'
 import type { Knobs } from './knobs.ts'
 import { type Plain, plainOf, textOf } from './plain.ts'
+import { Prng } from './prng.ts'
 
 export const SOURCE = 2
 export const TARGET = 3
@@ -38,6 +42,7 @@ export type Line = {
 export class MoveScenario extends ElasticScenario {
   #isWriting = false
   #writers = 0
+  readonly #lanes: BatchLane[] = []
   /** The move that `begin` has asked for. */
   #move = 0
 
@@ -101,6 +106,28 @@ export class MoveScenario extends ElasticScenario {
       this.#writers += 1
       add(1)
     }
+  }
+
+  /** A producer appends 1, 2, 3 and so on while `goesOn`: three in a batch, with up to four batches in flight. */
+  sendBatches(key: string, pauseMs: number, goesOn: () => boolean): BatchLane {
+    const client = this.client()
+    const lane = new BatchLane(client, new Prng(`batches ${key}`), key)
+    const next = (): void => {
+      if (!goesOn()) return
+      const { length } = lane.batches
+      const mark = { id: `p${client.id}`, epoch: 1, sequence: length + 1 }
+      const entries = [1, 2, 3].map(i => ({ value: `${3 * length + i}` }))
+      if (lane.open < 4) lane.send(mark, [], entries, () => {})
+      this.scheduler.after(pauseMs * 1000, client.id, 'batch', next)
+    }
+    next()
+    return lane
+  }
+
+  /** Like `write`, for batches. `finishMove` checks them. */
+  writeBatches(key: string, pauseMs: number): void {
+    this.#isWriting = true
+    this.#lanes.push(this.sendBatches(key, pauseMs, () => this.#isWriting))
   }
 
   line(node: NodeId, ordered = true): Line {
@@ -203,9 +230,14 @@ export class MoveScenario extends ElasticScenario {
     )
     this.#isWriting = false
     this.until('all writes are answered', () => this.#writers === 0)
+    this.until('all batches are answered', () => this.#lanes.every(({ open }) => open === 0))
     this.settle()
     assert.equal(this.ownerOf(MOVING), owner)
     assert.equal(this.add(this.client(), MOVING).outcome, 'ok')
+    const violations: string[] = []
+    const questions = this.#lanes.map(lane => laneQuestion(lane, violations))
+    askAll(this.cluster, new Prng('last'), questions)
+    assert.deepEqual(violations, [])
     this.finish([MOVING, STAYING])
   }
 

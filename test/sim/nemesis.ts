@@ -6,6 +6,7 @@
 
 import { nodeOf } from '../../src/base/replica-id.ts'
 import type { NodeId } from '../../src/base/types.ts'
+import { PRESENT } from './build.ts'
 import type { Client } from './client.ts'
 import { type Cluster, DATA_DIR, type SimNode } from './cluster.ts'
 import { DiskDamage } from './disk-damage.ts'
@@ -14,6 +15,7 @@ import { type FakeDisk, SHELF } from './fake-disk.ts'
 import { Counts } from './findings.ts'
 import type { FaultName } from './knobs.ts'
 import type { Prng } from './prng.ts'
+import { RedisClient } from './redis-client.ts'
 import type { Us } from './scheduler.ts'
 
 const SECOND: Us = 1_000_000
@@ -37,6 +39,8 @@ export class Nemesis {
   readonly #diskDamage = new DiskDamage()
   /** Copies of data directories, for later. */
   readonly #copies = new Map<NodeId, FakeDisk>()
+  /** For each node whose memory is full, what gives it room again. */
+  readonly #reliefs = new Map<NodeId, () => void>()
   #over = false
   /** How often each fault struck. */
   readonly counts = new Counts()
@@ -66,6 +70,7 @@ export class Nemesis {
 
   stop(): void {
     this.#over = true
+    for (const relieve of this.#reliefs.values()) relieve()
   }
 
   #again(name: FaultName, mean: Us, prng: Prng): void {
@@ -136,6 +141,7 @@ export class Nemesis {
     },
     'slow-disk': prng => this.#slowDisk(prng),
     'disk-full': prng => this.#fillDisk(prng),
+    'memory-full': prng => this.#fillMemory(prng),
     'sync-error': prng => this.#failSync(prng),
     'bit-flip': prng => this.#damage(prng),
     'extent-rot': prng => this.rotExtent(prng),
@@ -228,6 +234,23 @@ export class Nemesis {
       this.#cluster.scheduler.tell(process.node, 'goes on')
       process.resume()
     })
+    return true
+  }
+
+  /** Lowers a node's limit below what it uses. A restart ends that too. */
+  #fillMemory(prng: Prng): boolean {
+    const cluster = this.#cluster
+    const node = this.#leader(prng)
+    if (node === null || this.#reliefs.has(node) || cluster.machine(node).build !== PRESENT)
+      return false
+    const client = new RedisClient({ cluster }, node).send('CONFIG SET maxmemory 1')
+    const relieve = (): void => {
+      this.#reliefs.delete(node)
+      client.send(`CONFIG SET maxmemory ${cluster.knobs.memories?.[node - 1]?.bytesMax ?? 0}`)
+    }
+    cluster.scheduler.tell(node, 'has no memory left')
+    this.#reliefs.set(node, relieve)
+    this.#later(prng.logBetween(20_000, SECOND), relieve)
     return true
   }
 

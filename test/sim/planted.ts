@@ -6,6 +6,7 @@
 // are for. `npm run sim -- --planted` shows them all.
 
 import { backupBugs } from './planted-backup.ts'
+import { batchBugs } from './planted-batches.ts'
 import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
 import { extentBugs } from './planted-extents.ts'
@@ -571,6 +572,7 @@ export const PLANTED: readonly Planted[] = [
   ...memberBugs,
   ...deliveryBugs,
   ...queueBugs,
+  ...batchBugs,
   ...scriptBugs,
   ...loadBugs,
   ...extentBugs,

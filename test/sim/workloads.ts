@@ -4,6 +4,7 @@ import type { Operation } from '../support/checkers/history.ts'
 import { accountQuestions, Bidder, Tally, TallySheet, Teller } from './account-actors.ts'
 import type { Actor, Stage } from './actor.ts'
 import { Anyone } from './any-actor.ts'
+import { BatchProducer } from './batch-actor.ts'
 import { CLIENTS_FROM } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { Families } from './family.ts'
@@ -36,6 +37,7 @@ export class Workloads {
   readonly #numbers = new Map<string, number>()
   #accounts: readonly Question[] = []
   readonly #office: PostOffice | null = null
+  readonly #batchProducers: BatchProducer[] = []
   #id = CLIENTS_FROM
 
   constructor(cluster: Cluster, prng: Prng, history: Operation[], violations: string[]) {
@@ -84,6 +86,7 @@ export class Workloads {
     // A load would hold up an operator's moves.
     if (workloads.has('restores') && !knobs.operator)
       this.actors.push(new Restorer(...this.#next(), cluster))
+    if (workloads.has('batches')) this.#castBatches(cluster)
   }
 
   #next(): [Stage, Prng, number] {
@@ -160,6 +163,16 @@ export class Workloads {
     return site
   }
 
+  #castBatches(cluster: Cluster): void {
+    const { logs, groups } = this.keys
+    const shared = [...logs.slice(0, 1), ...groups.slice(0, 1)]
+    this.#batchProducers.push(
+      new BatchProducer(...this.#next(), cluster, shared, false),
+      new BatchProducer(...this.#next(), cluster, [], true),
+    )
+    this.actors.push(...this.#batchProducers)
+  }
+
   #castAccounts(): void {
     const sheet = new TallySheet(this.stage.violations)
     this.#accounts = accountQuestions(this.stage.violations, sheet)
@@ -174,6 +187,7 @@ export class Workloads {
       ...this.families.all.map(questionOf),
       ...(this.#office?.questions() ?? []),
       ...this.#accounts,
+      ...this.#batchProducers.flatMap(producer => producer.questions()),
     ]
   }
 
