@@ -24,6 +24,8 @@ import { Draw, FAMILIES } from './families.ts'
 const { SLOTCAST_UNDO_LOGS = '12', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 const MILLION = 1e6
+/** After a costly stop, the next calls of the script are also told why they get less work. */
+const UNDONE = /; nothing was changed(\. It gets less work for a while, .* was just stopped)?$/
 
 /** ARGV[1] is the work before the first command, and ARGV[2] says how it ends. The others are commands. */
 const SCRIPT = `for _ = 1, ARGV[1] / 6 do end
@@ -152,7 +154,7 @@ class Log {
     const spin = random.chance(0.7) ? MILLION - random.below(random.pick([2e4, 3e5])) : 0
     const work = random.chance(0.2) ? 6 * MILLION : MILLION
     const reply = this.#apply(this.#script(spin, random.pick(['loop', 'loop', 'key']), work))
-    assert.match(reply, /; nothing was changed$/, this.#scenario)
+    assert.match(reply, UNDONE, this.#scenario)
     assert.equal(this.#events, events, this.#scenario)
     assert.ok(stateOf(this.#there).equals(before), this.#scenario)
     assert.ok(stateOf(this.#here).equals(before), this.#scenario)
