@@ -16,7 +16,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { Reader, readVarint, varintEnd, writeVarint } from '../../base/bytes.ts'
-import { LOOP_BYTES_MAX } from '../list/element.ts'
+import { digitsOf, LOOP_BYTES_MAX } from '../list/element.ts'
 import { HALF_MAX, type Half, half, type StreamId } from './stream-id.ts'
 
 /** Most bytes before an entry's words: two halves of an ID, and the shape. */
@@ -356,7 +356,7 @@ export class BlockCursor {
     const bounds = this.bounds()
     let digits = 0
     for (let i = 0; i < bounds.length; i += 2)
-      digits += String((bounds[i + 1] as number) - (bounds[i] as number)).length
+      digits += digitsOf((bounds[i + 1] as number) - (bounds[i] as number))
     return digits
   }
 

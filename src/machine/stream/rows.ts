@@ -216,7 +216,10 @@ export class Rows {
     // Commands often name rows in their order, and `remove` moves the cursor to the next row.
     if (here !== undefined) {
       const row = here.from + this.#rank
-      if (row < here.to && compareToKey(here.words, row * width, this.timed) === 0) return true
+      const order = row < here.to ? compareToKey(here.words, row * width, this.timed) : -1
+      if (order === 0) return true
+      // The key of the oldest row is often looked up again after its removal.
+      if (order > 0 && this.#at === 0 && this.#rank === 0) return false
     }
     this.#at = this.#findChunk()
     this.#rank = 0

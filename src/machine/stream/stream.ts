@@ -301,6 +301,11 @@ export class Stream implements Value {
     return this.runs.counter()
   }
 
+  /** A cursor on the entry `id`, or null. The next look-up or change may move it. */
+  cursorOn(id: StreamId): BlockCursor | null {
+    return this.#seek(id)
+  }
+
   has(id: StreamId): boolean {
     return this.#seek(id) !== null
   }
@@ -388,6 +393,31 @@ export class Stream implements Value {
     this.delivery?.ends.remove(id)
     if (compareIds(id, this.maxDeletedId) > 0) this.maxDeletedId = id
     return true
+  }
+
+  /**
+   * Like `delete` for each of `ids`, which rise and are all in one block.
+   *
+   * @param spans where each of them begins and ends in the block
+   */
+  deleteInBlock(ids: readonly StreamId[], spans: readonly number[]): void {
+    const count = ids.length - 1
+    const last = ids[count] as StreamId
+    if (count > 0) {
+      const cursor = this.#seek(last) as BlockCursor
+      const block = cursor.block as Block
+      const i = found.block
+      cursor.close()
+      const others = spans.slice(0, -2)
+      let isFront = others[0] === block.start
+      for (let k = 2; k < others.length; k += 2) isFront &&= others[k] === others[k - 1]
+      const rest = isFront ? withoutFirst(block, count) : withoutEntries(block, others)
+      this.runs.change(found.run, run => run.set(i, rest))
+      this.#length -= count
+      for (let k = 0; k < count; k += 1) this.delivery?.ends.remove(ids[k] as StreamId)
+    }
+    // An extent notes the last entry of a block in another way than the others, so that one goes alone.
+    this.delete(last)
   }
 
   /** Removes the oldest entries. `TrimBounds` explains the parameters. @returns how many were removed */

@@ -16,6 +16,7 @@ import {
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
+import { EntryPass } from '../entry-pass.ts'
 import { forecastAck } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId, parseIds } from '../id-text.ts'
@@ -44,7 +45,9 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     state.shared.growth.take(-count * PENDING_BYTES)
   } else {
     const step = stepOn(state, argv.key(1), stream, at)
-    for (const id of ids) if (acknowledge(step, group, id)) count += 1
+    const pass = new EntryPass(stream)
+    for (const id of ids) if (acknowledge(step, group, id, null, pass)) count += 1
+    pass.end()
   }
   return integer(count)
 }
@@ -72,12 +75,14 @@ function ackWithResults(step: DeliveryStep, group: Group, argv: Argv): Reply {
     if (!argv.is(i + 1, 'VALUE') && !argv.is(i + 1, 'ERROR')) return syntaxError
     if (argv.length(i + 2) > RESULT_BYTES_MAX) return resultTooLarge
   }
+  const pass = new EntryPass(step.stream)
   let count = 0
   for (let i = 4; i < argv.count; i += 3) {
     const text = argv.latin1(i + 2)
     const sent = argv.is(i + 1, 'VALUE') ? { result: text, error: '' } : { result: '', error: text }
-    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent)) count += 1
+    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent, pass)) count += 1
   }
+  pass.end()
   return integer(count)
 }
 

@@ -5,6 +5,7 @@
 // DELREF, and XACK in a stream without settings, call `Group.settle` directly. DELCONSUMER in a plain group drops its
 // entries as Redis does, and a sweep follows (reschedule.ts).
 
+import type { Entries } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { hasJobs, type JobResult, noteDone } from '../jobs/tracking.ts'
@@ -23,6 +24,7 @@ export function settle(
   group: Group,
   id: StreamId,
   outcome: 'acknowledged' | 'dead-letter' | null = null,
+  entries: Entries = step.stream,
 ): void {
   const { management } = group
   const { growth } = step.state.shared
@@ -39,7 +41,7 @@ export function settle(
   if (management?.lanes?.stateOf(id) === 'repeated') group.requeue(id)
   else if (group.settle(id)) growth.take(-PENDING_BYTES)
   growth.take((management?.attempts.bytes ?? 0) - storiesBytes)
-  removeIfSettled(step, id)
+  removeIfSettled(step, id, entries)
   if (wakes) step.state.wake(step.key)
 }
 
@@ -49,14 +51,15 @@ export function acknowledge(
   group: Group,
   id: StreamId,
   result: JobResult | null = null,
+  entries: Entries = step.stream,
 ): boolean {
   if (!group.pending.seek(id)) return false
   if (hasJobs(step, group)) {
     noteDuration(step, group, id)
-    noteDone(step, group, id, result)
+    noteDone(step, group, id, entries.get(id), result)
   }
   group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
-  settle(step, group, id, 'acknowledged')
+  settle(step, group, id, 'acknowledged', entries)
   return true
 }
 

@@ -7,6 +7,7 @@
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
+import type { Entries } from '../entry-pass.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, HALF_MAX, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { DeliveryStep } from './step.ts'
@@ -124,11 +125,15 @@ function sweep({ stream, at, budget }: DeliveryStep, delivery: StreamDelivery): 
 }
 
 /** A group has settled `id`. Removes the entry if it only stayed for its references. */
-export function removeIfSettled({ state, key, stream }: DeliveryStep, id: StreamId): void {
+export function removeIfSettled(
+  { state, key, stream }: DeliveryStep,
+  id: StreamId,
+  entries: Entries = stream,
+): void {
   const { delivery } = stream
   if (delivery?.retention.policy !== 'acked') return
   const isExcess = delivery.retention.maxLength === 0 || compareIds(id, delivery.sweptTo) <= 0
-  if (!isExcess || stream.groups.references.has(id) || !stream.delete(id)) return
+  if (!isExcess || stream.groups.references.has(id) || !entries.delete(id)) return
   state.noteChange(key)
   state.notify(EVENT.STREAM, 'xdel', key)
 }

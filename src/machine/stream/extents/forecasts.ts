@@ -17,8 +17,9 @@ import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
-import { equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { compareIds, equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
 import { foreseeAlone, Removals } from './removals.ts'
+import { StoredRun } from './stored-run.ts'
 
 /** Single entries that one forecast looks up in a list. */
 const IDS_MAX = 10_000
@@ -42,6 +43,22 @@ function foreseeRemoval(stream: Stream, id: StreamId): void {
     new Removals(runs).foreseeLast(runs.at(runs.size - 2))
   if (equalIds(first, id)) stream.foresee({ from: id, to: limit, count: 2 })
   else foreseeEntry(stream, id)
+}
+
+/** The highest ID that needs no other block than `id`, which was foreseen. */
+function lastForeseenWith({ runs }: Stream, id: StreamId): StreamId {
+  const run = runs.at(runs.find(id))
+  if (compareIds(id, run.first) < 0) return id
+  if (!(run instanceof StoredRun)) return run.limit
+  const index = run.table.foreseeIndex(run.extent, false)
+  // Without the index no block can be asked for. The next attempt has it.
+  if (index === null) return run.limit
+  const i = index.find(id.ms, id.seq)
+  return i < run.end && compareIds(index.first(i), id) <= 0 ? index.last(i) : id
+}
+
+function isAfterUpTo(id: StreamId, [after, last]: readonly [StreamId, StreamId]): boolean {
+  return compareIds(after, id) < 0 && compareIds(id, last) <= 0
 }
 
 function removalsOf(stream: Stream, { removals = new Map() }: Forecasting): Removals {
@@ -90,14 +107,19 @@ export function forecastIds(state: Keyspace, argv: Argv, at: Forecasting): void 
   const first = firstIdWord(argv)
   const scattered = targetKeysOf(argv.key(1)).length > 0 ? removalsOf(stream, at) : null
   let isInList = false
+  /** The IDs after the first of these, up to the second, need nothing more. */
+  let covered: readonly [StreamId, StreamId] | null = null
   for (let i = 2; i < Math.min(argv.count, IDS_MAX); i += 1) {
     // Outside the list, counts and times would pass for IDs too.
     const id: StreamId | null =
       isInList || i === first || argv.bytes(i).includes('-') ? parseId(argv, i) : null
     isInList = id !== null && i >= first
     if (id === null) continue
-    if (scattered === null) foreseeRemoval(stream, id)
-    else scattered.add(id)
+    if (scattered !== null) scattered.add(id)
+    else if (covered === null || !isAfterUpTo(id, covered)) {
+      foreseeRemoval(stream, id)
+      covered = [id, lastForeseenWith(stream, id)]
+    }
   }
   foreseeStandingTrim(stream, at.now)
 }

@@ -110,14 +110,14 @@ export function noteDeath(
   })
 }
 
-/** The job under the cursor of `group` is about to be acknowledged. */
+/** The job under the cursor of `group` is about to be acknowledged. @param entry null: it was deleted */
 export function noteDone(
   step: DeliveryStep,
   group: Group,
   entryId: StreamId,
+  entry: EntryFields | null,
   sent: JobResult | null,
 ): void {
-  const entry = step.stream.get(entryId)
   if (entry !== null)
     update(step, entry, { location: 'queue', entryId }, record => {
       const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
