@@ -10,7 +10,9 @@ export type CreditShare = { readonly entries: number; readonly bytes: number }
 export const NO_SHARE: CreditShare = { entries: 0, bytes: 0 }
 
 /** Most entries of one answer. A larger one would delay other clients. */
-const SHARE_ENTRIES_MAX = 256
+const SHARE_ENTRIES_MAX = 1_024
+/** A read of so many entries is worth a log entry of its own, and runs while the client works on the last one. */
+const LARGE_ENTRIES = 256
 /** About the most bytes of one answer. Many clients accept messages of at most 4 MiB. */
 const SHARE_BYTES_MAX = 1024 * 1024
 
@@ -33,9 +35,9 @@ export class Credit {
     return this.#entries
   }
 
-  /** Whether more credit would make a read larger. */
+  /** Whether a read should rather wait for more credit. */
   get isShort(): boolean {
-    return this.#entries < SHARE_ENTRIES_MAX
+    return this.#entries < LARGE_ENTRIES
   }
 
   /** The share of one of `readers` readers; null while there is no free credit. */

@@ -427,6 +427,25 @@ test('a stream with a backlog reads with all the credit and does not wait, until
   assert.equal(channel.entries.length, 200)
 })
 
+test('a large credit is read in two halves, of at most 1,024 entries', async () => {
+  for (const [credit, halves] of [
+    [1_000n, [500, 500]],
+    [4_000n, [1_024, 1_024, 1_024, 928]],
+  ] as const) {
+    const { send, broker } = begin()
+    const counts: number[] = []
+    let next = 0
+    broker.script = args => {
+      const length = Number(args[args.indexOf('COUNT') + 1])
+      counts.push(length)
+      return entriesReply('a', ...Array.from({ length }, () => row(`${++next}-0`)))
+    }
+    send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: credit } })
+    await turns()
+    assert.deepEqual(counts, halves)
+  }
+})
+
 test('the next read of a backlog goes with the acks of the last one, and with their credit', async t => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const { send, broker } = begin()
