@@ -27,6 +27,9 @@ const KEY_BYTES_KEPT = 64
  */
 const keys = new Array<string>(KEYS_KEPT).fill('')
 
+/** The heads of short arguments, by length. For these a loop is faster than a call into the runtime. */
+const SHORT_HEADS = Array.from({ length: 32 }, (_, length) => `$${length}\r\n`)
+
 const hashWith = (hash: number, byte: number): number => (Math.imul(hash, 31) + byte) | 0
 const placeOf = (hash: number): number => (hash ^ (hash >>> 15)) & (KEYS_KEPT - 1)
 
@@ -81,9 +84,11 @@ export class Argv {
     const buffer = Buffer.allocUnsafe(position)
     let at = writeAscii(buffer, 0, head)
     for (const [i, word] of args.entries()) {
-      at = writeAscii(buffer, at, `$${this.length(i)}\r\n`)
-      if (typeof word === 'string') buffer.write(word, at)
-      else buffer.set(word, at)
+      const length = this.length(i)
+      at = writeAscii(buffer, at, SHORT_HEADS[length] ?? `$${length}\r\n`)
+      if (typeof word !== 'string') buffer.set(word, at)
+      else if (length === word.length && length < SHORT_HEADS.length) writeAscii(buffer, at, word)
+      else buffer.write(word, at)
       at = writeAscii(buffer, this.to(i), '\r\n')
     }
     this.buffer = buffer

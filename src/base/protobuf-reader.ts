@@ -3,6 +3,13 @@
 // The generated code makes an object of each message. This is a cursor: it goes from field to field and makes
 // nothing but what the caller asks for.
 
+declare global {
+  interface Buffer {
+    /** The decoder that Node uses for toString(), without its argument checks. */
+    utf8Slice(start: number, end: number): string
+  }
+}
+
 export const VARINT = 0
 const FIXED64 = 1
 export const BYTES = 2
@@ -136,6 +143,18 @@ export class ProtobufReader {
     if (end - from > LOOP_BYTES_MAX) source.copy(copy, 0, from, end)
     else for (let i = from; i < end; i += 1) copy[i - from] = source[i] as number
     return copy
+  }
+
+  /** The field's text, from UTF-8. @param likely is returned if it is the same, which saves making a string */
+  text(likely = ''): string {
+    const from = this.passBytes()
+    const { source, position: end } = this
+    if (end - from !== likely.length) return source.utf8Slice(from, end)
+    for (let i = from; i < end; i += 1) {
+      const byte = source[i] as number
+      if (byte >= 0x80 || byte !== likely.charCodeAt(i - from)) return source.utf8Slice(from, end)
+    }
+    return likely
   }
 
   /** Moves past a field's bytes, which end at `position` then. @returns where they begin */

@@ -10,6 +10,8 @@ import { isError } from '../../src/machine/command.ts'
 import type { Cluster } from './cluster.ts'
 
 const WIRE_US = 300
+/** A frame with so many jobs leaves the call full until it is written. */
+const FILLING_JOBS = 100
 const REOPEN_US = 100_000
 const FIRST_SILENCE_MS = 2_000
 
@@ -84,11 +86,18 @@ export class SimWorker {
       scheduler.after(WIRE_US, 0, 'frame', () => this.#call === call && work())
     const client = {
       isFull: false,
-      send: frame =>
+      send: frame => {
         arrive(() => {
           this.onFrame(frame)
           this.#receive(frame)
-        }),
+        })
+        if (frame.jobs.length < FILLING_JOBS) return
+        client.isFull = true
+        process.deliver(WIRE_US, 'drain', () => {
+          client.isFull = false
+          call.session.receive({})
+        })
+      },
       end: error => arrive(() => this.#ended(error?.text ?? 'OK')),
     }
     const held = [...this.running.keys(), ...this.unconfirmed.keys()]

@@ -8,10 +8,17 @@ import { formatId } from '../../machine/stream/stream-id.ts'
 export const NO_BYTES: Buffer = Buffer.alloc(0)
 /** An entry may have half a million fields. */
 const OTHER_FIELDS_MAX = 64
-const KNOWN: readonly string[] = Object.values(JOB_FIELDS)
-const KNOWN_BYTES_MAX = 16
+const KNOWN = Object.entries(JOB_FIELDS).map(([key, name]) => ({
+  key: key as keyof typeof JOB_FIELDS,
+  name,
+}))
 
 export type EntryField = { readonly name: Buffer; readonly value: Buffer }
+
+/** The first value of each of JOB_FIELDS, and the other fields with `order`. */
+type JobFields = Record<keyof typeof JOB_FIELDS, Buffer | undefined> & {
+  readonly others: EntryField[]
+}
 
 /** See `Job` in job.proto. A time that is not known is 0. */
 export type JobInfo = Readonly<
@@ -35,7 +42,8 @@ export function numberIn(reply: Reply | undefined): number {
 
 export function bytesIn(reply: Reply | undefined): Buffer {
   if (reply === undefined || !('bytes' in reply)) return NO_BYTES
-  return Buffer.from(reply.bytes.buffer, reply.bytes.byteOffset, reply.bytes.length)
+  const { bytes } = reply
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
 export function textIn(reply: Reply | undefined): string {
@@ -50,25 +58,38 @@ export function namedIn(reply: Reply): ReadonlyMap<string, Reply> {
   return named
 }
 
-/** The first value of each of JOB_FIELDS, and the other fields with `order`. */
-export function fieldsIn(reply: Reply | undefined): {
-  known: Map<string, Buffer>
-  others: EntryField[]
-} {
-  const known = new Map<string, Buffer>()
-  const others: EntryField[] = []
-  const bytes = bytesIn(reply)
-  const bounds = reply?.kind === 'bulks' ? reply.bounds : []
-  const word = (i: number): Buffer => bytes.subarray(bounds[i], bounds[i + 1])
-  for (let i = 0; i < bounds.length; i += 4) {
-    const [from, to] = [bounds[i] as number, bounds[i + 1] as number]
-    const name = to - from > KNOWN_BYTES_MAX ? '' : bytes.latin1Slice(from, to)
-    const isKnown = KNOWN.includes(name)
-    if (isKnown && !known.has(name)) known.set(name, word(i + 2))
-    if ((!isKnown || name === JOB_FIELDS.order) && others.length < OTHER_FIELDS_MAX)
-      others.push({ name: word(i), value: word(i + 2) })
+export function fieldsIn(reply: Reply | undefined): JobFields {
+  const found: JobFields = {
+    data: undefined,
+    id: undefined,
+    order: undefined,
+    timeout: undefined,
+    keepResult: undefined,
+    others: [],
   }
-  return { known, others }
+  if (reply?.kind !== 'bulks') return found
+  const bytes = bytesIn(reply)
+  const { bounds } = reply
+  for (let i = 0; i < bounds.length; i += 4) {
+    const key = knownAt(bytes, bounds[i] as number, bounds[i + 1] as number)
+    const isOther = (key === null || key === 'order') && found.others.length < OTHER_FIELDS_MAX
+    if (key === null && !isOther) continue
+    const value = bytes.subarray(bounds[i + 2], bounds[i + 3])
+    if (key !== null) found[key] ??= value
+    if (isOther) found.others.push({ name: bytes.subarray(bounds[i], bounds[i + 1]), value })
+  }
+  return found
+}
+
+/** Which of JOB_FIELDS has the name from `from` to `to`. It makes no string, since it runs for each job. */
+function knownAt(bytes: Buffer, from: number, to: number): keyof typeof JOB_FIELDS | null {
+  for (const { key, name } of KNOWN) {
+    if (name.length !== to - from) continue
+    let k = 0
+    while (k < name.length && bytes[from + k] === name.charCodeAt(k)) k += 1
+    if (k === name.length) return key
+  }
+  return null
 }
 
 /** @returns null: its state is unknown */
@@ -77,13 +98,13 @@ export function jobIn(reply: Reply): JobInfo | null {
   const named = namedIn(reply)
   const text = (name: string): string => textIn(named.get(name))
   const number = (name: string): number => numberIn(named.get(name))
-  const { known } = fieldsIn(named.get('fields'))
+  const { data, order } = fieldsIn(named.get('fields'))
   return {
     id: text('id'),
     entry: text('entry'),
     state: text('state') as JobState,
-    data: known.get(JOB_FIELDS.data),
-    order: known.get(JOB_FIELDS.order)?.toString() ?? '',
+    data,
+    order: order?.toString() ?? '',
     deliveries: number('deliveries'),
     worker: text('worker'),
     progress: bytesIn(named.get('progress')),

@@ -44,6 +44,8 @@ export class Attempt {
   readonly deadline: Ms
   /** The time limit that counts from the start of the handler; 0: the deadline applies. */
   readonly limitMs: Ms
+  /** Rises with each delivery of the call; 0: an earlier call has delivered it. */
+  serial = 0
   /** An earlier call has delivered it. */
   isAdopted = false
   /** The newest progress that is not stored yet. The outcome waits for it. */

@@ -2,6 +2,7 @@
 
 import { limits } from '../../../base/limits.ts'
 import { entryIn } from '../../../base/partitions.ts'
+import { TurnoverMap } from '../../../base/turnover-map.ts'
 import type { Ms } from '../../../base/types.ts'
 import {
   JOB_FIELDS,
@@ -29,7 +30,7 @@ const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
 const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
 
 export class HeldJobs {
-  readonly byToken = new Map<string, Attempt>()
+  readonly byToken = new TurnoverMap<string, Attempt>()
   /** How many of them earlier calls have delivered. Only those may exceed the concurrency. */
   adoptedCount = 0
   readonly #commands: JobCommands
@@ -79,10 +80,11 @@ export class HeldJobs {
     hasCapacity: boolean,
   ): boolean {
     const { clock } = this.#commands.ports
-    const { known, others: fields } = fieldsIn(read.fields)
-    const timeoutMs = timeoutIn(known.get(JOB_FIELDS.timeout)) ?? read.timeoutMs
+    const known = fieldsIn(read.fields)
+    const { data, others: fields } = known
+    const timeoutMs = timeoutIn(known.timeout) ?? read.timeoutMs
     const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
-    const keepResult = known.has(JOB_FIELDS.keepResult)
+    const keepResult = known.keepResult !== undefined
     const limitMs = this.#reportsStarts ? timeoutMs : 0
     this.#marks += 1
     const attempt = new Attempt(
@@ -92,7 +94,7 @@ export class HeldJobs {
       deadline,
       markOf(this.#marks, read.runsAlone, limitMs, keepResult),
     )
-    const data = known.get(JOB_FIELDS.data)
+    attempt.serial = this.#marks
     this.#note(attempt)
     if (data === undefined || !hasCapacity) {
       sender.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
@@ -101,9 +103,9 @@ export class HeldJobs {
     attempt.renewedAt = clock.monotonic()
     this.#hold(attempt, timeoutMs)
     const { token, entry } = attempt
-    const value = known.get(JOB_FIELDS.id) ?? NO_BYTES
-    const id = value.toString()
-    if (id.includes('\ufffd')) fields.push({ name: Buffer.from(JOB_FIELDS.id), value })
+    const id = known.id?.toString() ?? ''
+    if (known.id !== undefined && id.includes('\ufffd'))
+      fields.push({ name: Buffer.from(JOB_FIELDS.id), value: known.id })
     const delivery = Math.min(Number(read.delivery), DELIVERY_MAX)
     this.#out().jobs.push({
       token,
@@ -226,6 +228,7 @@ export class HeldJobs {
 
 /** Any client can write the field. */
 function timeoutIn(field: Buffer | undefined): Ms | null {
-  const text = field?.toString('latin1', 0, 32) ?? ''
+  if (field === undefined) return null
+  const text = field.toString('latin1', 0, 32)
   return /^[1-9]\d*$/.test(text) ? Math.min(Number(text), limits.durationMsMax) : null
 }

@@ -1,6 +1,7 @@
 // What the parts of a worker's session share for one stream: a queue, or a partition.
 
 import { slotOf } from '../../../base/slot.ts'
+import { TurnoverMap } from '../../../base/turnover-map.ts'
 import type { Ms, ShardId, Slot } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { latin1Of, WORKER_DEFAULTS } from '../../../machine/stream/jobs/queue-settings.ts'
@@ -12,6 +13,9 @@ import type { WorkOpen } from './frames.ts'
 const RETRY_MS_MAX: Ms = 2_000
 /** A failover that takes longer is worth a warning. */
 const QUIET_MS: Ms = 5_000
+
+/** From this many jobs in one command on, it pays to let the next read and the next acks share a log entry. */
+export const BULK_JOBS = 64
 
 export interface LinkHost {
   readonly commands: JobCommands
@@ -44,7 +48,7 @@ export class QueueLink {
   /** The group's lease, as a reply has last told it; 0: leases do not end. */
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
-  readonly attempts = new Map<string, Attempt>()
+  readonly attempts = new TurnoverMap<string, Attempt>()
   /** This call has asked the stream for new jobs. */
   hasRead = false
   /** When the failures began, in monotonic time; null: the last command has succeeded. */

@@ -5,7 +5,7 @@ import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
 import { isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
-import type { QueueLink } from './link.ts'
+import { BULK_JOBS, type QueueLink } from './link.ts'
 
 /** Each nack has a reason of its own, and so takes a command. */
 const COMMANDS_MAX = 32
@@ -33,6 +33,8 @@ export class OutcomeSender {
   /** An outcome ends the lease, after which no progress is stored. So these wait for their last progress. */
   #behindProgress: Item[] = []
   #inFlight = 0
+  /** Large XACKs without a first reply. A read usually shares their log entry, and later acks wait for the next one. */
+  #bulksInFlight = 0
 
   constructor(link: QueueLink) {
     this.#link = link
@@ -56,9 +58,13 @@ export class OutcomeSender {
     const waiting = this.#behindProgress
     if (waiting.length > 0) this.#behindProgress = []
     for (const item of waiting) this.#enqueue(item)
-    while (this.#inFlight < COMMANDS_MAX && this.#acks.length + this.#nacks.length > 0) {
+    const sendsAcks = this.#bulksInFlight === 0
+    while (this.#inFlight < COMMANDS_MAX) {
+      const hasAcks = sendsAcks && this.#acks.length > 0
+      if (!hasAcks && this.#nacks.length === 0) return
+      const items = hasAcks ? this.#takeAcks() : this.#nacks.splice(0, 1)
       this.#inFlight += 1
-      this.#send(this.#acks.length > 0 ? this.#takeAcks() : this.#nacks.splice(0, 1))
+      this.#send(items, items.length >= BULK_JOBS)
     }
   }
 
@@ -67,10 +73,11 @@ export class OutcomeSender {
     let count = 0
     for (let bytes = 0; count < most && bytes < ACK_BYTES_SOFT_MAX; count += 1)
       bytes += bytesOf(this.#acks[count] as Item)
-    return this.#acks.splice(0, count)
+    // The machine settles rising IDs in one pass over their blocks.
+    return this.#acks.splice(0, count).sort((a, b) => a.attempt.serial - b.attempt.serial)
   }
 
-  #send(items: readonly Item[]): void {
+  #send(items: readonly Item[], isBulk = false): void {
     const link = this.#link
     const { commands } = link.host
     const { attempt, outcome } = items[0] as Item
@@ -79,14 +86,19 @@ export class OutcomeSender {
       commands.soon(() => this.#settle(items))
       return
     }
+    if (isBulk) this.#bulksInFlight += 1
     commands.run(
       isAck(outcome) ? this.#ackWords(items) : this.#nackWords(attempt, outcome),
       reply => {
+        if (isBulk) this.#bulksInFlight -= 1
         if (reply.kind !== 'error') link.succeeded()
         const delay =
           reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
         if (delay === null) this.#settle(items)
-        else commands.after(delay, () => this.#send(items))
+        else {
+          commands.after(delay, () => this.#send(items))
+          if (isBulk) link.host.proceed()
+        }
       },
     )
   }

@@ -16,6 +16,7 @@ import type { Backlogs } from './backlog.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
 import type { ReadEntry } from './job-reader.ts'
+import { BULK_JOBS } from './link.ts'
 import { ReadScheduler } from './read-scheduler.ts'
 import { type QueueHost, WorkedQueue, type WorkedStream } from './worked-queue.ts'
 
@@ -242,6 +243,8 @@ export class WorkSession implements QueueHost {
 
   deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
     this.#scheduler.deliver(stream, entries)
+    // A large frame leaves the client full until it is written. The next read would miss the log entry of the acks.
+    if (entries.length >= BULK_JOBS) this.proceed()
     this.#send()
   }
 
