@@ -7,10 +7,15 @@ import type { Credentials } from '../credentials.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { durationOf } from './duration.ts'
 import { type ConsumeFrame, readFrame } from './frame-reader.ts'
+import { writeFrame } from './frame-writer.ts'
 import type { Batch } from './ledger.ts'
 import type { Stream, StreamCall } from './stream.ts'
 
-const METHOD = { ...GroupServiceService.consume, responseDeserialize: readFrame }
+const METHOD = {
+  ...GroupServiceService.consume,
+  requestSerialize: writeFrame,
+  responseDeserialize: readFrame,
+}
 
 export interface ConsumeCallHost {
   /** The end of a turn: streams and acks may be added to the frame. */

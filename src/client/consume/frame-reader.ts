@@ -82,21 +82,24 @@ function readConsumed(reader: ProtobufReader): Consumed {
 }
 
 function readEntry(reader: ProtobufReader, into: Consumed): void {
-  const fields: Buffer[] = []
+  let fields: Buffer[] | null = null
   let id = ''
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ENTRY.field) readField(reader, fields)
-    else if (tag === ENTRY.id)
-      id = reader.source.toString('latin1', reader.passBytes(), reader.position)
+    if (tag === ENTRY.field) {
+      const { name, value } = readField(reader)
+      // The first `push` to an empty array would make room for 17 items.
+      if (fields === null) fields = [name, value]
+      else fields.push(name, value)
+    } else if (tag === ENTRY.id) id = reader.text()
     else if (tag === ENTRY.deleted) into.isDeleted = reader.flag()
     else reader.skip(tag)
   }
   reader.close(outer)
-  into.entry = new Entry(id, fields)
+  into.entry = new Entry(id, fields ?? [])
 }
 
-function readField(reader: ProtobufReader, into: Buffer[]): void {
+export function readField(reader: ProtobufReader): { name: Buffer; value: Buffer } {
   let name: Buffer = EMPTY
   let value: Buffer = EMPTY
   const outer = reader.open()
@@ -106,10 +109,11 @@ function readField(reader: ProtobufReader, into: Buffer[]): void {
     else reader.skip(tag)
   }
   reader.close(outer)
-  into.push(name, value)
+  return { name, value }
 }
 
-function readMs(reader: ProtobufReader): number {
+/** Reads a Duration. */
+export function readMs(reader: ProtobufReader): number {
   let ms = 0
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {

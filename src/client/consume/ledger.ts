@@ -11,7 +11,7 @@ import type { Stream } from './stream.ts'
 /** Delay before something that a node refused is sent again. */
 const AGAIN_MS = 50
 /** Most IDs of one item, which is one command at the node. */
-const IDS_MAX = 256
+const IDS_MAX = 1_024
 const NO_FAILURE: Failure = {}
 
 export type Renewed = {

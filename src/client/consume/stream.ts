@@ -1,5 +1,6 @@
 // One stream of a consumer: its node, its position, and the entries that the consumer has of it.
 
+import { TurnoverMap } from '../../base/turnover-map.ts'
 import { slotOfKey } from '../key-slot.ts'
 import type { Delivery } from './delivery.ts'
 
@@ -31,7 +32,7 @@ export class Stream {
   readonly slot: number
   readonly priority: number
   /** The entries that the consumer holds, by ID. */
-  readonly held = new Map<string, Held>()
+  readonly held = new TurnoverMap<string, Held>()
   /** What `held` costs of the credit in bytes, if bytes are counted. */
   heldBytes = 0
   /**

@@ -1,5 +1,6 @@
 // A worker's call of JobService.Work. After a break it opens another, which takes over the jobs and their outcomes.
 
+import { TurnoverMap } from '../../base/turnover-map.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
 import type {
   JobServiceWorkRequest,
@@ -14,6 +15,13 @@ import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { refusalOf } from '../session/refused.ts'
 import { Attempt } from './attempt.ts'
 import { NodeSearch, type NodeTurns } from './node-search.ts'
+import { readWorkFrame, writeWorkFrame } from './work-frames.ts'
+
+const METHOD = {
+  ...JobServiceService.work,
+  requestSerialize: writeWorkFrame,
+  responseDeserialize: readWorkFrame,
+}
 
 /** One result may exceed it. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024
@@ -51,9 +59,9 @@ export class WorkLink {
   readonly #refusals: Refusals
   readonly #unwatch: () => void
   /** The attempts that are not confirmed, by token. */
-  readonly #held = new Map<string, Attempt>()
+  readonly #held = new TurnoverMap<string, Attempt>()
   /** Those with news for the present call. */
-  readonly #unsent = new Set<Attempt>()
+  #unsent = new Set<Attempt>()
   #call: HeartbeatCall<JobServiceWorkRequest, JobServiceWorkResponse> | null = null
   /** The present call has sent a frame. */
   #isHeard = false
@@ -104,7 +112,7 @@ export class WorkLink {
     const heartbeatMs = (silenceMs * this.#search.patience) / 2
     this.#isHeard = false
     this.#isRelocating = false
-    this.#call = new HeartbeatCall(address, credentials, JobServiceService.work, heartbeatMs, {
+    this.#call = new HeartbeatCall(address, credentials, METHOD, heartbeatMs, {
       received: frame => this.#received(address, frame),
       broke: reason => this.#broke(address, reason),
     })
@@ -220,7 +228,8 @@ export class WorkLink {
       if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
     }
     this.#call.write(frame)
-    this.#unsent.clear()
+    // `clear` would link the old table to the new one, as base/turnover-map.ts explains.
+    this.#unsent = new Set()
     this.#isPinged = false
   }
 }

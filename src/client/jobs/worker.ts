@@ -1,6 +1,7 @@
 // Runs a handler for the jobs that a node sends. The node keeps to the concurrency, and renews the leases.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TurnoverMap } from '../../base/turnover-map.ts'
 import { checkWhole } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { Entry } from '../entry.ts'
@@ -53,7 +54,7 @@ export class Worker {
   readonly #link: WorkLink
   /** Each of these begins a handler, or the validation of its data. */
   readonly #steps = new Fifo<() => void>()
-  readonly #running = new Set<Attempt>()
+  readonly #running = new TurnoverMap<Attempt, true>()
   /** Resolves when `done` settles. */
   readonly #ended: Promise<void>
   #isStarting = false
@@ -120,7 +121,7 @@ export class Worker {
     this.#fault = fault
     this.#isClosing = true
     this.#isUnlinked = true
-    for (const attempt of this.#running) attempt.cancel('lost')
+    for (const attempt of this.#running.keys()) attempt.cancel('lost')
     this.#wake()
   }
 
@@ -148,7 +149,7 @@ export class Worker {
   #validate(attempt: Attempt): void {
     const { queue, data } = attempt.leased
     const fail = (error: unknown): void => this.#fail(attempt, error, null)
-    this.#running.add(attempt)
+    this.#running.set(attempt, true)
     try {
       const value = decode(data, this.#schemas.get(queue) ?? null)
       if (!(value instanceof Promise)) void this.#run(attempt, value)
@@ -203,7 +204,7 @@ export class Worker {
 
   /** Gives the running jobs to other workers, without waiting for their handlers. */
   #abandon(): void {
-    for (const attempt of this.#running) {
+    for (const attempt of this.#running.keys()) {
       attempt.end(RELEASED)
       attempt.cancel('the worker has closed')
     }

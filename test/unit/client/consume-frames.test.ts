@@ -1,10 +1,11 @@
-// The reader of Consume's frames, against the generated encoder.
+// The reader and the writer of Consume's frames, against the generated code.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readFrame } from '../../../src/client/consume/frame-reader.ts'
+import { writeFrame } from '../../../src/client/consume/frame-writer.ts'
 import { Entry } from '../../../src/client/entry.ts'
-import { ConsumeResponse } from '../../../src/gen/slotcast/v1/consume.ts'
+import { ConsumeRequest, ConsumeResponse } from '../../../src/gen/slotcast/v1/consume.ts'
 
 const [key, resumeToken, name, value, empty] = ['k', '2-0', 'n', 'v'.repeat(300), ''].map(text =>
   Buffer.from(text),
@@ -45,6 +46,16 @@ test('a frame is read whole, and keeps no view of its bytes', () => {
     ...ConsumeResponse.decode(encoded(rest)),
     entries: [{ key, resumeToken, entries: read }],
   })
+})
+
+test('a frame is written whole, with acks of any length', () => {
+  const ids = length => Array.from({ length }, (_, i) => `${'9'.repeat(1 + (i % 20))}-${i}`)
+  const frame = ConsumeRequest.fromPartial({
+    credit: { entries: 5n },
+    acks: [1, 5, 7, 900, 1_024].map(length => ({ tag: BigInt(length), key, ids: ids(length) })),
+    nacks: [{ tag: 2n, key, ids: ids(2), reason: 'r' }],
+  })
+  assert.deepEqual(ConsumeRequest.decode(writeFrame(frame)), frame)
 })
 
 test('a frame that is cut short is refused', () => {
