@@ -67,6 +67,15 @@ install_servers() {
   done
 }
 
+# The benchmark takes Redis and NATS from the PATH, and Debian's are too old. It installs Kafka and RabbitMQ itself.
+bench_path=$PWD/.tmp/servers/nats:$(dirname "${REDIS_8_SERVER:-$PWD/.tmp/servers/redis/bin/redis-server}")
+install_nats() {
+  [[ -x .tmp/servers/nats/nats-server ]] && return
+  GOBIN=$PWD/.tmp/servers/nats go install github.com/nats-io/nats-server/v2@v2.15.3 && return
+  echo 'NATS 2.15 is unavailable. It needs Go and its module proxy.'
+  return 1
+}
+
 # The programs that render and install the chart.
 install_helm() {
   local each variable program prefix=$PWD/.tmp/servers/helm

@@ -22,9 +22,18 @@ export type Context = {
   readonly history: HistoryPlan
   readonly backlogs: BacklogPlan
   readonly scale: ScalePlan
+  readonly kafka: {
+    readonly rows: readonly string[]
+    readonly plan: Plan
+    /** Of Kafka's producer. Its share group gets half as much. */
+    readonly warmUpSeconds: number
+  }
+  readonly releaseRows: readonly string[]
   /** Only to see that it runs. */
   readonly isQuick: boolean
   say(text: string): void
+  /** Tells what is left out, and why. */
+  skip(reason: string): void
   row(row: Row): void
 }
 
@@ -65,8 +74,8 @@ export async function emptyKeyContender(
     ...contender,
     // After a pause the nodes would reconnect and elect within the round. Idle, they take little from the others.
     hold: () => {},
-    prepare: async () => {
-      await contender.prepare?.()
+    prepare: async seconds => {
+      await contender.prepare?.(seconds)
       await ask((await cluster.leaderOf(key)).resp, ['DEL', key])
     },
   }

@@ -1,6 +1,6 @@
 // Our own cluster as the benchmarks run it: `slotcast dev` with three nodes, in a directory of its own.
 
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
 import { expectExit } from '../test/support/node-exits.ts'
@@ -113,20 +113,6 @@ export class Cluster {
       return (await response.text()).split('\n')
     }
     return Promise.all(Array.from({ length: NODES }, (_, i) => read(i + 1)))
-  }
-
-  /** Bytes of the largest whole snapshot of each node, and their names: a new name is a new snapshot. */
-  snapshots(): { name: string; bytes: number }[] {
-    return Array.from({ length: NODES }, (_, i) => {
-      const directory = join(this.dataDir, `n${i + 1}`, 'snapshots')
-      let largest = { name: '', bytes: 0 }
-      for (const name of readdirSync(directory)) {
-        if (!name.endsWith('.snap')) continue
-        const bytes = statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0
-        if (bytes > largest.bytes) largest = { name, bytes }
-      }
-      return largest
-    })
   }
 
   /** The nodes hold still while another server has the machine; all at once, so that none misses another. */

@@ -12,9 +12,13 @@ export type Contender = {
   /** Processes whose CPU time is counted, by the name that it is printed under. */
   processes(): readonly { readonly name: string; readonly pid: number }[]
   /** Before each round, once it is released. */
-  prepare?(): Promise<void>
+  prepare?(seconds: number): Promise<void>
   /** Loads it for about so long. */
   drive(seconds: number): Promise<Driven>
+  /** After each round, outside of its time. It throws if the round has stored something else than it counted. */
+  finish?(driven: Driven): Promise<void>
+  /** It needs no warm-up. */
+  readonly isWarm?: boolean
   /** Stops the processes where they are, and lets them go on. */
   hold(): void
   release(): void
@@ -49,6 +53,7 @@ export async function compete(contenders: readonly Contender[], plan: Plan): Pro
   try {
     for (let i = -1; i < plan.rounds; i += 1) {
       for (const [k, contender] of contenders.entries()) {
+        if (i < 0 && contender.isWarm) continue
         const round = await turn(contender, i < 0 ? plan.warmUpSeconds : plan.seconds)
         if (i >= 0) rounds[k]?.push(round)
       }
@@ -64,7 +69,7 @@ async function turn(contender: Contender, seconds: number): Promise<Round> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       await pause(SETTLE_MS)
-      await contender.prepare?.()
+      await contender.prepare?.(seconds)
       const round = await measure(contender, seconds)
       contender.hold()
       return round
@@ -87,7 +92,32 @@ async function measure(contender: Contender, seconds: number): Promise<Round> {
     const alike = processes.filter(other => other.name === name).length
     cpu[name] = (cpu[name] ?? 0) + us / alike
   }
+  await contender.finish?.(driven)
   return { perSecond: driven.commands / driven.seconds, p50Ms: driven.p50Ms ?? Number.NaN, cpu }
+}
+
+/** Repeats `call` with so many in flight, until the time is over or `count` have begun. */
+export async function keepInFlight(
+  inFlight: number,
+  seconds: number,
+  call: () => Promise<unknown>,
+  count = Number.POSITIVE_INFINITY,
+): Promise<Driven> {
+  const since = performance.now()
+  const until = since + seconds * 1_000
+  let commands = 0
+  const repeat = async (): Promise<void> => {
+    while (commands < count && performance.now() < until) {
+      commands += 1
+      await call()
+    }
+  }
+  await Promise.all(Array.from({ length: inFlight }, repeat))
+  return { commands, seconds: (performance.now() - since) / 1_000 }
+}
+
+export function expectCount(what: string, found: number, expected: number): void {
+  if (found !== expected) throw new Error(`there are ${found} ${what}, and not ${expected}`)
 }
 
 export function cpuOf(rounds: readonly Round[], prefix = ''): Record<string, number> {

@@ -35,7 +35,7 @@ export async function add(queue: Queue, kind: JobKind, seconds: number): Promise
 }
 
 /** Runs all waiting jobs, which do nothing. The time includes the worker's start, and its last acks. */
-export async function work(queue: Queue): Promise<Driven> {
+export async function work(queue: Queue, concurrency = IN_FLIGHT): Promise<Driven> {
   const commands = (await queue.describe()).counts.waiting
   const since = performance.now()
   let left = commands
@@ -44,7 +44,7 @@ export async function work(queue: Queue): Promise<Driven> {
     if (left === 0) void worker.close()
     return RESULT
   }
-  const worker = queue.work(handle, { concurrency: IN_FLIGHT })
+  const worker = queue.work(handle, { concurrency })
   if (commands === 0) void worker.close()
   await worker.done
   return { commands, seconds: (performance.now() - since) / 1_000 }

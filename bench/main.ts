@@ -1,4 +1,4 @@
-// `npm run bench`: our cluster beside Redis, NATS and RabbitMQ on this machine, in one run, as ratios.
+// `npm run bench`: our cluster beside Kafka, Redis, NATS and RabbitMQ on this machine, in one run, as ratios.
 //
 // How to read what it prints is told in docs/benchmarks.md. A phase whose rival is
 // not installed says so and is left out.
@@ -10,53 +10,45 @@ import { Command, InvalidArgumentError } from 'commander'
 import { BACKLOG_STEPS, SHAPES } from './backlogs-plan.ts'
 import type { Context } from './bench-context.ts'
 import { PERCENT_MIN } from './cgroup.ts'
+import type { Plan } from './contender.ts'
 import { FLOW_PEERS, FLOWS } from './flows/plan.ts'
 import { HISTORY_PARTS, type Reader, readerOf } from './history-plan.ts'
 import { backlogsPhase } from './phase-backlogs.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { bullmqPhase } from './phase-bullmq.ts'
-import { clientPhase } from './phase-client.ts'
 import { coldPhase } from './phase-cold.ts'
-import { consolePhase } from './phase-console.ts'
 import { consumePhase } from './phase-consume.ts'
-import { duePhase } from './phase-due.ts'
+import { distantPhase } from './phase-distant.ts'
 import { durablePhase } from './phase-durable.ts'
-import { elasticPhase } from './phase-elastic.ts'
 import { floodPhase } from './phase-flood.ts'
 import { floorPhase } from './phase-floor.ts'
 import { flowsPhase } from './phase-flows.ts'
-import { groupsPhase } from './phase-groups.ts'
-import { growthPhase } from './phase-growth.ts'
-import { sessionPhase, unaryPhase } from './phase-grpc.ts'
-import { handoffPhase } from './phase-handoff.ts'
 import { historyPhase, neighboursPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
 import { javaPhase } from './phase-java.ts'
 import { jobsPhase, workerPhase } from './phase-jobs.ts'
+import { KAFKA_ROWS, kafkaPhase } from './phase-kafka.ts'
 import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
-import { movePhase } from './phase-move.ts'
 import { packagesPhase } from './phase-packages.ts'
 import { partitionsPhase } from './phase-partitions.ts'
-import { pendingPhase } from './phase-pending.ts'
-import { pubsubPhase } from './phase-pubsub.ts'
-import { listsPhase, readsPhase } from './phase-reads.ts'
-import { latencyPhase, redisPhase } from './phase-redis.ts'
-import { releasePhase } from './phase-release.ts'
+import { RELEASE_ROWS, releasePhase } from './phase-release.ts'
 import { scalePhase } from './phase-scale.ts'
-import { startPhase } from './phase-start.ts'
 import { weightPhase } from './phase-weight.ts'
-import { writesPhase } from './phase-writes.ts'
 import { stopAll } from './processes.ts'
 import { holds, machineFacts, printRows, type Row } from './report.ts'
 import { SCALE_ROWS } from './scale-plan.ts'
 
 /** A cold node is slow: the warm-up is long enough for its code to be compiled. */
 const PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 6 }
-const QUICK = { rounds: 2, seconds: 1, warmUpSeconds: 3 }
+const QUICK = { rounds: 1, seconds: 0.5, warmUpSeconds: 0.5 }
+/** The phase `kafka` has many rows, and each of them warms the nodes up for the next. */
+const KAFKA_PLAN = { rounds: 3, seconds: 3, warmUpSeconds: 5 }
+/** Kafka's rate rises for several million records. */
+const KAFKA_WARM_UP_SECONDS = 40
 const ENTRIES = 1_000_000
-const QUICK_ENTRIES = 200_000
+const QUICK_ENTRIES = 20_000
 /** At a low rate it takes long until the code is compiled. */
 const FLOWS_WARM_UP_SECONDS = 40
 const FLOW_NAMES = Object.keys(FLOWS)
@@ -73,6 +65,12 @@ type Flags = {
   quick?: boolean
   dir: string
   rounds?: number
+  seconds?: number
+  warmUp?: number
+  skips: boolean
+  kafkaRows: readonly string[]
+  kafkaWarmUp?: number
+  releaseRows: readonly string[]
   flows: readonly string[]
   flowsWithout: readonly string[]
   flowsBaseline?: string
@@ -96,24 +94,15 @@ type Flags = {
 }
 
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
+  kafka: kafkaPhase,
+  distant: distantPhase,
   durable: durablePhase,
   flows: flowsPhase,
   floor: floorPhase,
   cold: coldPhase,
-  redis: redisPhase,
-  latency: latencyPhase,
   release: releasePhase,
   brokers: brokersPhase,
-  session: sessionPhase,
-  client: clientPhase,
-  unary: unaryPhase,
   packages: packagesPhase,
-  writes: writesPhase,
-  reads: readsPhase,
-  lists: listsPhase,
-  handoff: handoffPhase,
-  pubsub: pubsubPhase,
-  groups: groupsPhase,
   consume: consumePhase,
   jobs: jobsPhase,
   worker: workerPhase,
@@ -121,21 +110,14 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   partitions: partitionsPhase,
   scale: scalePhase,
   bullmq: bullmqPhase,
-  pending: pendingPhase,
-  due: duePhase,
-  growth: growthPhase,
   weight: weightPhase,
-  move: movePhase,
   migrate: migratePhase,
   backup: backupPhase,
   history: historyPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
   neighbours: neighboursPhase,
-  elastic: elasticPhase,
   idle: idlePhase,
-  console: consolePhase,
-  start: startPhase,
 }
 const NAMES: readonly string[] = [...Object.keys(PHASES), ...MILLION_PHASES]
 
@@ -177,10 +159,20 @@ function whole(min: number, max: number): (text: string) => number {
 
 function flagsOf(): Flags {
   return new Command('npm run bench --')
-    .description('our cluster beside Redis, NATS and RabbitMQ, as ratios')
+    .description('our cluster beside Kafka, Redis, NATS and RabbitMQ, as ratios')
     .option('--only <phase>', `of ${NAMES.join(', ')}; may be repeated`, namesOf(NAMES), [])
     .option('--quick', 'few and short rounds: to see that it runs')
     .option('--rounds <n>', 'rounds of each measurement', whole(1, 1000))
+    .option('--seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
+    .option('--warm-up <n>', 'seconds before the rounds of each measurement', positive)
+    .option('--no-skips', 'fail if something is left out for want of a program')
+    .option('--kafka-rows <list>', `of ${KAFKA_ROWS.join(', ')}`, namesOf(KAFKA_ROWS), [])
+    .option(
+      '--kafka-warm-up <n>',
+      `seconds for Kafka (default: ${KAFKA_WARM_UP_SECONDS})`,
+      positive,
+    )
+    .option('--release-rows <list>', `of ${RELEASE_ROWS.join(', ')}`, namesOf(RELEASE_ROWS), [])
     .option('--dir <dir>', 'on the filesystem to be measured', tmpdir())
     .option('--flows <list>', `only these of ${FLOW_NAMES.join(', ')}`, namesOf(FLOW_NAMES), [])
     .option('--flows-without <list>', `of ${FLOW_PEERS.join(', ')}`, namesOf(FLOW_PEERS), [])
@@ -189,7 +181,7 @@ function flagsOf(): Flags {
       'bin/start.mjs of another checkout, as a further peer',
       program,
     )
-    .option('--flows-seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
+    .option('--flows-seconds <n>', 'of each round (default: --seconds)', positive)
     .option(
       '--flows-warm-up <n>',
       `seconds for each flow (default: ${FLOWS_WARM_UP_SECONDS})`,
@@ -223,7 +215,7 @@ function flagsOf(): Flags {
     )
     .option('--scale-rows <list>', `of ${SCALE_ROWS.join(', ')}`, namesOf(SCALE_ROWS), [])
     .option('--scale-percent <n>', 'of a core, for each node', whole(PERCENT_MIN, 400), 10)
-    .option('--scale-seconds <n>', `of each round (default: ${PLAN.seconds})`, positive)
+    .option('--scale-seconds <n>', 'of each round (default: --seconds)', positive)
     .option(
       '--scale-warm-up <n>',
       `seconds for each node, before the quota (default: ${SCALE.warmUpSeconds})`,
@@ -235,27 +227,45 @@ function flagsOf(): Flags {
     .opts<Flags>()
 }
 
+function planOf(flags: Flags, usual: Plan): Plan {
+  const plan = flags.quick === true ? QUICK : usual
+  return {
+    rounds: flags.rounds ?? plan.rounds,
+    seconds: flags.seconds ?? plan.seconds,
+    warmUpSeconds: flags.warmUp ?? plan.warmUpSeconds,
+  }
+}
+
+/** All names, unless some were chosen. */
+function chosenOf<T extends string>(all: readonly T[], chosen: readonly string[]): T[] {
+  return all.filter(name => chosen.length === 0 || chosen.includes(name))
+}
+
 function flowsPlanOf(flags: Flags): Context['flows'] {
   const plan = flags.quick === true ? QUICK : { ...PLAN, warmUpSeconds: FLOWS_WARM_UP_SECONDS }
   return {
     names: flags.flows.length === 0 ? FLOW_NAMES : flags.flows,
     peers: FLOW_PEERS.filter(peer => !flags.flowsWithout.includes(peer)),
     baseline: flags.flowsBaseline ?? null,
-    seconds: flags.flowsSeconds ?? plan.seconds,
-    warmUpSeconds: flags.flowsWarmUp ?? plan.warmUpSeconds,
+    seconds: flags.flowsSeconds ?? flags.seconds ?? plan.seconds,
+    warmUpSeconds: flags.flowsWarmUp ?? flags.warmUp ?? plan.warmUpSeconds,
   }
 }
 
-async function main(): Promise<void> {
-  const flags = flagsOf()
-  const wanted = new Set(flags.only.length === 0 ? NAMES : flags.only)
-  const plan = flags.quick === true ? QUICK : PLAN
+function contextOf(flags: Flags, rows: Row[], failures: string[]): Context {
+  const plan = planOf(flags, PLAN)
   const scale = flags.quick === true ? QUICK_SCALE : SCALE
   const backlogs = flags.quick === true ? QUICK_BACKLOGS : { rows: BACKLOG_ROWS, share: 1 }
-  const rows: Row[] = []
   const context: Context = {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
-    plan: { ...plan, rounds: flags.rounds ?? plan.rounds },
+    plan,
+    kafka: {
+      rows: chosenOf(KAFKA_ROWS, flags.kafkaRows),
+      plan: planOf(flags, KAFKA_PLAN),
+      warmUpSeconds:
+        flags.kafkaWarmUp ?? (flags.quick === true ? QUICK.warmUpSeconds : KAFKA_WARM_UP_SECONDS),
+    },
+    releaseRows: chosenOf(RELEASE_ROWS, flags.releaseRows),
     entries: flags.quick === true ? QUICK_ENTRIES : ENTRIES,
     flows: flowsPlanOf(flags),
     history: {
@@ -266,16 +276,14 @@ async function main(): Promise<void> {
     },
     backlogs: {
       rows: flags.backlogsRows.length === 0 ? backlogs.rows : flags.backlogsRows,
-      steps: BACKLOG_STEPS.filter(
-        step => flags.backlogsSteps.length === 0 || flags.backlogsSteps.includes(step),
-      ),
+      steps: chosenOf(BACKLOG_STEPS, flags.backlogsSteps),
       mibPerSecond: flags.backlogsRate,
       valueBytes: flags.backlogsValueBytes,
       share: flags.backlogsShare ?? backlogs.share,
     },
     scale: {
       sizes: flags.scaleNodes ?? scale.sizes,
-      rows: SCALE_ROWS.filter(row => flags.scaleRows.length === 0 || flags.scaleRows.includes(row)),
+      rows: chosenOf(SCALE_ROWS, flags.scaleRows),
       percent: flags.scalePercent,
       seconds: flags.scaleSeconds ?? plan.seconds,
       warmUpSeconds: flags.scaleWarmUp ?? scale.warmUpSeconds,
@@ -283,8 +291,21 @@ async function main(): Promise<void> {
     },
     isQuick: flags.quick === true,
     say: text => process.stderr.write(`  ${text}\n`),
+    skip: reason => {
+      context.say(`left out: ${reason}`)
+      if (!flags.skips) failures.push(`left out: ${reason}`)
+    },
     row: row => rows.push(row),
   }
+  return context
+}
+
+async function main(): Promise<void> {
+  const flags = flagsOf()
+  const wanted = new Set(chosenOf(NAMES, flags.only))
+  const rows: Row[] = []
+  const failures: string[] = []
+  const context = contextOf(flags, rows, failures)
   const clean = async (): Promise<void> => {
     await stopAll()
     rmSync(context.directory, { recursive: true, force: true })
@@ -293,13 +314,15 @@ async function main(): Promise<void> {
     process.once(signal, () => void clean().then(() => process.exit(1)))
   }
   const machine = machineFacts()
-  const failures: string[] = []
   const phase = async (name: string, run: () => Promise<void>): Promise<void> => {
     process.stderr.write(`${name} (load average ${loadavg()[0]?.toFixed(1)})\n`)
+    const since = performance.now()
     try {
       await run()
+      context.say(`took ${Math.round((performance.now() - since) / 1000)} s`)
     } catch (error) {
       failures.push(`${name}: ${(error as Error).message}`)
+      context.say(`failed: ${(error as Error).message}`)
       await stopAll()
     }
   }

@@ -11,7 +11,8 @@ import { type Context, ourContender, startCluster, VALUE_BYTES } from './bench-c
 import type { Cluster } from './cluster.ts'
 import { type Contender, compete, cpuOf, type Driven, perSecond, type Round } from './contender.ts'
 import { canNatsSync, hasNats, NatsCluster, natsLoad } from './nats.ts'
-import { hasRabbit, RabbitCluster, rabbitLoad } from './rabbit.ts'
+import { isInstalled } from './processes.ts'
+import { RabbitCluster, rabbitLoad } from './rabbit.ts'
 import { least, makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
@@ -50,10 +51,10 @@ export async function brokersPhase(context: Context): Promise<void> {
     if (hasNats()) {
       contenders.push(await natsContender(context, stops, false))
       if (await canNatsSync()) contenders.push(await natsContender(context, stops, true))
-      else context.say('NATS with fsync left out: it needs NATS 2.10')
-    } else context.say('NATS left out: nats-server is not installed')
-    if (hasRabbit()) contenders.push(await rabbitContender(context, stops))
-    else context.say('RabbitMQ left out: rabbitmq-server is not installed')
+      else context.skip('NATS with fsync: it needs NATS 2.10')
+    } else context.skip('NATS: nats-server is not installed')
+    if (isInstalled('micromamba')) contenders.push(await rabbitContender(context, stops))
+    else context.skip('RabbitMQ: micromamba is not installed')
     const rounds = await compete(contenders, context.plan)
     const byName = new Map(contenders.map(({ name }, i) => [name, rounds[i] ?? []]))
     for (const protocol of ['RESP', 'Session']) {

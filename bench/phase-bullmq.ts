@@ -18,7 +18,7 @@ const SHARE_OF_SECONDS = 1 / 3
 
 export async function bullmqPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-server is not installed')
+    context.skip('redis-server is not installed')
     return
   }
   const { add, work } = await bullmqDrives()

@@ -9,23 +9,24 @@ import { ratios } from './statistics.ts'
 
 const KEY = 'bench-cold'
 const XADD = command(...xadd(KEY, VALUE_BYTES))
-const MEASURED_SECONDS = 5
-const WARM_AFTER_SECONDS = 30
+const SECONDS = { measured: 5, warmAfter: 30 }
+const QUICK_SECONDS = { measured: 0.5, warmAfter: 1 }
 const RATIO_MIN = 0.75
 
 export async function coldPhase(context: Context): Promise<void> {
+  const { measured, warmAfter } = context.isQuick ? QUICK_SECONDS : SECONDS
   const [cold, warm]: [number[], number[]] = [[], []]
   for (let round = 0; round < context.plan.rounds; round += 1) {
     const cluster = await startCluster(context, `cold-${round}`)
-    cold.push(await rateOf(cluster, MEASURED_SECONDS))
-    await rateOf(cluster, WARM_AFTER_SECONDS - MEASURED_SECONDS)
-    warm.push(await rateOf(cluster, MEASURED_SECONDS))
+    cold.push(await rateOf(cluster, measured))
+    await rateOf(cluster, warmAfter - measured)
+    warm.push(await rateOf(cluster, measured))
     await cluster.stop()
   }
   context.row(
     makeRow({
       phase: 'cold',
-      what: `XADD 1 x 1, first ${MEASURED_SECONDS} s : after ${WARM_AFTER_SECONDS} s`,
+      what: `XADD 1 x 1, first ${measured} s : after ${warmAfter} s`,
       unit: '/s',
       ours: cold,
       peer: warm,

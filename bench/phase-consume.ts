@@ -5,7 +5,7 @@ import { connect } from '../src/client/index.ts'
 import { type Context, ourContender, startCluster } from './bench-context.ts'
 import type { Leader } from './cluster.ts'
 import { compete, cpuOf, type Driven, perSecond } from './contender.ts'
-import { acknowledge, ENTRIES, fillStream, GROUP, idsIn, KEY } from './phase-groups.ts'
+import { acknowledge, ENTRIES, fillStream, GROUP, idsIn, KEY } from './group-loads.ts'
 import { command, Pipe } from './pipe.ts'
 import { pause } from './processes.ts'
 import { ask, hasRedis } from './redis.ts'
@@ -15,12 +15,12 @@ import { ratios } from './statistics.ts'
 const IN_FLIGHT = 256
 const CONSUMER = 'worker'
 /** The backlog is in extents, whose readers are paced until no node has seen another client for two seconds. */
-const ALONE_MS = 2_600
+export const ALONE_MS = 2_600
 const READS = { consume, group: readGroup }
 
 export async function consumePhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-benchmark is not installed')
+    context.skip('redis-benchmark is not installed')
     return
   }
   const cluster = await startCluster(context, 'consume')

@@ -51,7 +51,7 @@ type Race = {
 
 export async function durablePhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-server and redis-benchmark are not installed')
+    context.skip('redis-server and redis-benchmark are not installed')
     return
   }
   const cluster = await startCluster(context, 'durable')
@@ -63,7 +63,7 @@ export async function durablePhase(context: Context): Promise<void> {
     bound,
   }))
   if ((await ask(servers[0].port, ['WAITAOF', '0', '0', '0'])).startsWith('-'))
-    context.say('WAITAOF left out: it needs Redis 7.2')
+    context.skip('WAITAOF: it needs Redis 7.2')
   else
     for (const [clients, pipeline] of WAITING_SHAPES)
       races.push({

@@ -11,14 +11,14 @@ import { MIB } from './history-plan.ts'
 import { makeRow, most } from './report.ts'
 
 const NODES_MIB = [256, 384]
-const APPENDED_MIB = 150
+const SIZES = { appendedMiB: 150, clients: 100 }
+const QUICK_SIZES = { appendedMiB: 10, clients: 5 }
 const UPLOAD_BYTES = 1_000_000
-const CLIENTS = 100
 /** Written to `clear_refs`, it resets the peak of a process. */
 const RESET_PEAK = '5'
 
 export async function floodPhase(context: Context): Promise<void> {
-  for (const mib of NODES_MIB) {
+  for (const mib of NODES_MIB.slice(0, context.isQuick ? 1 : undefined)) {
     const nodes = { flags: flagsFor(mib * MIB, null), node: { memory_bytes: mib * MIB } }
     const settings = { storage: { segment_bytes: '64mb' } }
     await LocalCluster.run({ ...nodes, settings, parent: context.directory }, cluster =>
@@ -28,6 +28,7 @@ export async function floodPhase(context: Context): Promise<void> {
 }
 
 async function runSteps(context: Context, cluster: LocalCluster, mib: number): Promise<void> {
+  const { appendedMiB, clients } = context.isQuick ? QUICK_SIZES : SIZES
   const tags = await cluster.keyOfEachShard('flood')
   const flood = new Flood(cluster, tags)
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
@@ -43,13 +44,11 @@ async function runSteps(context: Context, cluster: LocalCluster, mib: number): P
     flood.errors.clear()
     for (const { pid } of cluster.nodes) writeFileSync(`/proc/${pid}/clear_refs`, RESET_PEAK)
   }
-  await step('append', () => flood.append(APPENDED_MIB))
+  await step('append', () => flood.append(appendedMiB))
   await step('read', () => flood.readBack())
-  await step('catch up', () =>
-    catchUp(cluster, tags[0] as string, () => flood.append(APPENDED_MIB)),
-  )
+  await step('catch up', () => catchUp(cluster, tags[0] as string, () => flood.append(appendedMiB)))
   for (const way of Object.keys(UPLOADERS) as (keyof typeof UPLOADERS)[])
-    await step(way, () => flood.upload(way, CLIENTS, UPLOAD_BYTES))
+    await step(way, () => flood.upload(way, clients, UPLOAD_BYTES))
   await step('fill with lists', () => flood.fill())
   await step('restart', async () => {
     await Promise.all(cluster.nodes.map(node => node.kill()))

@@ -18,7 +18,7 @@ const KEY = 'bench-floor'
 
 export async function floorPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-benchmark is not installed')
+    context.skip('redis-benchmark is not installed')
     return
   }
   const cluster = await startCluster(context, 'floor')

@@ -30,9 +30,10 @@ export async function flowsPhase(context: Context): Promise<void> {
     const directory = join(context.directory, 'flows-baseline')
     systems.set(BASELINE, ourSystem(await Cluster.start(directory, { main: baseline })))
   }
-  if (!hasRedis()) context.say('Redis left out: redis-server is not installed')
-  else if (peers.includes('redis'))
-    systems.set(REDIS, redisSystem(await startDurableRedis(context.directory)))
+  if (peers.includes('redis')) {
+    if (hasRedis()) systems.set(REDIS, redisSystem(await startDurableRedis(context.directory)))
+    else context.skip('Redis: redis-server is not installed')
+  }
   for (const name of names) {
     const flow = FLOWS[name] as Flow
     context.say(flow.what)
@@ -52,7 +53,7 @@ async function startNats(context: Context, flow: string): Promise<[string, NatsC
     const name = syncs ? 'NATS with fsync' : 'NATS'
     if (hasNats() && (await canNatsSync()))
       clusters.push([name, await NatsCluster.start(join(context.directory, flow), syncs)])
-    else context.say(`${name} left out: it needs nats-server 2.10`)
+    else context.skip(`${name}: it needs nats-server 2.10`)
   }
   return clusters
 }

@@ -65,7 +65,7 @@ async function runParts(context: Context, fill: (site: Site) => Promise<unknown>
     if (parts.includes('follower')) await missATenth(site)
   })
   if (!parts.includes('nats') || ours.length === 0) return
-  if (!hasNats()) return context.say('NATS left out: nats-server is not installed')
+  if (!hasNats()) return context.skip('NATS: nats-server is not installed')
   context.say('NATS')
   const peer = [await natsReplay(join(context.directory, 'history-nats'), context.history)]
   report(context, { what: 'replay : NATS R3', unit: '/s', ours, peer, bound: least(1) })

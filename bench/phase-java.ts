@@ -1,64 +1,49 @@
 // The Java library's worker: its heap and threads over a million jobs, and then its rate beside the TypeScript one's.
 
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { javaClassPath } from '../test/compat/grpc-clients/languages/java.ts'
 import { missingJava } from '../test/support/maven.ts'
 import { type Context, ourContender, startCluster } from './bench-context.ts'
 import { IN_FLIGHT } from './bullmq.ts'
 import type { Cluster, Leader } from './cluster.ts'
 import { type Contender, compete, cpuOf, type Driven, perSecond } from './contender.ts'
+import { Driver } from './driver.ts'
 import { DATA, QUEUE, withQueue, work } from './job-loads.ts'
 import { least, makeRow, most } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const JOBS = { weighed: 1_000_000, round: 30_000 }
 const QUICK_JOBS = { weighed: 50_000, round: 10_000 }
-const PROGRAM = join(import.meta.dirname, 'java/Workers.java')
+const PROGRAM = join(import.meta.dirname, 'libraries/Workers.java')
 
 type Sample = { readonly heap: number; readonly threads: number }
-type Jvm = { readonly pid: number; ask<T>(line: string): Promise<T>; stop(): void }
 
 export async function javaPhase(context: Context): Promise<void> {
   const missing = missingJava()
   if (missing) {
-    context.say(`skipped: ${missing}`)
+    context.skip(`${missing}`)
     return
   }
   const { weighed, round } = context.isQuick ? QUICK_JOBS : JOBS
   const classPath = javaClassPath()
   const cluster = await startCluster(context, 'java')
-  let jvm: Jvm | null = null
   try {
-    jvm = startJvm(classPath, await cluster.leaderOf(QUEUE))
+    const args = [
+      PROGRAM,
+      `127.0.0.1:${(await cluster.leaderOf(QUEUE)).grpc}`,
+      QUEUE,
+      `${IN_FLIGHT}`,
+    ]
+    // The JVM has its default flags.
+    using jvm = new Driver('the Java program', ['java', '-cp', classPath, ...args])
     await weigh(context, jvm, weighed)
     await race(context, cluster, jvm, round)
   } finally {
-    jvm?.stop()
     await cluster.stop()
   }
 }
 
-/** It has the JVM's default flags, and ends with its input. */
-function startJvm(classPath: string, { grpc }: Leader): Jvm {
-  const args = ['-cp', classPath, PROGRAM, `127.0.0.1:${grpc}`, QUEUE, String(IN_FLIGHT)]
-  const child = spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] })
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-  child.stdin.on('error', () => {})
-  return {
-    pid: child.pid as number,
-    async ask(line) {
-      child.stdin.write(`${line}\n`)
-      const { done, value } = await lines.next()
-      if (done) throw new Error(`the Java program has ended during "${line}"`)
-      return JSON.parse(value)
-    },
-    stop: () => void child.kill('SIGKILL'),
-  }
-}
-
-async function weigh(context: Context, jvm: Jvm, count: number): Promise<void> {
+async function weigh(context: Context, jvm: Driver, count: number): Promise<void> {
   const samples = await jvm.ask<Sample[]>(`weigh ${count}`)
   for (const kind of ['heap', 'threads'] as const) {
     const sizes = samples.map(sample => sample[kind])
@@ -80,7 +65,7 @@ async function weigh(context: Context, jvm: Jvm, count: number): Promise<void> {
   }
 }
 
-async function race(context: Context, cluster: Cluster, jvm: Jvm, count: number): Promise<void> {
+async function race(context: Context, cluster: Cluster, jvm: Driver, count: number): Promise<void> {
   const jobs = Array.from({ length: count }, () => ({ data: DATA }))
   const side = async (drive: (leader: Leader) => Promise<Driven>): Promise<Contender> => {
     const nodes = await ourContender(cluster, QUEUE, (_, leader) => drive(leader))
@@ -89,8 +74,8 @@ async function race(context: Context, cluster: Cluster, jvm: Jvm, count: number)
       processes: () => [...nodes.processes(), { name: 'JVM', pid: jvm.pid }],
       // Both sides use the same nodes.
       hold: () => {},
-      prepare: async () => {
-        await nodes.prepare?.()
+      prepare: async seconds => {
+        await nodes.prepare?.(seconds)
         await withQueue(await cluster.leaderOf(QUEUE), queue => queue.addMany(jobs))
       },
     }

@@ -43,7 +43,7 @@ const RACES: Readonly<Record<JobKind, readonly (readonly [what: string, bound: n
 
 export async function jobsPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-server is not installed')
+    context.skip('redis-server is not installed')
     return
   }
   const directory = join(context.directory, 'jobs-redis')
@@ -101,7 +101,7 @@ async function race(
   // Each round begins empty, so that the faster side does not pay for keeping more.
   const sides: Contender[][] = [
     [
-      { ...adding, prepare: () => emptied(cluster).then(() => adding.prepare?.()) },
+      { ...adding, prepare: time => emptied(cluster).then(() => adding.prepare?.(time)) },
       await ours(work),
     ],
     [

@@ -32,7 +32,7 @@ type Sides = {
 type Measure = (sides: Sides, context: Context) => Promise<readonly Figure[]>
 
 export async function migratePhase(context: Context): Promise<void> {
-  if (!hasRedis()) return context.say('redis-server is not installed')
+  if (!hasRedis()) return context.skip('redis-server is not installed')
   for (const measure of [importKeys, importStreams, followAndCutOver]) {
     context.say(measure.name)
     const rounds: (readonly Figure[])[] = []

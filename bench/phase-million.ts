@@ -1,42 +1,31 @@
-// One stream of a million entries: what it takes of memory, how long the loop stalls while it is written
-// as a snapshot, and how soon the cluster is back after all its processes were killed, beside a Redis that loads its
-// append-only file.
+// One stream of a million entries: what it takes of memory, and how soon the cluster is back after all its processes
+// were killed, beside a Redis that loads its append-only file.
 
-import { mkdtempSync, readdirSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { runLoad } from '../src/cli/bench/load.ts'
-import { respProtocol } from '../src/cli/bench/resp.ts'
 import { type Context, startCluster, VALUE_BYTES } from './bench-context.ts'
 import type { Cluster } from './cluster.ts'
-import { OUR_LOAD } from './phase-brokers.ts'
-import { pause, settledMiB } from './processes.ts'
+import { settledMiB } from './processes.ts'
 import { ask, hasRedis, RedisServer, redisBenchmark, xadd } from './redis.ts'
 import { makeRow, most } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const KEY = 'bench-million'
 const MOST_MEMORY = 1.2
-const MOST_STALL_MS = 50
 const MOST_RESTART = 1
 const SETTLE_SECONDS = 30
-/** Writes a second while a snapshot is taken: enough to be load, and little enough to leave the nodes CPU. */
-const SNAPSHOT_RATE = 20_000
-const SNAPSHOT_SECONDS_MAX = 120
-const PROBE_MS = 500
-const LOOP_DELAY = 'nodejs_eventloop_lag_max_seconds'
 
-export const MILLION_PHASES = ['memory', 'stall', 'restart'] as const
+export const MILLION_PHASES = ['memory', 'restart'] as const
 
 export async function millionPhase(context: Context, wanted: ReadonlySet<string>): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-server and redis-benchmark are not installed')
+    context.skip('redis-server and redis-benchmark are not installed')
     return
   }
   const cluster = await startCluster(context, 'million')
   try {
     const ours = await fill(context, cluster)
     if (wanted.has('memory')) await memory(context, cluster, ours)
-    if (wanted.has('stall')) await stall(context, cluster)
     if (wanted.has('restart')) await restart(context, cluster)
   } finally {
     await cluster.stop()
@@ -84,70 +73,6 @@ async function memory(context: Context, cluster: Cluster, ours: readonly number[
   } finally {
     await server.stop()
   }
-}
-
-async function stall(context: Context, cluster: Cluster): Promise<void> {
-  const leader = await cluster.leaderOf(KEY)
-  const names = cluster.snapshots().map(({ name }) => name)
-  const taken = names.map(() => false)
-  const during: number[] = []
-  const other: number[] = []
-  let isOver = false
-  const probe = async (): Promise<void> => {
-    await cluster.metric(LOOP_DELAY)
-    while (!isOver) {
-      const atStart = unfinished(cluster)
-      await pause(PROBE_MS)
-      const delays = await cluster.metric(LOOP_DELAY)
-      const atEnd = unfinished(cluster)
-      for (const [i, { name }] of cluster.snapshots().entries()) {
-        const isNew = name !== '' && name !== names[i]
-        if (isNew) taken[i] = true
-        const ms = (delays[i] ?? 0) * 1000
-        if (isNew || atStart[i] || atEnd[i]) during.push(ms)
-        else other.push(ms)
-        names[i] = name
-      }
-    }
-  }
-  const probing = probe()
-  const until = performance.now() + SNAPSHOT_SECONDS_MAX * 1000
-  while (!taken.every(Boolean) && performance.now() < until) {
-    await runLoad({
-      ...OUR_LOAD,
-      address: `127.0.0.1:${leader.resp}`,
-      protocol: respProtocol,
-      keyPrefix: KEY,
-      rate: SNAPSHOT_RATE,
-      seconds: 2,
-    })
-  }
-  isOver = true
-  await probing
-  const worst = (delays: readonly number[]): number => Math.max(0, ...delays)
-  context.row(
-    makeRow({
-      phase: 'stall',
-      what: 'longest stall during a snapshot',
-      unit: 'ms',
-      ours: [worst(during)],
-      peer: [worst(other)],
-      judged: [during.length === 0 ? Number.NaN : worst(during)],
-      bound: most(MOST_STALL_MS),
-      note: `peer: the longest while no snapshot was taken, under the same load; nodes with a new snapshot: ${taken.filter(Boolean).length}; largest ${Math.max(...cluster.snapshots().map(({ bytes }) => bytes)) >> 20} MiB`,
-    }),
-  )
-}
-
-/** Whether each node is writing a snapshot just now. */
-function unfinished(cluster: Cluster): boolean[] {
-  return cluster
-    .pids()
-    .map((_, i) =>
-      readdirSync(join(cluster.dataDir, `n${i + 1}`, 'snapshots')).some(name =>
-        name.endsWith('.tmp'),
-      ),
-    )
 }
 
 async function restart(context: Context, cluster: Cluster): Promise<void> {

@@ -1,14 +1,27 @@
-// This build beside the last release: CPU time of three nodes for one XADD, in alternating rounds.
+// This build beside the last release, in alternating rounds. Each has its own nodes and its own libraries.
 //
-// Both run from their sources, with the packages of this build.
+// Both run with the packages of this build.
 
 import { join } from 'node:path'
-import { earlierBuild, LAST_RELEASE } from '../test/support/earlier-build.ts'
+import { pathToFileURL } from 'node:url'
+import type { Client, connect } from '../src/client/index.ts'
+import { LocalCluster } from '../test/chaos/cluster.ts'
+import { earlierBuild, LAST_RELEASE, programIn } from '../test/support/earlier-build.ts'
 import { type Context, xaddContender } from './bench-context.ts'
-import { Cluster } from './cluster.ts'
-import { type Contender, compete, cpuOf, cpuOfNodes, perSecond } from './contender.ts'
+import { AS_STARTED, Cluster } from './cluster.ts'
+import { type Contender, compete, cpuOf, cpuOfNodes, perSecond, type Round } from './contender.ts'
+import { failoverMs } from './failover.ts'
+import {
+  APPENDS_IN_FLIGHT,
+  appendBy,
+  appendsCommand,
+  appendsContender,
+  LANGUAGES,
+  startAppends,
+} from './libraries/appends.ts'
+import { flowsPhase } from './phase-flows.ts'
 import { hasRedis } from './redis.ts'
-import { makeRow, most } from './report.ts'
+import { least, makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
 
 /** Connections, and commands in flight on each. */
@@ -18,57 +31,153 @@ const SHAPES = [
   [50, 16],
   [50, 64],
 ] as const
-const CPU_RATIO_MAX = 1.15
+/** A smaller difference is within the swings of a machine. */
+const SLOWER_MAX = 1.15
+const PYTHON_RATIO_MIN = 3
 /** The difference is small beside the swings of a machine, so the rounds are cut into short ones. */
 const PARTS = 3
 const KEY = 'bench-release'
+const ROOT = join(import.meta.dirname, '..')
+
+/** A build, by the directory that has its `src`, and its nodes. */
+type Side = { readonly root: string; readonly cluster: Cluster }
+
+/** These rows share their clusters. */
+const PAIRS = { xadd, append, python }
+export const RELEASE_ROWS = [...Object.keys(PAIRS), 'failover', 'flows']
 
 export async function releasePhase(context: Context): Promise<void> {
   const release = earlierBuild(LAST_RELEASE)
-  if (release === null || !hasRedis()) {
-    context.say('skipped: it needs the history of git, and redis-benchmark')
-    return
+  if (release === null) return context.skip('it needs the history of git')
+  const rows = context.releaseRows
+  const pairs = Object.entries(PAIRS).filter(([name]) => rows.includes(name))
+  const sides: Side[] = []
+  for (const root of pairs.length > 0 ? [ROOT, release] : []) {
+    const directory = join(context.directory, `release-${sides.length}`)
+    sides.push({ root, cluster: await Cluster.start(directory, { main: programIn(root) }) })
   }
-  const clusters: Cluster[] = []
-  try {
-    for (const root of [join(import.meta.dirname, '..'), release]) {
-      const directory = join(context.directory, `release-${clusters.length}`)
-      clusters.push(await Cluster.start(directory, { main: join(root, 'src/main.ts') }))
-    }
-    for (const [clients, pipeline] of SHAPES) await compare(context, clusters, clients, pipeline)
-  } finally {
-    for (const cluster of clusters) await cluster.stop()
+  for (const [, compare] of pairs) await compare(context, sides)
+  for (const { cluster } of sides) await cluster.stop()
+  if (rows.includes('failover')) await failover(context, release)
+  if (rows.includes('flows'))
+    await flowsPhase({
+      ...context,
+      directory: join(context.directory, 'release-flows'),
+      flows: { ...context.flows, peers: [], baseline: programIn(release) },
+      row: row => context.row({ ...row, phase: 'release' }),
+    })
+}
+
+function inParts({ plan }: Context, contenders: readonly Contender[]): Promise<Round[][]> {
+  return compete(contenders, {
+    ...plan,
+    rounds: plan.rounds * PARTS,
+    seconds: plan.seconds / PARTS,
+  })
+}
+
+async function xadd(context: Context, sides: readonly Side[]): Promise<void> {
+  if (!hasRedis()) return context.skip('redis-benchmark is not installed')
+  for (const [clients, pipeline] of SHAPES) {
+    const what = `XADD ${clients} x ${pipeline}, CPU of three nodes`
+    context.say(what)
+    const contenders = await Promise.all(
+      sides.map(({ cluster }) => xaddContender(cluster, `${KEY}-xadd`, clients, pipeline)),
+    )
+    const [own = [], other = []] = await inParts(context, contenders)
+    const rate = medianOf(ratios(perSecond(own), perSecond(other)))
+    context.row(
+      makeRow({
+        phase: 'release',
+        what,
+        unit: 'us',
+        ours: own.map(cpuOfNodes),
+        peer: other.map(cpuOfNodes),
+        judged: ratios(own.map(cpuOfNodes), other.map(cpuOfNodes)),
+        bound: most(SLOWER_MAX),
+        cpu: cpuOf(own),
+        note: `${rate.toFixed(2)} of the rate of ${LAST_RELEASE.name}`,
+      }),
+    )
   }
 }
 
-async function compare(
-  context: Context,
-  clusters: readonly Cluster[],
-  clients: number,
-  pipeline: number,
-): Promise<void> {
-  const what = `XADD ${clients} x ${pipeline}, CPU of three nodes`
-  context.say(what)
+async function clientOf(root: string, addresses: string): Promise<Client> {
+  const library: { connect: typeof connect } = await import(
+    pathToFileURL(join(root, 'src/client/index.ts')).href
+  )
+  return library.connect(addresses)
+}
+
+async function append(context: Context, sides: readonly Side[]): Promise<void> {
+  await using clients = new AsyncDisposableStack()
   const contenders: Contender[] = []
-  for (const cluster of clusters)
-    contenders.push(await xaddContender(cluster, KEY, clients, pipeline))
-  const [own = [], other = []] = await compete(contenders, {
-    ...context.plan,
-    rounds: context.plan.rounds * PARTS,
-    seconds: context.plan.seconds / PARTS,
-  })
-  const rate = medianOf(ratios(perSecond(own), perSecond(other)))
+  for (const { root, cluster } of sides) {
+    const client = clients.adopt(await clientOf(root, cluster.grpcAddress(1)), each => each.close())
+    contenders.push(await appendsContender(cluster, KEY, time => appendBy(client, KEY, 1, time)))
+  }
+  const rounds = await inParts(context, contenders)
+  reportRates(context, 'one append at a time from TypeScript', rounds, 1 / SLOWER_MAX)
+}
+
+async function python(context: Context, sides: readonly Side[]): Promise<void> {
+  const missing = LANGUAGES.python.missing()
+  if (missing) return context.skip(missing)
+  appendsCommand('python')
+  using drivers = new DisposableStack()
+  const contenders: Contender[] = []
+  for (const { root, cluster } of sides) {
+    const PYTHONPATH = join(root, 'clients/python/src')
+    const env = { ...process.env, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' }
+    const driver = drivers.use(startAppends('python', cluster, env))
+    contenders.push(await appendsContender(cluster, KEY, driver))
+  }
+  const what = `appends from Python, ${APPENDS_IN_FLIGHT} at a time`
+  reportRates(context, what, await compete(contenders, context.plan), PYTHON_RATIO_MIN)
+}
+
+function reportRates(context: Context, what: string, rounds: Round[][], ratioMin: number): void {
+  const [own = [], other = []] = rounds
+  const [ours, peer] = [perSecond(own), perSecond(other)]
+  context.row(
+    makeRow({
+      ...{ phase: 'release', what, unit: '/s', ours, peer },
+      judged: ratios(ours, peer),
+      bound: least(ratioMin),
+      cpu: { ...cpuOf(own), ...cpuOf(other, 'peer ') },
+    }),
+  )
+}
+
+async function failover(context: Context, release: string): Promise<void> {
+  const withCluster = (root: string, use: (kill: () => Promise<number>) => Promise<void>) =>
+    LocalCluster.run(
+      { ...AS_STARTED, parent: context.directory, main: programIn(root) },
+      async cluster => {
+        const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
+        const client = await clientOf(root, addresses.join())
+        await use(() => failoverMs(cluster, client)).finally(() => client.close())
+      },
+    )
+  const [ours, peer]: [number[], number[]] = [[], []]
+  await withCluster(ROOT, killOurs =>
+    withCluster(release, async killTheirs => {
+      while (ours.length < context.plan.rounds * (context.isQuick ? 1 : PARTS)) {
+        ours.push(await killOurs())
+        peer.push(await killTheirs())
+      }
+    }),
+  )
+  const all = (times: readonly number[]): string => times.map(Math.round).join(', ')
   context.row(
     makeRow({
       phase: 'release',
-      what,
-      unit: 'us',
-      ours: own.map(cpuOfNodes),
-      peer: other.map(cpuOfNodes),
-      judged: ratios(own.map(cpuOfNodes), other.map(cpuOfNodes)),
-      bound: most(CPU_RATIO_MAX),
-      cpu: cpuOf(own),
-      note: `${rate.toFixed(2)} of the rate of ${LAST_RELEASE.name}`,
+      what: 'from the kill of a leader to the next append',
+      ...{ unit: 'ms', ours, peer },
+      // Elections take a random time, so a pair has nothing in common.
+      judged: [medianOf(ours) / medianOf(peer)],
+      bound: most(SLOWER_MAX),
+      note: `${all(ours)} ms; ${LAST_RELEASE.name}: ${all(peer)} ms`,
     }),
   )
 }

@@ -60,11 +60,11 @@ const minus = (after: readonly number[], before: readonly number[]): number[] =>
 
 export async function scalePhase(context: Context): Promise<void> {
   const obstacle = Cgroup.obstacle(cpuLimit(context.scale.percent))
-  if (obstacle !== null) return context.say(`skipped: cannot set a CPU quota: ${obstacle}`)
+  if (obstacle !== null) return context.skip(`cannot set a CPU quota: ${obstacle}`)
   const { rows, sizes } = context.scale
   for (const row of rows) {
     if (row === 'redis' && !hasRedis()) {
-      context.say('without Redis Cluster: redis-server is not installed')
+      context.skip('Redis Cluster: redis-server is not installed')
       continue
     }
     let first: { size: number; ours: number[] } | undefined

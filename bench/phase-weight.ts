@@ -116,10 +116,10 @@ const KINDS: readonly Kind[] = [
 
 export async function weightPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
-    context.say('skipped: redis-server is not installed')
+    context.skip('redis-server is not installed')
     return
   }
-  for (const [i, kind] of KINDS.entries()) {
+  for (const [i, kind] of (context.isQuick ? KINDS.slice(0, 1) : KINDS).entries()) {
     context.say(kind.what)
     const cluster = await startCluster(context, `weight-${i}`)
     const server = await RedisServer.start()

@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 /** Linux reports CPU time in this unit, whatever the kernel's own. */
 const CLOCK_TICKS_PER_SECOND = 100
 const STOP_MS = 8_000
+const CALM = { lookMs: 100, looksMax: 20, coresMax: 0.25 }
 const OUTPUT_KEPT = 4_000
 
 const running = new Set<Service>()
@@ -144,6 +145,16 @@ export async function settledMiB(pids: readonly number[], seconds: number): Prom
   return before
 }
 
+/** Waits, for two seconds at most, until the processes together are nearly idle. */
+export async function untilCalm(pids: readonly number[]): Promise<void> {
+  const spentMs = (): number => pids.reduce((ms, pid) => ms + cpuSeconds(pid) * 1000, 0)
+  for (let looks = 0; looks < CALM.looksMax; looks += 1) {
+    const before = spentMs()
+    await pause(CALM.lookMs)
+    if (spentMs() - before <= CALM.lookMs * CALM.coresMax) return
+  }
+}
+
 export function listens(port: number): Promise<boolean> {
   return new Promise(resolve => {
     const socket = connect(port, '127.0.0.1', () => {
@@ -176,7 +187,7 @@ export async function run(program: string, args: readonly string[]): Promise<str
 /** Whether a program can be started at all. */
 export function isInstalled(program: string): boolean {
   const paths = (process.env['PATH'] ?? '').split(':')
-  return [...paths, '/usr/sbin', '/usr/lib/rabbitmq/bin'].some(path => {
+  return [...paths, '/usr/sbin'].some(path => {
     try {
       return readdirSync(path).includes(program)
     } catch {

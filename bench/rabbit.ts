@@ -7,16 +7,22 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from 'amqplib'
 import { freePortBase } from '../test/support/ports.ts'
-import { descendants, isInstalled, listens, Service } from './processes.ts'
+import { downloaded } from './downloads.ts'
+import { descendants, listens, run, Service } from './processes.ts'
 
 const NODES = 3
 const START_SECONDS = 120
 const EPMD_SECONDS = 20
 const QUEUE = 'bench'
-/** The script of Debian's wrapper changes the user; this one does not. */
-const PROGRAM = '/usr/lib/rabbitmq/bin/rabbitmq-server'
+const PACKAGE = 'rabbitmq-server=4.2'
 
-export const hasRabbit = (): boolean => isInstalled('rabbitmq-server') && isInstalled('epmd')
+/** Installs RabbitMQ with its Erlang from conda-forge. @returns the folder */
+function installed(): Promise<string> {
+  const create = ['create', '--quiet', '--yes', '--channel', 'conda-forge', PACKAGE]
+  return downloaded(PACKAGE.replace('=', '-'), folder =>
+    run('micromamba', [...create, '--prefix', folder]),
+  )
+}
 
 export class RabbitCluster {
   readonly #services: Service[] = []
@@ -24,6 +30,7 @@ export class RabbitCluster {
   #portBase = 0
 
   static async start(directory: string): Promise<RabbitCluster> {
+    const prefix = await installed()
     const cluster = new RabbitCluster()
     cluster.#portBase = (await freePortBase(3)) + 1
     const home = join(directory, 'rabbit')
@@ -42,18 +49,25 @@ export class RabbitCluster {
       ].join('\n'),
     )
     const epmdPort = String(cluster.#portBase + 200)
-    cluster.#epmd = new Service('epmd', 'epmd', ['-address', '127.0.0.1', '-port', epmdPort])
+    cluster.#epmd = new Service('epmd', join(prefix, 'bin/epmd'), [
+      '-address',
+      '127.0.0.1',
+      '-port',
+      epmdPort,
+    ])
     // A node that finds no port mapper starts one itself, which would be left behind.
     await cluster.#epmd.until(() => listens(Number(epmdPort)), EPMD_SECONDS)
     for (const [i, name] of names.entries()) {
       const env = environment(
+        prefix,
         home,
         name,
         cluster.#portBase + i,
         cluster.#portBase + 100 + i,
         epmdPort,
       )
-      cluster.#services.push(new Service(`rabbitmq-server ${i}`, PROGRAM, [], { env, cwd: home }))
+      const program = join(prefix, 'lib/rabbitmq/sbin/rabbitmq-server')
+      cluster.#services.push(new Service(`rabbitmq-server ${i}`, program, [], { env, cwd: home }))
     }
     await cluster.#services[0]?.until(() => cluster.#makeQueue(), START_SECONDS)
     return cluster
@@ -105,6 +119,7 @@ function isMachine(pid: number): boolean {
 }
 
 function environment(
+  prefix: string,
   home: string,
   name: string,
   port: number,
@@ -112,7 +127,7 @@ function environment(
   epmdPort: string,
 ): NodeJS.ProcessEnv {
   return {
-    PATH: `${process.env['PATH']}:/usr/sbin`,
+    PATH: `${join(prefix, 'bin')}:${process.env['PATH']}`,
     HOME: home,
     RABBITMQ_NODENAME: name,
     RABBITMQ_NODE_IP_ADDRESS: '127.0.0.1',

@@ -11,8 +11,8 @@ import { ourSystem } from '../flows/systems.ts'
 import { OUR_LOAD, ourLoad } from '../phase-brokers.ts'
 import { backlogDrive } from '../phase-consume.ts'
 import { manyStreams } from '../phase-durable.ts'
-import { Listener, publishDrive } from '../phase-pubsub.ts'
 import { redisBenchmark, xadd } from '../redis.ts'
+import { Listener, publishDrive } from './publishing.ts'
 
 export const KEY = 'bench-ledger'
 export type Drive = (seconds: number, leader: Leader) => Promise<Driven>

@@ -46,7 +46,7 @@ function functionOf({ thread, stack }: Sample): string {
 
 async function profile(contender: Contender, total: number): Promise<[Column, Column]> {
   const file = join(directory, 'perf.data')
-  await contender.prepare?.()
+  await contender.prepare?.(seconds)
   await record(file, () => contender.drive(seconds))
   const [parts, functions]: [Column, Column] = [new Map(), new Map()]
   const count = (column: Column, name: string) => column.set(name, (column.get(name) ?? 0) + 1)
@@ -69,7 +69,7 @@ async function startContenders(): Promise<Contender[]> {
   const drive = driveOf(load, cluster, Number(clients), Number(pipeline))
   const ours = await ourContender(cluster, KEY, drive)
   const prepare = async (): Promise<void> => {
-    await ours.prepare?.()
+    await ours.prepare?.(seconds)
     await ask((await cluster.leaderOf(KEY)).resp, ['DEL', KEY])
   }
   const contenders: Contender[] = [{ ...ours, prepare, hold: () => {} }]

@@ -1,0 +1,121 @@
+// The TypeScript library's side of the rows that add jobs, or work a backlog off. Each round checks what is stored.
+
+import { randomUUID } from 'node:crypto'
+import type { Client, Queue } from '../../src/client/index.ts'
+import { ourContender, VALUE_BYTES } from '../bench-context.ts'
+import type { Cluster } from '../cluster.ts'
+import { type Contender, type Driven, expectCount, keepInFlight } from '../contender.ts'
+import { DATA, work } from '../job-loads.ts'
+import { APPENDS_IN_FLIGHT } from '../libraries/appends.ts'
+import { ALONE_MS } from '../phase-consume.ts'
+import { pause } from '../processes.ts'
+
+export const KEY = 'bench-kafka'
+export const CREDIT = 2_048
+export const CONCURRENCY = 1_000
+const GROUP = 'g'
+/** The first backlog is sized for this rate, and each later one for the rate of the round before. */
+const FIRST_PER_SECOND = 30_000
+
+export type Site = { readonly cluster: Cluster; readonly client: Client }
+
+function* jobs(hasIds: boolean, goesOn: (count: number) => boolean) {
+  for (let count = 0; goesOn(count); count += 1)
+    yield hasIds ? { data: DATA, id: randomUUID() } : { data: DATA }
+}
+
+async function contenderOf(
+  { cluster }: Site,
+  drive: (seconds: number) => Promise<Driven>,
+  finish: (driven: Driven) => Promise<void>,
+): Promise<Contender> {
+  return { ...(await ourContender(cluster, KEY, drive)), hold: () => {}, finish }
+}
+
+/** One call of `addMany` lasts a whole round. */
+export function addMany(site: Site, hasIds: boolean): Promise<Contender> {
+  const drive = async (seconds: number): Promise<Driven> => {
+    const since = performance.now()
+    const isEarly = (): boolean => performance.now() - since < seconds * 1_000
+    const added = await site.client.queue(KEY).addMany(jobs(hasIds, isEarly))
+    return { commands: added.length, seconds: (performance.now() - since) / 1_000 }
+  }
+  return contenderOf(site, drive, ({ commands }) => endQueue(site.client.queue(KEY), commands, 0))
+}
+
+async function endQueue(queue: Queue, waiting: number, done: number): Promise<void> {
+  const { counts } = await queue.describe()
+  expectCount('waiting jobs', counts.waiting, waiting)
+  expectCount('done jobs', counts.done, done)
+  await queue.delete()
+}
+
+/** Each round reads a whole backlog, which lasts about as long as a round should. */
+async function backlogContender(
+  site: Site,
+  fill: (count: number) => Promise<unknown>,
+  read: (count: number) => Promise<Driven>,
+  finish: (count: number) => Promise<void>,
+): Promise<Contender> {
+  let perSecond = FIRST_PER_SECOND
+  let count = 0
+  const nodes = await contenderOf(
+    site,
+    () => read(count),
+    async ({ commands, seconds }) => {
+      expectCount('deliveries', commands, count)
+      perSecond = commands / seconds
+      await finish(count)
+    },
+  )
+  return {
+    ...nodes,
+    prepare: async seconds => {
+      count = Math.ceil(perSecond * seconds)
+      await fill(count)
+      await nodes.prepare?.(seconds)
+      await pause(ALONE_MS)
+    },
+  }
+}
+
+export function worker(site: Site, hasIds: boolean): Promise<Contender> {
+  const queue = (): Queue => site.client.queue(KEY)
+  return backlogContender(
+    site,
+    count => queue().addMany(jobs(hasIds, added => added < count)),
+    () => work(queue(), CONCURRENCY),
+    count => endQueue(queue(), 0, count),
+  )
+}
+
+export function consumer(site: Site): Promise<Contender> {
+  const { client } = site
+  const fields = { item: Buffer.alloc(VALUE_BYTES, 'x') }
+  const fill = async (count: number): Promise<void> => {
+    const append = (): Promise<unknown> => client.streams.append(KEY, fields)
+    await keepInFlight(APPENDS_IN_FLIGHT, Number.POSITIVE_INFINITY, append, count)
+    await client.command('XGROUP', 'CREATE', KEY, GROUP, '0')
+  }
+  /** The time includes the start of the call, and the reply to the last ack. */
+  const read = async (count: number): Promise<Driven> => {
+    const since = performance.now()
+    const options = { group: GROUP, consumer: 'one', streams: [KEY], credit: CREDIT }
+    let commands = 0
+    for await (const delivery of client.consume(options)) {
+      const acked = delivery.ack()
+      commands += 1
+      if (commands < count) continue
+      await acked
+      break
+    }
+    return { commands, seconds: (performance.now() - since) / 1_000 }
+  }
+  return backlogContender(site, fill, read, async () => {
+    const [pending] = (await client.command('XPENDING', KEY, GROUP)) as unknown[]
+    expectCount('pending entries', Number(pending), 0)
+    const unread = await client.command('XREADGROUP', 'GROUP', GROUP, 'two', 'STREAMS', KEY, '>')
+    if (unread !== null) throw new Error('the group has not read all entries')
+    await client.command('DEL', KEY)
+  })
+}

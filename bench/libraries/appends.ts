@@ -1,0 +1,78 @@
+// Appends to one stream by each of the four libraries.
+//
+// The programs beside this file take `ADDRESS IN_FLIGHT VALUE_BYTES`. For each line `STREAM SECONDS` they append for so
+// long, wait for the last reply, and print a `Driven`.
+
+import { join } from 'node:path'
+import type { Client } from '../../src/client/index.ts'
+import { buildGo, go } from '../../test/compat/grpc-clients/languages/go.ts'
+import { java, javaClassPath } from '../../test/compat/grpc-clients/languages/java.ts'
+import { CLIENT_PYTHON, python } from '../../test/compat/grpc-clients/languages/python.ts'
+import { ourContender, VALUE_BYTES } from '../bench-context.ts'
+import type { Cluster } from '../cluster.ts'
+import { type Contender, type Driven, expectCount, keepInFlight } from '../contender.ts'
+import { Driver } from '../driver.ts'
+import { ask } from '../redis.ts'
+
+export const APPENDS_IN_FLIGHT = 4_096
+export const LANGUAGES = { go, java, python }
+export type Language = keyof typeof LANGUAGES
+
+const source = (name: string): string => join(import.meta.dirname, name)
+const COMMANDS: Readonly<Record<Language, () => string[]>> = {
+  go: () => [buildGo(source('appends.go'))],
+  // The JVM has its default flags, as the one that loads Kafka has.
+  java: () => ['java', '-cp', javaClassPath(), source('Appends.java')],
+  python: () => {
+    python.build()
+    return [CLIENT_PYTHON, source('appends.py')]
+  },
+}
+
+/** Builds the program, unless an earlier run has done so. */
+export function appendsCommand(language: Language): string[] {
+  return COMMANDS[language]()
+}
+
+export function startAppends(language: Language, cluster: Cluster, env = process.env): Driver {
+  const args = [cluster.grpcAddress(1), String(APPENDS_IN_FLIGHT), String(VALUE_BYTES)]
+  return new Driver(`the load in ${language}`, [...appendsCommand(language), ...args], env)
+}
+
+export function appendBy(
+  client: Client,
+  key: string,
+  inFlight: number,
+  seconds: number,
+  valueBytes = VALUE_BYTES,
+): Promise<Driven> {
+  const fields = { item: Buffer.alloc(valueBytes, 'x') }
+  return keepInFlight(inFlight, seconds, () => client.streams.append(key, fields))
+}
+
+/** After each round it checks the length of the stream, and deletes it. */
+export async function appendsContender(
+  cluster: Cluster,
+  key: string,
+  load: Driver | ((seconds: number) => Promise<Driven>),
+): Promise<Contender> {
+  const isDriver = load instanceof Driver
+  const nodes = await ourContender(cluster, key, seconds =>
+    isDriver ? load.ask(`${key} ${seconds}`) : load(seconds),
+  )
+  return {
+    ...nodes,
+    processes: () => [...nodes.processes(), ...(isDriver ? [{ name: 'load', pid: load.pid }] : [])],
+    // After a pause the nodes would elect within the round.
+    hold: () => {},
+    finish: async ({ commands }) => {
+      const { resp } = await cluster.leaderOf(key)
+      expectCount(
+        'entries in the stream',
+        Number((await ask(resp, ['XLEN', key])).slice(1)),
+        commands,
+      )
+      await ask(resp, ['DEL', key])
+    },
+  }
+}
