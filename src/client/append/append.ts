@@ -67,9 +67,13 @@ export class Append implements Timed<Append> {
   isSettled = false
   /** Stops listening to the caller's signal. */
   unwatch: (() => void) | null = null
-  /** What a deadline that starts again needs; null: it is fixed. */
-  renewal: { readonly progress: Progress; readonly ms: number; readonly from: number } | null = null
-  lifetime = Number.POSITIVE_INFINITY
+  /** null: its deadline is fixed. */
+  progress: Progress | null = null
+  /** The `lifetime` that it was given, once its deadline has started again. */
+  givenMs: number | null = null
+  /** When it was made, once its deadline has started again. */
+  calledAt: number | null = null
+  lifetime = 0
   deadlineAt = Number.POSITIVE_INFINITY
   earlier: Append | null = null
   later: Append | null = null
@@ -84,7 +88,7 @@ export class Append implements Timed<Append> {
     this.head = head.some(isBytes) ? head.map(copyOf) : head
     this.receiver = receiver
     let bytes = COUNT_BYTES
-    for (const word of fields) bytes += wordBytesAtMost(word)
+    for (let i = 0; i < fields.length; i += 1) bytes += wordBytesAtMost(fields[i] as Word)
     const writer =
       bytes > SHARED_BYTES_MAX ? new ProtobufWriter(Buffer.allocUnsafeSlow(bytes)) : shared
     writer.begin(writer.buffer, writer.position)
@@ -92,7 +96,7 @@ export class Append implements Timed<Append> {
     this.buffer = writer.buffer
     this.from = writer.position
     writeWord(writer, fields.length / 2)
-    for (const word of fields) writeWord(writer, word)
+    for (let i = 0; i < fields.length; i += 1) writeWord(writer, fields[i] as Word)
     this.to = writer.position
   }
 

@@ -60,13 +60,12 @@ export class Lanes implements Appender {
     }
     const lane = this.#laneOf(key)
     const append = new Append(lane.name, head, fields, receiver)
-    const now = performance.now()
     this.#schedule(lane)
     if (signal) this.#watch(append, signal)
     append.order = order
     append.lifetime = deadlineMs ?? this.#deadlineMs
-    if (progress !== undefined) append.renewal = { progress, ms: append.lifetime, from: now }
-    this.#deadlines.add(append, now)
+    append.progress = progress ?? null
+    this.#deadlines.add(append, performance.now())
     this.open += 1
     lane.waiting.push(append)
     // A later command on a stream that it acknowledges must not overtake it.
@@ -122,6 +121,9 @@ export class Lanes implements Appender {
   }
 
   #laneOf(key: Word): Lane {
+    // Most keys are their own names, which saves a look at each character.
+    const known = this.#lanes.get(key as string)
+    if (known !== undefined && known.key === key) return known
     const name = nameOf(key)
     let lane = this.#lanes.get(name)
     if (lane === undefined) {
@@ -166,8 +168,23 @@ export class Lanes implements Appender {
   #answered(lane: Lane, batch: Batch, reply: Value): void {
     this.#answeredAt = performance.now()
     lane.storedAt = this.#answeredAt
+    const isMissing = reply === null && needsStream(batch.appends[0] as Append)
     batch.distribute(reply, this.#settle)
     this.#remove(lane, batch, true)
+    if (isMissing) this.#missStream(lane)
+  }
+
+  /**
+   * The jobs that have found no partition will be added again. Later ones get the same answer without being sent, since
+   * they would be stored first if another client made the partition meanwhile.
+   */
+  #missStream(lane: Lane): void {
+    const later: (readonly (Append | Call)[])[] = []
+    for (let batch = lane.oldest; batch !== null; batch = batch.later)
+      if (!batch.call.isSent && !batch.call.isDoubtful) later.push(batch.appends)
+    later.push(lane.waiting.toArray())
+    for (const each of later.flat())
+      if (each instanceof Append && !each.isSettled && needsStream(each)) this.#leave(each, null)
   }
 
   #remove(lane: Lane, batch: Batch, isAnswered: boolean): void {
@@ -190,13 +207,15 @@ export class Lanes implements Appender {
   }
 
   #expire(append: Append): void {
-    const { call, renewal } = append
+    const { call, progress } = append
     const lane = this.#lanes.get(append.laneName) as Lane
-    if (renewal !== null) {
+    if (progress !== null) {
+      append.givenMs ??= append.lifetime
+      append.calledAt ??= append.deadlineAt - append.lifetime
       const now = performance.now()
-      const since = Math.max(renewal.from, renewal.progress.at, lane.storedAt)
+      const since = Math.max(append.calledAt, progress.at, lane.storedAt)
       // A quota admits a batch whole, and lets the next one wait for all of its entries.
-      const leftMs = since + renewal.ms + (lane.oldest?.call.delayMs ?? 0) - now
+      const leftMs = since + append.givenMs + (lane.oldest?.call.delayMs ?? 0) - now
       if (leftMs > 0) {
         this.#deadlines.remove(append)
         append.lifetime = Math.ceil(leftMs)
@@ -209,11 +228,11 @@ export class Lanes implements Appender {
   }
 
   /** The caller of `append` waits no longer. */
-  #leave(append: Append, error: Error): void {
+  #leave(append: Append, outcome: Error | null): void {
     const { call } = append
-    this.#settle(append, error, false)
+    this.#settle(append, outcome, false)
     if (call === null) this.#schedule(this.#lanes.get(append.laneName) as Lane)
-    else if (call.batch?.callers === 0) this.#host.fail(call, error)
+    else if (call.batch?.callers === 0) this.#host.fail(call, outcome ?? new AbortedError())
   }
 
   readonly #settle = (append: Append, outcome: string | null | Error, isDuplicate: boolean) => {
@@ -225,10 +244,14 @@ export class Lanes implements Appender {
     if (append.call?.batch) append.call.batch.callers -= 1
     if (outcome !== null && typeof outcome !== 'string') append.receiver.failed(outcome)
     else {
-      if (append.renewal !== null) append.renewal.progress.at = this.#answeredAt
+      if (append.progress !== null) append.progress.at = this.#answeredAt
       append.receiver.stored(outcome, isDuplicate)
     }
   }
+}
+
+function needsStream({ head }: Append): boolean {
+  return head[0] === 'NOMKSTREAM'
 }
 
 function doubtOf({ call }: Append): Error | null {

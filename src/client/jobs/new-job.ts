@@ -6,7 +6,7 @@ import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import { addContextWords, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
-import { type AppendOptions, addDeliveryWords } from '../typed/append-options.ts'
+import { type AppendOptions, addDeliveryWords, PLAIN_HEAD } from '../typed/append-options.ts'
 import { encode, type Schema } from './payload.ts'
 import { SETTING_HINTS } from './queue-settings.ts'
 
@@ -95,14 +95,10 @@ export function prepare(
 }
 
 function withJson(to: Destination, json: string, options: JobOptions): PreparedJob {
-  const { id, order, delayMs, at, every, timeoutMs, keepResult, skipIfWaiting } = options
-  const head: Word[] = id === undefined ? [] : ['JOB', rememberWordOf(to)]
+  const { id, order, delayMs, at, every, timeoutMs, keepResult } = options
   const isLater = (delayMs ?? at ?? every) !== undefined
-  if (isLater) addDeliveryWords(head, { delayMs, at, every })
-  if (skipIfWaiting) head.push('SKIP')
-  head.push('*')
-  const fields: Word[] = ['data', json]
-  if (id !== undefined) fields.push('id', id)
+  const head = isLater ? laterHeadOf(to, options) : id === undefined ? PLAIN_HEAD : onceHeadOf(to)
+  const fields: Word[] = id === undefined ? ['data', json] : ['data', json, 'id', id]
   if (order !== undefined) fields.push('order', order)
   if (timeoutMs !== undefined) fields.push('timeout-ms', timeoutMs)
   if (keepResult) fields.push('keep-result', 1)
@@ -111,6 +107,19 @@ function withJson(to: Destination, json: string, options: JobOptions): PreparedJ
   const partitionBy = order ?? id ?? every?.name
   const prefix = isLater ? LATER : ''
   return { to, id, order, partitionBy, prefix, head, fields, dataLength: json.length }
+}
+
+function onceHeadOf(to: Destination): Word[] {
+  return ['JOB', rememberWordOf(to), '*']
+}
+
+function laterHeadOf(to: Destination, options: JobOptions): Word[] {
+  const { id, delayMs, at, every, skipIfWaiting } = options
+  const head: Word[] = id === undefined ? [] : ['JOB', rememberWordOf(to)]
+  addDeliveryWords(head, { delayMs, at, every })
+  if (skipIfWaiting) head.push('SKIP')
+  head.push('*')
+  return head
 }
 
 /** The argument of JOB. A user's time that happens to be the mark of the default is shortened by a millisecond. */

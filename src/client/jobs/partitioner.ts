@@ -1,7 +1,7 @@
 // Sends each job to its queue or partition, and again if that was the wrong place.
 //
-// The jobs on their way to one stream are a route. After a miss, the route holds further jobs until all that it has sent
-// are answered and the partitions are looked up. Then it places them anew, in the order of their calls.
+// The jobs on their way to one stream are a route. After a miss, the route holds further jobs until all that it has
+// sent are answered and the partitions are looked up. Then it places them anew, in the order of their calls.
 
 import { isAscii } from '../../base/ascii.ts'
 import { OOM_RETRY_LEVEL } from '../../base/level.ts'
@@ -9,10 +9,13 @@ import { entryIn } from '../../base/partitions.ts'
 import type { Append, Appender, AppendLimits, Receiver } from '../append/append.ts'
 import { AbortedError, DeadlineError, QueueFullError, ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
+import type { Word } from '../session/call.ts'
+import { PLAIN_HEAD } from '../typed/append-options.ts'
 import { isWrongType, type Locator, type Question, watchLookUp } from './locator.ts'
 import type { AddedJob, PreparedJob } from './new-job.ts'
 
 const LOOK_UPS_MAX = 3
+const PLAIN_IN_PARTITION = ['NOMKSTREAM', ...PLAIN_HEAD]
 /** The cluster version of release 0.4. */
 const JOBS_VERSION = OOM_RETRY_LEVEL
 
@@ -164,7 +167,7 @@ export class Partitioner {
   #attempt(route: Route, add: Add): void {
     const { to, head, fields, order } = add.job
     const key = route.keys[route.index]
-    const words = key === undefined ? head : ['NOMKSTREAM', ...head]
+    const words = key === undefined ? head : headInPartition(head)
     route.sent += 1
     add.append = this.#appender.append(key ?? to.name, words, fields, add.limits, add, order)
   }
@@ -248,6 +251,11 @@ export class Partitioner {
       this.#place(add)
     }
   }
+}
+
+/** Only the broker makes a partition, since it needs the queue's settings. */
+function headInPartition(head: readonly Word[]): readonly Word[] {
+  return head === PLAIN_HEAD ? PLAIN_IN_PARTITION : ['NOMKSTREAM', ...head]
 }
 
 function stillMissing({ queue }: Route): ReplyError {

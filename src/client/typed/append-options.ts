@@ -31,6 +31,9 @@ export type AppendOptions = CallOptions & {
 /** A pending entry that an append acknowledges. */
 export type Ack = { readonly key: Word; readonly group: Word; readonly id: string }
 
+/** The words of an XADD without options between its key and its fields. */
+export const PLAIN_HEAD: readonly Word[] = ['*']
+
 type Loose<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /** Adds the arguments for `ttlMs`, `delayMs`, `at`, `every` and `acks`. @throws UsageError */

@@ -8,7 +8,7 @@ import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
 import { addContextWords, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
-import { type Ack, type AppendOptions, addDeliveryWords } from './append-options.ts'
+import { type Ack, type AppendOptions, addDeliveryWords, PLAIN_HEAD } from './append-options.ts'
 import { warnOfUnknownOptions } from './command-options.ts'
 import { companionKeyOf } from './companion-key.ts'
 import { type EntryLife, lifeOf } from './entry-life.ts'
@@ -22,7 +22,6 @@ import {
 export type RangeOptions = CallOptions & { readonly count?: number }
 
 const NO_OPTIONS = {}
-const PLAIN_HEAD: readonly Word[] = ['*']
 
 type AnyAppendOptions = AppendOptions & { readonly acks?: readonly Ack[] }
 
@@ -180,9 +179,14 @@ export class Streams {
 function fieldWordsOf(fields: Fields): Word[] {
   if (Array.isArray(fields)) return wordsOf(fields)
   checkFields(fields)
-  const words: Word[] = []
-  for (const name in fields) words.push(name, (fields as Record<string, Word>)[name] as Word)
-  return words
+  // An array that begins empty takes room for 17 words at its first `push`.
+  let words: Word[] | null = null
+  for (const name in fields) {
+    const value = (fields as Record<string, Word>)[name] as Word
+    if (words === null) words = [name, value]
+    else words.push(name, value)
+  }
+  return words ?? []
 }
 
 /** These options of `execute` cannot be shared with other appends. */

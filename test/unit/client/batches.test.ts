@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
 import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
+import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
 import { eventually } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
@@ -56,7 +57,7 @@ function scenario(title, run, { version = 15, isFresh = false, ...options } = {}
       }
       if (!isFresh) await settle()
       const append = (value, more) => outcomeOf(client.streams.append('s', { f: value }, more))
-      await run({ client, node, take, settle, append })
+      await run({ client, played: cluster.node(1), node, take, settle, append })
     }),
   )
 }
@@ -183,6 +184,8 @@ scenario('refused batches are sent again oldest first', async ({ take, append })
 })
 
 scenario('a caller that is told "not stored" is never sent', async ({ take, settle, append }) => {
+  void append('oldest')
+  const [oldest] = await take(1)
   const [unsent, refused] = [new AbortController(), new AbortController()]
   const all = [append('a', { signal: unsent.signal }), append('b', { signal: refused.signal })]
   all.push(append('c'), append('d'))
@@ -190,13 +193,14 @@ scenario('a caller that is told "not stored" is never sent', async ({ take, sett
   const [first] = await take(1)
   all.push(append('e'))
   const [next] = await take(1)
-  first.refuse({ ...OOM, retryDelay: { seconds: 1n } })
+  first.refuse(OUT_OF_ORDER)
   next.refuse(OUT_OF_ORDER)
   await settle()
   refused.abort()
+  oldest.reply('0-1')
   const [rebuilt, follower] = await take(2)
   assert.deepEqual(textsOf([first, rebuilt, follower]), [
-    'XADDMANY s 3 * 1 f b 1 f c 1 f d',
+    `XADDMANY s 3 AFTER ${oldest.sequence} * 1 f b 1 f c 1 f d`,
     'XADDMANY s 2 * 1 f c 1 f d',
     `XADDMANY s 1 AFTER ${rebuilt.sequence} * 1 f e`,
   ])
@@ -284,6 +288,23 @@ scenario(
   { version: 0 },
 )
 
+scenario('no job overtakes one that has missed its partition', async scene => {
+  const { client, played, take, settle } = scene
+  const { locate } = JobServiceService
+  played.serve({ locate }, { locate: (_, answer) => answer(null, { keys: ['p0'] }) })
+  const add = data => client.queue('q', { partitions: 1 }).add(data, { order: 'k' })
+  const added = [add(1)]
+  const [first] = await take(1)
+  added.push(add(2))
+  ;(await take(1))[0].refuse(OUT_OF_ORDER)
+  await settle()
+  first.reply(null)
+  const [again] = await take(1)
+  assert.equal(again.text, 'XADDMANY p0 2 NOMKSTREAM * 2 data 1 order k 2 data 2 order k')
+  again.reply([2, '1-0'])
+  assert.deepEqual(await Promise.all(added), ['1-0@0', '1-1@0'])
+})
+
 scenario('addMany sends no more after an error or an abort', async ({ client, take }) => {
   const jobs = numbers(3_000).map(n => ({ data: n, id: `${n}` }))
   const stop = new AbortController()
@@ -298,6 +319,21 @@ scenario('addMany sends no more after an error or an abort', async ({ client, ta
     assert.deepEqual([outcomes.length, error.code], [2_048, cause])
     await take(0)
   }
+})
+
+scenario('the deadline of addMany starts again when a job is stored', async ({ client, take }) => {
+  const DEADLINE_MS = 200
+  const jobs = [{ data: 1 }, { data: 2, id: 'a' }]
+  const run = client.queue('q').addMany(jobs, { deadlineMs: DEADLINE_MS })
+  const ended = run.catch(error => ({ outcomes: error.outcomes, at: performance.now() }))
+  const [first] = await take(2)
+  await sleep(DEADLINE_MS / 2)
+  const repliedAt = performance.now()
+  first.reply('1-0')
+  const { outcomes, at } = await ended
+  assert.equal(outcomes[1].code, 'INDOUBT')
+  // On a busy machine the reply may come too late.
+  assert.ok(outcomes[0] instanceof Error || at >= repliedAt + DEADLINE_MS)
 })
 
 scenario('addMany waits for as long as a quota asks', async ({ client, take, settle }) => {
