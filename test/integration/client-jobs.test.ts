@@ -80,7 +80,7 @@ describe('many jobs, and their results', TOGETHER, () => {
   const numbered = length =>
     Array.from({ length }, (_, data) => ({ data, ...(data % 2 && { id: `${data}` }) }))
 
-  test('addMany waits for room, and keeps the order for a user without scripts', async t => {
+  test('addMany waits for room, and keeps the order for a user who may only append', async t => {
     await client.command(
       'ACL',
       'SETUSER',

@@ -21,7 +21,7 @@ async function addInOrder({ program, admin }, queue, count, optionsOf, handle = 
 export const QUOTA_CASES = {
   async 'each order is kept under a quota'(scene) {
     const { program, admin, queue } = scene
-    // Only this library promises an order for adds that are not awaited one by one.
+    // Only this program starts its adds in the order in which it is asked for them.
     if (program.name === 'typescript') {
       await Promise.all(numbers(300).map(n => program.add(queue, n, { order: 'k' })))
       const stored = (await admin.streams.range(queue)).map(entry => Number(entry.get('data')))

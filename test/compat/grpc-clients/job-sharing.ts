@@ -14,11 +14,18 @@ const WORKING = '+xgroup|create +xgroup|cfgset +xcfgset +xreadgroup +xack +xnack
 const ADDING = '(~mixed* ~{mixed*}:id:* +xadd +eval +get +set)'
 const LOGIN = ['env', 'SLOTCAST_USER=narrow', 'SLOTCAST_PASSWORD=pw']
 
-/** @param meanwhile gets a check that all programs still work, and agree on ids */
+type Programs = { readonly name: string; readonly jobs: readonly string[] }
+
+/**
+ * @param clients the first is a released one
+ * @param present it starts after `meanwhile`
+ * @param meanwhile gets a check that all programs still work, and agree on ids
+ */
 export async function shareQueues(
   cluster: LocalCluster,
   admin: Client,
-  clients: readonly { readonly name: string; readonly jobs: readonly string[] }[],
+  clients: readonly Programs[],
+  present: Programs,
   meanwhile = async (_check: () => Promise<void>): Promise<void> => {},
 ): Promise<void> {
   const rules = ['on', '>pw', '+cluster|shards', '~mixed*', ...WORKING.split(' '), ADDING]
@@ -46,7 +53,8 @@ export async function shareQueues(
     await meanwhile(check)
     load.stop()
     await load.check()
-    // The last program is a present one, whose results need no further right.
+    // The results of a present program need no further right.
+    all.push(await JobProgram.start(present.name, [...LOGIN, ...present.jobs, addresses]))
     all.at(-1).work('mixed-results')
     assert.equal(await admin.queue('mixed-results').run({ progress: 1, result: 7 }), 7)
     await admin.queue('mixed-old').add({ result: 7 }, { id: 'a', keepResult: true })
@@ -61,20 +69,21 @@ export async function shareQueues(
 /** Concurrent adds keep their order, and what needs the new level says so. */
 async function addBelowLevel(admin: Client, name: string): Promise<void> {
   const queue = admin.queue(name)
-  const adds = Array.from({ length: 20 }, (_, n) => queue.add(n, n % 2 ? {} : { id: `${n}` }))
+  const adds = Array.from({ length: 20 }, (_, n) => queue.add(n, { order: 'k' }))
   assert.deepEqual(
     await Promise.all(adds),
     (await admin.streams.range(name)).map(entry => entry.id),
   )
-  await assert.rejects(queue.run(1), /upgraded: a result needs cluster version 11/)
+  await assert.rejects(queue.add(1, { id: 'a' }), /needs cluster version 14/)
   await assert.rejects(queue.get('0'), /upgraded/)
 }
 
-/** @param cluster its nodes are of a release without JobService */
+/** @param cluster its nodes are of a release without JobService, so only released `clients` add jobs with ids */
 export async function shareDuringUpgrade(
   cluster: LocalCluster,
   admin: Client,
-  clients,
+  clients: readonly Programs[],
+  present: Programs,
 ): Promise<void> {
   const upgrade = async (number: number): Promise<void> => {
     await cluster.node(number).terminate()
@@ -93,7 +102,7 @@ export async function shareDuringUpgrade(
   await addBelowLevel(admin, 'before')
   await assert.rejects(admin.queue('before').work(assert.fail).done, /upgraded before client/)
   await upgrade(1)
-  await shareQueues(cluster, admin, clients, async check => {
+  await shareQueues(cluster, admin, clients, present, async check => {
     for (const number of [2, 3]) {
       await upgrade(number)
       await check()

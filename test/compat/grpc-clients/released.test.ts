@@ -1,7 +1,7 @@
 // The clients of the releases, with the programs that were written for them, work with nodes of this build.
 //
 // SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move. It also upgrades a cluster under
-// released and present clients, and runs the clients of 0.4 in all languages.
+// released clients, and runs the clients of 0.4 in all languages.
 // SLOTCAST_CONTRACT_ONLY names one language.
 
 import assert from 'node:assert/strict'
@@ -128,7 +128,7 @@ for (const release of releasesFrom(RELEASE_0_3)) {
         // Later releases need other rights, with which chaos/upgrade-queues.test.ts runs them.
         if (release === RELEASE_0_3)
           await t.test('they share queues with present clients', () =>
-            shareQueues(cluster, admin, [...clients, ...present]),
+            shareQueues(cluster, admin, [...clients, ...present], present[0]),
           )
         if (IS_FULL) await outlastFaults(cluster, admin, all)
       } finally {
@@ -140,9 +140,7 @@ for (const release of releasesFrom(RELEASE_0_3)) {
     await t.test('they do so during a rolling upgrade', { skip: ONLY_FULL }, () =>
       LocalCluster.run({ main: programIn(root) }, async cluster => {
         const admin = await connect(cluster.grpcAddress(1), { connectMs: 10_000 })
-        await shareDuringUpgrade(cluster, admin, [...clients, ...present]).finally(() =>
-          admin.close(),
-        )
+        await shareDuringUpgrade(cluster, admin, clients, present[0]).finally(() => admin.close())
       }),
     )
   })
