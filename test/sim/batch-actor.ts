@@ -88,7 +88,12 @@ export class BatchProducer extends Actor {
     const trim = ['MAXLEN', ...prng.pick([[], ['~']]), `${prng.between(1, 60)}`]
     if (lane === this.#trimmed) return prng.pick([[], job, trim, trim])
     if (lane !== this.#kept) return []
-    const timed = ['DELAY', 'TTL'].flatMap(name => [LONG_MS, soon].map(ms => [name, ms]))
+    // When entries expire and empty a stream's tail, no forecast sees the block that takes its place.
+    const ttl = this.#cluster.extents.isExact ? LONG_MS : soon
+    const timed = [
+      ...[LONG_MS, soon].map(ms => ['DELAY', ms]),
+      ...[LONG_MS, ttl].map(ms => ['TTL', ms]),
+    ]
     return prng.pick([[], [], job, job, [...job, 'DELAY', LONG_MS], ...timed])
   }
 

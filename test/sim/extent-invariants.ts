@@ -129,10 +129,16 @@ export class ExtentInvariants {
     for (const host of this.#cluster.machines) this.count(host)
   }
 
-  /** After `countAll`. The writes that a move repeats have no forecast. */
+  /** Whether all reads of this run must be foreseen. The writes that a move repeats have no forecast. */
+  get isExact(): boolean {
+    const { operator, workloads } = this.#cluster.knobs
+    return operator === null && !INEXACT.some(part => workloads.has(part))
+  }
+
+  /** After `countAll`. */
   expectForeseen(): void {
-    const { knobs, invariants } = this.#cluster
-    if (knobs.operator !== null || INEXACT.some(part => knobs.workloads.has(part))) return
+    if (!this.isExact) return
+    const { invariants } = this.#cluster
     const unforeseen = invariants.counts.get('unforeseen reads') ?? 0
     const all = invariants.counts.get('extent pieces asked for') ?? 0
     if (unforeseen > all * UNFORESEEN_MAX)
