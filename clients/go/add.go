@@ -52,12 +52,11 @@ type Added struct {
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
 // changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
-	p := &pending{ctx: ctx}
+	p := borrowPending(ctx)
 	if err := q.prepare(p, data, orZero(options)); err != nil {
 		return "", err
 	}
-	q.client.submit(q.name, p)
-	return p.wait()
+	return q.client.await(q.name, p)
 }
 
 // AddAsync starts a [Queue.Add], and returns without its outcome. The jobs that one goroutine starts for one queue or
@@ -75,7 +74,7 @@ type PendingAdd struct{ call pending }
 func (p *PendingAdd) Wait() (string, error) { return p.call.wait() }
 
 // Done is closed once Wait no longer blocks.
-func (p *PendingAdd) Done() <-chan struct{} { return p.call.done }
+func (p *PendingAdd) Done() <-chan struct{} { return p.call.ending() }
 
 // AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
 // failure. Even then it returns an outcome for each job.

@@ -33,8 +33,9 @@ type appender struct {
 	isRetired bool
 	lanes     map[string]*lane // those that have work, by key
 	serial    uint64
-	inFlight  int // the batches of all lanes
-	freed     int // shares of the backlog, which unlock releases
+	inFlight  int        // the batches of all lanes
+	freed     int        // shares of the backlog, which unlock releases
+	awaited   []*pending // have ended in this turn, and have waiters
 
 	layout     layout  // where its jobs go
 	nextLayout *layout // takes over once no batch is in flight
@@ -48,14 +49,11 @@ type appender struct {
 // submit starts prepared calls, in their order. It does not block.
 func (c *Client) submit(name string, calls ...*pending) {
 	now := time.Now()
-	for _, p := range calls {
-		p.since, p.done = now, make(chan struct{})
-	}
 	a := c.lockAppender(name, now)
 	defer a.unlock()
 	for _, p := range calls {
 		a.serial++
-		p.appender, p.serial = a, a.serial
+		p.appender, p.serial, p.since = a, a.serial, now
 		l := a.laneOf(p)
 		if l.waiting = append(l.waiting, p); len(calls) == 1 {
 			l.joined(now)
@@ -83,25 +81,24 @@ func (c *Client) lockAppender(name string, now time.Time) *appender {
 	}
 }
 
-// unlock ends a turn, and retires an appender that has no work left.
+// unlock ends a turn. Callers are woken only after it, since most of them want the lock again at once.
 func (a *appender) unlock() {
-	defer a.mu.Unlock()
 	if a.nextLayout != nil && a.inFlight == 0 {
 		a.relocate()
-	}
-	if a.freed > 0 {
-		a.client.backlog.release(a.freed)
-		a.freed = 0
 	}
 	if len(a.lanes) > 0 {
 		a.wakeBy(a.sweepAt)
 	} else if !a.isRetired {
-		if a.isRetired = true; a.timer != nil {
-			a.timer.Stop()
-		}
-		a.client.appenders.mu.Lock()
-		defer a.client.appenders.mu.Unlock()
-		delete(a.client.appenders.byName, a.name)
+		a.retire()
+	}
+	freed, awaited := a.freed, a.awaited
+	a.freed, a.awaited = 0, nil
+	a.mu.Unlock()
+	if freed > 0 {
+		a.client.backlog.release(freed)
+	}
+	for _, p := range awaited {
+		p.wakeWaiters()
 	}
 }
 
@@ -133,6 +130,15 @@ func (a *appender) wake() {
 
 // The rest needs a.mu.
 
+func (a *appender) retire() {
+	if a.isRetired = true; a.timer != nil {
+		a.timer.Stop()
+	}
+	a.client.appenders.mu.Lock()
+	defer a.client.appenders.mu.Unlock()
+	delete(a.client.appenders.byName, a.name)
+}
+
 func (a *appender) wakeBy(due time.Time) {
 	switch {
 	case a.timer == nil:
@@ -154,9 +160,10 @@ func (a *appender) finish(p *pending, id string, err error) {
 	if err != nil && p.job != nil && p.job.failed != nil {
 		p.job.failed.Store(true)
 	}
-	p.id, p.err, p.isEnded = id, err, true
 	a.freed += p.share
-	close(p.done)
+	if p.end(id, err); p.done != nil {
+		a.awaited = append(a.awaited, p)
+	}
 }
 
 // drop ends a call that no batch holds.
@@ -164,6 +171,6 @@ func (a *appender) drop(p *pending, err error) {
 	if p.isCalledOff() {
 		err = ErrNotSent
 	}
-	p.fields = nil
+	p.forgetWords(false)
 	a.finish(p, "", err)
 }

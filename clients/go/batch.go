@@ -36,6 +36,7 @@ type batch struct {
 	mark     *pb.Producer
 	form     form
 	attempt  *exchange // nil between attempts
+	attempts int
 	retryAt  time.Time
 }
 
@@ -117,7 +118,7 @@ func (b *batch) settle(reply any, version uint32) {
 		rest = rest[count:]
 	}
 	for _, p := range rest {
-		if !p.isEnded {
+		if !p.isEnded.Load() {
 			b.lane.appender.finish(p, "", fmt.Errorf("%w: the reply to XADDMANY has left the entry out", ErrInDoubt))
 		}
 	}
@@ -142,7 +143,7 @@ func (b *batch) settleRun(calls []*pending, reply any, version uint32) {
 		}
 		var err error
 		switch job := p.job; {
-		case p.isEnded:
+		case p.isEnded.Load():
 		case job != nil && l.bounce(p, reply):
 			continue
 		case job != nil && refusal != nil:
@@ -158,7 +159,7 @@ func (b *batch) settleRun(calls []*pending, reply any, version uint32) {
 			}
 			job.queue.noteCheck(nil)
 		}
-		if p.fields = nil; !p.isEnded {
+		if p.forgetWords(b.attempts == 1); !p.isEnded.Load() {
 			l.appender.finish(p, id, err)
 		}
 	}

@@ -66,8 +66,16 @@ func readOptions(argv [][]byte) (key int, blocks bool) {
 	return 0, blocks
 }
 
-// encode copies the arguments into one buffer, since they may still be on their way when a cancelled call has returned.
-func encode(args []any) ([][]byte, error) {
+func encode(args []any) ([][]byte, error) { return new(scratch).encode(args) }
+
+// scratch is the memory of encoded arguments.
+type scratch struct {
+	argv   [][]byte
+	buffer []byte
+}
+
+// encode copies the arguments, since they may still be on their way when a cancelled call has returned.
+func (s *scratch) encode(args []any) ([][]byte, error) {
 	if len(args) == 0 || len(args) > argumentsMax {
 		return nil, errArgumentCount
 	}
@@ -75,7 +83,10 @@ func encode(args []any) ([][]byte, error) {
 	for _, arg := range args {
 		size += lengthOf(arg)
 	}
-	argv, buffer := make([][]byte, len(args)), make([]byte, 0, min(size, commandBytesMax))
+	if cap(s.argv) < len(args) || cap(s.buffer) < size {
+		s.argv, s.buffer = make([][]byte, len(args)), make([]byte, 0, min(size, commandBytesMax))
+	}
+	argv, buffer := s.argv[:len(args)], s.buffer
 	for i, arg := range args {
 		longer, ok := appendArgument(buffer, arg)
 		if !ok {

@@ -45,12 +45,11 @@ func checkEntryID(id string) error {
 // Append adds an entry to a stream exactly once, and returns its ID. The fields are names and values in turn, of the
 // types that [Client.Do] takes. Concurrent appends to one stream share a command.
 func (c *Client) Append(ctx context.Context, stream string, fields ...any) (string, error) {
-	p := &pending{ctx: ctx}
+	p := borrowPending(ctx)
 	if err := c.prepareEntry(p, stream, fields); err != nil {
 		return "", err
 	}
-	c.submit(stream, p)
-	return p.wait()
+	return c.await(stream, p)
 }
 
 // AppendAsync starts a [Client.Append], and returns without its outcome. The entries that one goroutine starts for one
@@ -70,7 +69,7 @@ type PendingAppend struct{ call pending }
 func (p *PendingAppend) Wait() (string, error) { return p.call.wait() }
 
 // Done is closed once Wait no longer blocks.
-func (p *PendingAppend) Done() <-chan struct{} { return p.call.done }
+func (p *PendingAppend) Done() <-chan struct{} { return p.call.ending() }
 
 var plainHead = [][]byte{[]byte("*")}
 
@@ -81,10 +80,13 @@ func (c *Client) prepareEntry(p *pending, stream string, fields []any) (err erro
 	if len(fields) == 0 || len(fields)%2 != 0 {
 		return invalid("an entry needs pairs of a name and a value, not %d arguments", len(fields))
 	}
-	if trace := c.traceFields(p.ctx, fields); trace != nil {
-		fields = slices.Concat(fields, trace)
+	p.scratch = scratches.Get().(*scratch)
+	words, err := p.scratch.encode(fields)
+	if trace := c.traceFields(p.ctx, fields); err == nil && trace != nil {
+		var more [][]byte
+		more, err = encode(trace)
+		words = slices.Concat(words, more)
 	}
-	words, err := encode(fields)
 	if err != nil {
 		return err
 	}
@@ -105,8 +107,8 @@ func (c *Client) traceFields(ctx context.Context, own []any) (fields []any) {
 	}
 	carrier := map[string]string{}
 	c.propagator.Inject(ctx, carrier)
-	for pair := range slices.Chunk(own, 2) {
-		delete(carrier, as[string](pair[0]))
+	for i := 0; i < len(own); i += 2 {
+		delete(carrier, as[string](own[i]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(carrier)) {
 		fields = append(fields, name, carrier[name])

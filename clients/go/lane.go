@@ -171,6 +171,7 @@ func (l *lane) send(b *batch, index int) error {
 	if index > 0 && b.isChained {
 		after = l.batches[index-1].mark.Sequence
 	}
+	b.attempts++
 	b.attempt = &exchange{ended: func(e *exchange) { l.answered(b, e, after != 0) }}
 	b.attempt.call.Argv, b.attempt.call.Producer = b.command(after), b.mark
 	n.sharedSession().submit(b.attempt)
@@ -228,7 +229,7 @@ func (l *lane) remove(b *batch) {
 func (l *lane) fail(b *batch, err error) {
 	l.remove(b)
 	for _, p := range b.calls {
-		if p.fields = nil; !p.isEnded {
+		if p.forgetWords(false); !p.isEnded.Load() {
 			l.appender.finish(p, "", err)
 		}
 	}
@@ -264,7 +265,7 @@ func (l *lane) sweepWaiting(now time.Time) {
 // sweepBatches ends the calls in batches whose callers have stopped waiting. Such a call is in doubt, unless its batch
 // cannot have been applied and is never sent again as it is.
 func (l *lane) sweepBatches(now time.Time) {
-	isLate := func(p *pending) bool { return !p.isEnded && l.expiry(p, now) != nil }
+	isLate := func(p *pending) bool { return !p.isEnded.Load() && l.expiry(p, now) != nil }
 	first := slices.IndexFunc(l.batches, func(b *batch) bool { return slices.ContainsFunc(b.calls, isLate) })
 	if first < 0 {
 		return
@@ -280,7 +281,7 @@ func (l *lane) sweepBatches(now time.Time) {
 		for _, p := range b.calls {
 			if isLate(p) {
 				late = append(late, p)
-			} else if !p.isEnded {
+			} else if !p.isEnded.Load() {
 				left = append(left, p)
 			}
 		}

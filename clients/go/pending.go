@@ -18,24 +18,55 @@ const (
 	backlogShareMin = backlogBytes / 16_384
 )
 
+// Appends reuse their memory, since each collection of garbage scans the stacks of all the goroutines that wait.
+var (
+	scratches = sync.Pool{New: func() any { return new(scratch) }}
+	pendings  = sync.Pool{New: func() any { return &pending{done: make(chan struct{}, 1)} }}
+)
+
+var closedChannel = func() chan struct{} {
+	closed := make(chan struct{})
+	close(closed)
+	return closed
+}()
+
 // pending has no goroutine, timer or context of its own, since those would cost more than the rest of an append. Once
-// it is submitted, it belongs to its appender until done is closed.
+// it is submitted, it belongs to its appender until it has ended.
 type pending struct {
-	ctx    context.Context
-	head   [][]byte // the words of XADD between the key and the fields
-	fields [][]byte
-	size   int       // of the fields
-	job    *addition // nil for a plain entry
-	share  int       // of the backlog
+	ctx     context.Context
+	head    [][]byte // the words of XADD between the key and the fields
+	fields  [][]byte
+	scratch *scratch  // of the fields, if it comes from the pool
+	size    int       // of the fields
+	job     *addition // nil for a plain entry
+	share   int       // of the backlog
 
 	appender *appender
 	serial   uint64 // its place among the calls of its appender
 	since    time.Time
 
+	// A borrowed call gets a value here at its end. For another, the first waiter makes a channel, which is closed.
 	done    chan struct{}
-	isEnded bool
+	isEnded atomic.Bool
 	id      string
 	err     error
+}
+
+func borrowPending(ctx context.Context) *pending {
+	p := pendings.Get().(*pending)
+	p.ctx = ctx
+	return p
+}
+
+// await submits a borrowed call, and gives it back unless a batch may still hold it.
+func (c *Client) await(name string, p *pending) (string, error) {
+	c.submit(name, p)
+	id, err := p.waitOn(p.done)
+	if err == nil {
+		*p = pending{done: p.done}
+		pendings.Put(p)
+	}
+	return id, err
 }
 
 // setWords fails unless the call fits into an XADD, and its context still lasts.
@@ -45,19 +76,63 @@ func (p *pending) setWords(key string, head, fields [][]byte) error {
 	return cmp.Or(checkArgument(len(key)), checkCommand(2+len(head)+len(fields), size), p.ctx.Err())
 }
 
+func (p *pending) ending() <-chan struct{} {
+	if !p.isEnded.Load() {
+		p.appender.mu.Lock()
+		defer p.appender.mu.Unlock()
+		if p.done == nil && !p.isEnded.Load() {
+			p.done = make(chan struct{})
+		}
+	}
+	if p.done == nil {
+		return closedChannel
+	}
+	return p.done
+}
+
 func (p *pending) wait() (string, error) {
-	select {
-	case <-p.done:
+	if p.isEnded.Load() {
 		return p.id, p.err
-	default:
+	}
+	return p.waitOn(p.ending())
+}
+
+func (p *pending) waitOn(done <-chan struct{}) (string, error) {
+	if p.ctx.Done() == nil {
+		<-done
+		return p.id, p.err
 	}
 	select {
-	case <-p.done:
+	case <-done:
 	case <-p.ctx.Done():
-		p.appender.sweepSoon()
-		<-p.done
+		if !p.isEnded.Load() {
+			p.appender.sweepSoon()
+		}
+		<-done
 	}
 	return p.id, p.err
+}
+
+func (p *pending) end(id string, err error) {
+	p.id, p.err = id, err
+	p.isEnded.Store(true)
+}
+
+// wakeWaiters must be the last use of a call that has ended, since its caller may reuse it at once.
+func (p *pending) wakeWaiters() {
+	if cap(p.done) > 0 {
+		p.done <- struct{}{}
+	} else {
+		close(p.done)
+	}
+}
+
+// forgetWords keeps a finished call small. The memory may be reused only if no session can still be encoding it.
+func (p *pending) forgetWords(mayReuse bool) {
+	if mayReuse && p.scratch != nil && max(p.size, cap(p.scratch.buffer)) <= backlogShareMin {
+		scratches.Put(p.scratch)
+	}
+	p.head, p.fields, p.scratch = nil, nil, nil
 }
 
 // expiry tells why the caller has stopped waiting, or returns nil. Without a deadline it waits for as long as its lane
@@ -94,8 +169,8 @@ func (c *Client) start(name string, p *pending, err error) {
 		c.submit(name, p)
 		return
 	}
-	p.fields, p.err, p.done = nil, err, make(chan struct{})
-	close(p.done)
+	p.forgetWords(true)
+	p.end("", err)
 }
 
 // backlog bounds the memory of asynchronous calls. The others are bounded by their goroutines.
