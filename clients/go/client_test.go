@@ -12,7 +12,6 @@ import (
 func TestWrongArgumentsAreNamedBeforeAnythingIsSent(t *testing.T) {
 	f := newFake(t)
 	c, ctx := f.connect(t), t.Context()
-	second := func(_ any, err error) error { return err }
 	q := NewQueue[any](c, "q", nil)
 	add := func(options AddOptions) error { return second(q.Add(ctx, 1, &options)) }
 	work := func(options WorkOptions) error {

@@ -22,6 +22,7 @@ type fake struct {
 	hangs    atomic.Bool
 	consume  func(grpc.ServerStream) error
 	jobs     func(grpc.ServerStream) error
+	session  func(grpc.ServerStream) error // in place of the answers
 
 	mu      sync.Mutex
 	answers []*pb.CallResult // for the next calls. Later ones get 1.
@@ -51,7 +52,7 @@ func newFake(t *testing.T, answers ...*pb.CallResult) *fake {
 	check(t, err)
 	port := uint32(listener.Addr().(*net.TCPAddr).Port)
 	f := &fake{endpoint: &pb.Endpoint{Host: "127.0.0.1", Port: port}, answers: answers}
-	server := grpc.NewServer(grpc.UnknownServiceHandler(f.serve))
+	server := grpc.NewServer(grpc.UnknownServiceHandler(f.serve), grpc.MaxRecvMsgSize(commandBytesMax))
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
 	return f
@@ -71,6 +72,9 @@ func (f *fake) serve(_ any, call grpc.ServerStream) error {
 			time.Sleep(100 * time.Millisecond) // the client's deadline passes too
 		}
 		return call.SendMsg(&pb.GetTopologyResponse{})
+	}
+	if f.session != nil {
+		return f.session(call)
 	}
 	for {
 		var frame pb.SessionRequest

@@ -151,7 +151,6 @@ func TestWorkersLearnOfPartitionsAndSpread(t *testing.T) {
 func TestWrongArgumentsCreateNoPartitions(t *testing.T) {
 	f, asked := twoPartitions(t)
 	q, ctx := NewQueue(f.connect(t), "q", inTwo), t.Context()
-	second := func(_ any, err error) error { return err }
 	for _, err := range []error{
 		q.Configure(ctx, QueueSettings{Retention: new(time.Duration(60))}),
 		q.Configure(ctx, QueueSettings{Groups: []string{""}}),

@@ -2,12 +2,22 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { Connection } from '../../chaos/connection.ts'
+import {
+  earlierBuild,
+  NO_EARLIER_BUILD,
+  programIn,
+  RELEASE_0_4,
+} from '../../support/earlier-build.ts'
+import { ONLY_FULL } from '../../support/full.ts'
+import { soon } from './job-cases.ts'
 import { GO_CLIENT, go, goModule, runIn } from './languages/go.ts'
 import { directory } from './languages/language.ts'
 
@@ -29,14 +39,59 @@ test('the generated files of the client in Go are what `go generate` makes', { s
     runIn(GO_CLIENT, ['diff', '-r', join('internal', path), join(fresh, path)])
 })
 
+/** Runs tests of the client at a cluster. */
+function goTest(cluster: LocalCluster, flags: readonly string[], variables = {}) {
+  const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
+  const env = { ...process.env, SLOTCAST_TEST_TARGET: addresses, ...variables }
+  const args = ['test', '-count=1', ...flags]
+  const run = promisify(execFile)('go', args, { cwd: GO_CLIENT, env, timeout: TESTS_MS_MAX })
+  const passed = run.catch(error => assert.fail(`${error.stdout}${error.message}`))
+  return { output: run.child.stdout, passed }
+}
+
 test('the client in Go passes its own tests', { skip }, async () => {
+  // The tests mostly wait, so more of them can run at once than there are cores.
+  await LocalCluster.run({}, cluster => goTest(cluster, ['-parallel=8', './...']).passed)
+})
+
+test('asynchronous calls in Go keep their order at a full node, and when leaders are killed', {
+  skip: skip || ONLY_FULL,
+}, async () => {
   await LocalCluster.run({}, async cluster => {
-    const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
-    const env = { ...process.env, SLOTCAST_TEST_TARGET: addresses }
-    // The tests mostly wait, so more of them can run at once than there are cores.
-    const args = ['test', '-count=1', '-parallel=8', './...']
-    await promisify(execFile)('go', args, { cwd: GO_CLIENT, env, timeout: TESTS_MS_MAX }).catch(
-      error => assert.fail(`${error.stdout}${error.message}`),
-    )
+    const over = join(cluster.directory, 'over')
+    const { output, passed } = goTest(cluster, ['-run=TestOrderThroughFaults'], {
+      SLOTCAST_TEST_OVER: over,
+    })
+    const faults = async (): Promise<void> => {
+      await once(output, 'data')
+      const node = await Connection.open(cluster.respPort(2))
+      await node.ask(['CONFIG', 'SET', 'maxmemory', '1'])
+      const refusals = /errorstat_OOM:count=([3-9]|\d\d)/
+      await soon('refusals', async () => {
+        for (const { number } of cluster.nodes) {
+          const asked = await Connection.open(cluster.respPort(number))
+          const stats = await asked.ask(['INFO', 'errorstats']).finally(() => asked.close())
+          if (refusals.test(String(stats))) return true
+        }
+        return false
+      })
+      await node.ask(['CONFIG', 'SET', 'maxmemory', '0'])
+      node.close()
+      for (const each of cluster.nodes) {
+        await each.kill()
+        each.start()
+        await cluster.awaitReady()
+      }
+    }
+    await Promise.all([passed, faults().finally(() => writeFileSync(over, ''))])
   })
+})
+
+test('the client in Go appends and adds at a cluster of release 0.4', {
+  skip: skip || ONLY_FULL,
+}, async t => {
+  const root = earlierBuild(RELEASE_0_4)
+  if (root === null) return t.skip(NO_EARLIER_BUILD)
+  const tests = '-run=TestOrderThroughFaults|TestConcurrentAppends|TestDuplicatesAnd'
+  await LocalCluster.run({ main: programIn(root) }, cluster => goTest(cluster, [tests]).passed)
 })
