@@ -3,6 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import {
+  BATCH_LEVEL,
   EXTENTS_LEVEL,
   JOBS_LEVEL,
   LEVELS,
@@ -96,6 +97,7 @@ const bySpec = new Map<CommandSpec, ResolvedCommand>()
 
 /** Whether `argv` names a command that came after `level`. To a script of that level it must stay unknown. */
 export function isLater(argv: Argv, level: Level): boolean {
+  if (level < BATCH_LEVEL && argv.is(0, 'XADDMANY')) return true
   if (level < SHARED_QUEUES_LEVEL && argv.is(0, 'XJOB')) {
     const later = level < PARTITIONS_LEVEL ? [...OF_PARTITIONS, ...OF_DEFINITIONS] : OF_DEFINITIONS
     return level < JOBS_LEVEL || (argv.count > 1 && later.some(name => argv.is(1, name)))
