@@ -58,7 +58,7 @@ import {
 import type { Queries } from './queries.ts'
 import { RepeatParser } from './repeat-parser.ts'
 import { outOfMemory } from './replies/refusals.ts'
-import { fail, internalError, NULL_ARRAY, type Reply } from './replies/reply.ts'
+import { fail, internalError, NULL, NULL_ARRAY, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import { flushScripts, loadScript, runScript } from './scripts/commands/scripts.ts'
 import { PausedScript } from './scripts/paused-script.ts'
@@ -68,7 +68,7 @@ import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { setBlockEntries } from './stream/commands/block-entries.ts'
 import { ARRIVE, foreseeStep } from './stream/commands/due.ts'
-import { predecessorOf, xaddmany } from './stream/commands/xaddmany.ts'
+import { needsPartition, predecessorOf, xaddmany } from './stream/commands/xaddmany.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
@@ -483,14 +483,23 @@ export class EntryApplier implements TransactionSteps {
       return this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
     if (spec.apply === undefined) return this.#executeScript(spec, at)
     if (spec === closeBlocks) return this.#whenWritten(() => this.#write(spec, at))
-    if (spec === xaddmany && at.kept && !this.#isInOrder()) return outOfOrder
+    const held = spec === xaddmany && at.kept ? this.#heldBack() : null
+    if (held !== null) return held
     return this.#mayRead(spec) ? this.#writeWhenLoaded(spec, at) : this.#write(spec, at)
   }
 
-  /** Whether the producer's batch in `#argv` may be applied. `apply` does not ask, since a move repeats it unmarked. */
-  #isInOrder(): boolean {
+  /**
+   * The reply to the producer's batch in `#argv` if it would overtake the one before it, or null. `apply` does not ask,
+   * because a move repeats the batch without its mark.
+   */
+  #heldBack(): Reply | null {
+    const producer = this.#producer as ProducerState
     const before = predecessorOf(this.#argv)
-    return before === 0 || (this.#producer as ProducerState).isPast(before)
+    if (before === 0) return null
+    if (!producer.isPast(before)) return outOfOrder
+    // Jobs that have missed their partition are sent again. Another client may have made it in the meantime.
+    const hasMissed = producer.replies.get(before)?.kind === 'null' && needsPartition(this.#argv)
+    return hasMissed ? NULL : null
   }
 
   /** Whether the write in `#argv` may read extents. @param args if they are known */

@@ -8,7 +8,7 @@ export const batchBugs: readonly Planted[] = [
   {
     name: 'batch-overtakes',
     what: 'a batch is applied although the one that it follows is not',
-    edits: [{ file: APPLIER, from: 'at.kept && !this.#isInOrder()', to: 'false' }],
+    edits: [{ file: APPLIER, from: '!producer.isPast(before)', to: 'false' }],
     caughtBy: { seeds: '1..60', likely: 7 },
   },
   {
@@ -23,8 +23,8 @@ export const batchBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/stream/commands/reply-runs.ts',
-        from: 'return location !== null && firstLocation !== null && location === raised(firstLocation, steps)',
-        to: 'return firstLocation !== null',
+        from: 'addedJobIn(reply) === null ? null : addedJobIn(first)',
+        to: 'addedJobIn(first)',
       },
     ],
     caughtBy: { seeds: '1..60', likely: 7 },

@@ -47,7 +47,7 @@ export class Usage {
     if (bytesMax > 0) this.#bytes.take(bytes)
   }
 
-  /** Counts the further commands that a batch stands for. It has been admitted, so only the next command has to wait. */
+  /** Counts the further commands of a batch. It has been admitted, so only the next command has to wait. */
   takeMore({ commands }: Quotas, count: number): void {
     if (commands > 0) this.#commands.take(count)
   }

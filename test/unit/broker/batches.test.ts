@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { Argv } from '../../../src/base/argv.ts'
 import { clientErrorOf } from '../../../src/base/errors.ts'
 import { BATCH_LEVEL } from '../../../src/base/level.ts'
+import { partitionKeyOf } from '../../../src/base/partitions.ts'
 import { plain } from '../machine/run.ts'
 import { Rig } from './rig.ts'
 
@@ -113,6 +114,20 @@ test('a batch may follow one that has failed for good, or whose reply is forgott
   for (let sequence = 3; sequence < 1_100; sequence += 1) say('INCR other', sequence)
   say('XADDMANY s 1 AFTER 2 * 1 n 3', 1_100)
   assert.deepEqual(values(), ['n 0', 'n 2', 'n 3'])
+})
+
+test('a batch does not overtake one that has missed its partition', () => {
+  const { say, values } = node()
+  const partition = partitionKeyOf({ queue: 'q', index: 0, count: 2 })
+  for (const [i, key] of [partition, 's'].entries()) {
+    assert.equal(say(`XADD ${key} NOMKSTREAM * n 1`, 10 * i + 1), null)
+    say(`XGROUP CREATE ${key} workers 0 MKSTREAM`)
+    say(`XADDMANY ${key} 1 AFTER ${10 * i + 1} NOMKSTREAM * 1 n 2`, 10 * i + 2)
+  }
+  assert.equal(say(`XADDMANY ${partition} 1 AFTER 2 NOMKSTREAM * 1 n 3`, 3), null)
+  assert.deepEqual([values(partition), values('s')], [[], ['n 2']])
+  say(`XADDMANY ${partition} 3 NOMKSTREAM * 1 n 1 1 n 2 1 n 3`, 4)
+  assert.deepEqual(values(partition), ['n 1', 'n 2', 'n 3'])
 })
 
 test('a batch needs the rights of its XADD, and no other', () => {

@@ -1,4 +1,4 @@
-// The reply to XADDMANY, which folds the replies of its entries into runs: `length, first reply, length, first reply …`.
+// The reply to XADDMANY folds the replies of its entries into runs: `length, first reply, length, first reply …`.
 //
 // Within a run each ID is one higher than the one before. A batch therefore has a short reply as a rule, which matters
 // because a shard remembers only 256 KiB of a producer's replies.

@@ -7,6 +7,7 @@
 import { Argv } from '../../../base/argv.ts'
 import { BATCH_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
+import { partitionOfKey } from '../../../base/partitions.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
@@ -67,6 +68,12 @@ function headOf(argv: Argv): XaddArgs | ErrorReply {
   const fault = parseHead(head, argv, headAt(argv))
   if (fault !== null) return fault
   return head.id !== null && equalIds(head.id, MIN_ID) ? notAboveZero : head
+}
+
+/** Whether the batch is for a partition of a queue, and must not make it. */
+export function needsPartition(argv: Argv): boolean {
+  const head = headOf(argv)
+  return !isError(head) && !head.makeStream && partitionOfKey(argv.key(1)) !== null
 }
 
 function deliveryOf(argv: Argv): XaddArgs['delivery'] {
