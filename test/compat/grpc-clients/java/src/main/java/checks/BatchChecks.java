@@ -87,10 +87,10 @@ public record BatchChecks(Slotcast client, String address) {
   }
 
   public void underQuota() {
-    try (var slow = withQuota("slow", 3000, WAIT)) {
+    try (var slow = withQuota("slow", 1000, WAIT)) {
       var load = new OrderedLoad(slow, "{log}quota");
-      load.append(5000);
-      load.add(700);
+      load.append(2500);
+      load.add(250);
       load.check(client);
     }
   }
