@@ -54,7 +54,7 @@ export async function jobsPhase(context: Context): Promise<void> {
   try {
     server = await RedisServer.start(durability)
     const leader = await cluster.leaderOf(QUEUE)
-    await withQueue(leader, queue => weighRecords(context, queue, leader), {
+    await withQueue(leader, queue => weighRecords(context, queue, cluster), {
       rememberIdsMs: REMEMBER_MS,
     })
     for (const kind of Object.keys(RACES) as JobKind[]) await race(context, cluster, server, kind)
@@ -142,9 +142,12 @@ function tell(context: Context, what: string, unit: string, value: number, bound
 }
 
 /** The leader also grows by its cache of the log, so this measures what it frees as the records expire. */
-async function weighRecords(context: Context, queue: Queue, { resp }: Leader): Promise<void> {
+async function weighRecords(context: Context, queue: Queue, cluster: Cluster): Promise<void> {
+  // Leaders move in the first seconds of a cluster.
+  const askLeader = async (...args: string[]): Promise<string> =>
+    ask((await cluster.leaderOf(QUEUE)).resp, args)
   const number = async (...args: string[]): Promise<number> =>
-    Number(/^(?:used_memory)?:(\d+)/m.exec(await ask(resp, args))?.[1])
+    Number(/^(?:used_memory)?:(\d+)/m.exec(await askLeader(...args))?.[1])
   const count = context.isQuick ? RECORDS / 5 : RECORDS
   const jobs = Array.from({ length: count }, () => ({
     data: DATA,
@@ -152,18 +155,18 @@ async function weighRecords(context: Context, queue: Queue, { resp }: Leader): P
     keepResult: true,
   }))
   const used = async (): Promise<number> => {
-    await ask(resp, ['MEMORY', 'PURGE'])
+    await askLeader('MEMORY', 'PURGE')
     // Buffers are freed in the background.
     await pause(POLL_MS)
-    await ask(resp, ['MEMORY', 'PURGE'])
+    await askLeader('MEMORY', 'PURGE')
     return await number('INFO', 'memory')
   }
   const usage = (kind: string) => number('MEMORY', 'USAGE', `{${QUEUE}}:${kind}:${jobs[0]?.id}`)
   await queue.addMany(jobs)
   await work(queue)
   const [record, idKey, peak] = [await usage('job'), await usage('id'), await used()]
-  if ((await number('DBSIZE')) <= 2 * count)
-    throw new Error('ids have expired before they were weighed')
+  const keys = await number('DBSIZE')
+  if (keys <= 2 * count) throw new Error(`only ${keys} keys are left of ${count} ids and records`)
   const result = JSON.stringify(RESULT).length
   tell(
     context,
