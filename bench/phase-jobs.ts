@@ -102,7 +102,7 @@ async function race(
   const sides: Contender[][] = [
     [
       { ...adding, prepare: time => emptied(cluster).then(() => adding.prepare?.(time)) },
-      await ours(work),
+      await ours(queue => work(queue)),
     ],
     [
       {
