@@ -137,9 +137,7 @@ func (l *lane) mayFollow(isChained bool) bool {
 		return false
 	}
 	if isChained {
-		// A partition may be missing, and another client could make it between two batches.
-		hasOrder := func(p *pending) bool { return p.order() != "" }
-		return l.suffix == "" || !l.progressAt.IsZero() || !slices.ContainsFunc(l.batches[len(l.batches)-1].calls, hasOrder)
+		return true
 	}
 	// An older cluster may refuse one job and take the next.
 	order := l.waiting[0].order()
@@ -200,6 +198,10 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 			reply = refusal
 		}
 		l.remove(b)
+		// The next batch may have been refused before this one was answered.
+		if len(l.batches) > 0 {
+			l.allowForQuota(l.batches[0])
+		}
 		b.settle(reply, e.version)
 		return
 	}
@@ -213,8 +215,13 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 		return
 	}
 	l.limit, b.retryAt = 1, now.Add(wait)
-	// A batch above the burst of a quota delays the next one for as long as its calls would have taken one by one.
-	if hasReason(err, "QUOTA") && !l.progressAt.IsZero() && !l.awaitsQuota {
+	l.allowForQuota(b)
+}
+
+// allowForQuota counts the wait of a refused batch as progress, once after each reply. A batch above the burst of a quota
+// delays the next one for as long as its calls would have taken one by one.
+func (l *lane) allowForQuota(b *batch) {
+	if hasReason(b.last, "QUOTA") && !l.progressAt.IsZero() && !l.awaitsQuota && b.retryAt.After(l.progressAt) {
 		l.progressAt, l.awaitsQuota = b.retryAt, true
 	}
 }

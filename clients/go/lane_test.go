@@ -280,9 +280,8 @@ func TestAJobIsNotStoredBehindALaterOneInAPartitionThatWasMadeAgain(t *testing.T
 	q.AddAsync(ctx, 0, a)
 	first := s.expect("1 XADD p1 NOMKSTREAM * data 0 order a")
 	overtaken := q.AddAsync(ctx, 1, a)
-	s.expectNothing()
+	second := s.expect("2 XADDMANY p1 1 AFTER 1 NOMKSTREAM * 2 data 1 order a")
 	first.reply("1-0")
-	second := s.expect("2 XADD p1 NOMKSTREAM * data 1 order a")
 	last := q.AddAsync(ctx, 2, a)
 	third := s.expect("3 XADDMANY p1 1 AFTER 2 NOMKSTREAM * 2 data 2 order a")
 	second.answer(null)
@@ -323,6 +322,19 @@ func TestAsynchronousCallsBlockAtTheLimitAndEndWithTheClient(t *testing.T) {
 	is(t, err, ErrInDoubt)
 	_, err = last.Wait()
 	equal(t, err, ErrClosed)
+}
+
+func TestAQuotaThatRefusesBeforeTheEarlierAnswerStillCountsAsProgress(t *testing.T) {
+	s, ctx := newScripted(t, 15), t.Context()
+	one := s.AppendAsync(ctx, "s", "n", 0)
+	first := s.expect("1 XADD s * n 0")
+	two := s.AppendAsync(ctx, "s", "n", 1)
+	s.expect("2 XADDMANY s 1 AFTER 1 * 1 n 1").refuse("QUOTA", time.Hour)
+	first.reply("5-0")
+	stored(t, one.Wait, "5-0")
+	two.call.appender.mu.Lock()
+	defer two.call.appender.mu.Unlock()
+	check(t, two.call.appender.lanes["s"].expiry(&two.call, time.Now().Add(2*defaultTimeout)))
 }
 
 func TestACallWithoutADeadlineLastsWhileItsLaneMakesProgress(t *testing.T) {

@@ -75,6 +75,7 @@ test('a batch that is malformed or over its limit names the cause, and adds noth
     ['1 * 1 a 1 1 b 2', /words after its entry 1/],
     ['1 MAXLEN 5 NOMKSTREAM KEEPREF', /entry 1 of 1 must be/],
     ['1 DELAY -1 * 1 a 1', /DELAY must be between/],
+    ['2 JOB 5 * 1 id a 1 ID b', /entry 2 of 2 needs a field id/],
     ['1 0-0 1 a 1', /greater than 0-0/],
     ['1 AFTER 0 * 1 a 1', /AFTER needs a sequence/],
     ['1 AFTER 1 * 1 a 1', /AFTER needs a producer mark/],

@@ -14,6 +14,7 @@ import { command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
+import { JOB_FIELDS } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { ReplyRuns } from './reply-runs.ts'
@@ -81,12 +82,21 @@ function deliveryOf(argv: Argv): XaddArgs['delivery'] {
   return isError(head) ? null : head.delivery
 }
 
+/** Whether the first field `id` among the `pairs` from word `from` on has a value. */
+function hasId(argv: Argv, from: number, pairs: number): boolean {
+  for (let i = from; i < from + 2 * pairs; i += 2)
+    if (argv.length(i) === JOB_FIELDS.id.length && argv.key(i) === JOB_FIELDS.id)
+      return argv.length(i + 1) > 0
+  return false
+}
+
 function parseBatch(argv: Argv): Batch | ErrorReply {
   const count = countOf(argv)
   if (count === 0) return badCount
   if (headAt(argv) > AFTER_AT && predecessorOf(argv) === 0) return badSequence
   const head = headOf(argv)
   if (isError(head)) return head
+  const needsIds = (head.delivery?.rememberMs ?? null) !== null
   let at = head.firstField
   for (let number = 1; number <= count; number += 1) {
     const pairs = numberAt(argv, at, (argv.count - at - 1) / 2)
@@ -94,6 +104,8 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
       return fail(
         `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values. None was added`,
       )
+    if (needsIds && !hasId(argv, at + 1, pairs))
+      return fail(`ERR entry ${number} of ${count} needs a field id that is not empty. None was added`)
     at += 1 + 2 * pairs
   }
   if (at === argv.count) return { argv, count, head }
