@@ -16,6 +16,8 @@ export const CONCURRENCY = 1_000
 const GROUP = 'g'
 /** The first backlog is sized for this rate, and each later one for the rate of the round before. */
 const FIRST_PER_SECOND = 30_000
+/** Each job with an id has two keys, which a deletion removes in steps. */
+const DELETE_MS = 120_000
 
 export type Site = { readonly cluster: Cluster; readonly client: Client }
 
@@ -47,7 +49,7 @@ async function endQueue(queue: Queue, waiting: number, done: number): Promise<vo
   const { counts } = await queue.describe()
   expectCount('waiting jobs', counts.waiting, waiting)
   expectCount('done jobs', counts.done, done)
-  await queue.delete()
+  await queue.delete({ deadlineMs: DELETE_MS })
 }
 
 /** Each round reads a whole backlog, which lasts about as long as a round should. */

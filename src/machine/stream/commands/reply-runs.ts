@@ -28,6 +28,11 @@ export class ReplyRuns {
     this.#length = 1
   }
 
+  /** So many more entries have got the IDs that follow the last one. */
+  extend(count: number): void {
+    this.#length += count
+  }
+
   /** A batch whose entries have all failed alike fails as a whole. */
   reply(): Reply {
     const first = this.#first as Reply

@@ -2,7 +2,8 @@
 //
 //   XADDMANY key count [AFTER sequence] [option of XADD ...] id pairs field value ... [pairs field value ...] ...
 //
-// Each entry takes the path of XADD, so the two commands cannot come to differ. Only the trim waits for the last entry.
+// The first entry takes the path of XADD, and so do the others unless they need nothing but the next ID. The trim waits
+// for the last entry.
 
 import { Argv } from '../../../base/argv.ts'
 import { BATCH_LEVEL } from '../../../base/level.ts'
@@ -12,6 +13,7 @@ import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
+import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
@@ -41,6 +43,8 @@ type Batch = {
   readonly count: number
   /** Its `firstField` is the word with the first entry's number of pairs. */
   readonly head: XaddArgs
+  /** For each entry, the word after its last value. */
+  readonly ends: readonly number[]
 }
 
 /** Word i as a number from 1 to `max`, or else 0. */
@@ -97,6 +101,7 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
   const head = headOf(argv)
   if (isError(head)) return head
   const needsIds = (head.delivery?.rememberMs ?? null) !== null
+  const ends: number[] = []
   let at = head.firstField
   for (let number = 1; number <= count; number += 1) {
     const pairs = numberAt(argv, at, (argv.count - at - 1) / 2)
@@ -107,12 +112,13 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
     if (needsIds && !hasId(argv, at + 1, pairs))
       return fail(`ERR entry ${number} of ${count} needs a field id that is not empty. None was added`)
     at += 1 + 2 * pairs
+    ends.push(at)
   }
-  if (at === argv.count) return { argv, count, head }
+  if (at === argv.count) return { argv, count, head, ends }
   return fail(`ERR the batch has words after its entry ${count}, which is the last. None was added`)
 }
 
-function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyContext): Reply {
+function applyBatch(state: Keyspace, { argv, count, head, ends }: Batch, at: ApplyContext): Reply {
   const key = argv.key(1)
   const before = lastIdAt(state, key)
   // XADD takes all words up to the end for fields, so it gets a view that ends with the current entry.
@@ -120,15 +126,52 @@ function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyCont
   const entry = Object.assign(new Argv(), { buffer, bounds, start, database })
   const args = Object.assign(new XaddArgs(), head, { argv: entry, trims: false })
   const runs = new ReplyRuns()
-  for (let left = count, word = head.firstField; left > 0; left -= 1, word = entry.count) {
-    args.firstField = word + 1
-    entry.count = word + 1 + 2 * (parseInteger(argv, word) as number)
-    entry.end = argv.to(entry.count - 1) + 2
-    runs.add(applyXadd(state, args, at))
+  const isPlain = head.delivery === null && head.producer === 0 && head.id === null
+  entry.count = head.firstField
+  for (const end of ends) {
+    args.firstField = entry.count + 1
+    entry.count = end
+    entry.end = argv.to(end - 1) + 2
+    const reply = applyXadd(state, args, at)
+    runs.add(reply)
+    if (isPlain && end === ends[0] && appendRest(state, entry, ends, reply, at)) {
+      runs.extend(count - 1)
+      break
+    }
   }
   if (!equalIds(lastIdAt(state, key), before))
     finishAppends(state, key, state.stream(key) as Stream, head.trim, at, count)
   return runs.reply()
+}
+
+/**
+ * Appends the entries after the first, each under the next ID. That saves the look-ups of XADD, which are a third of an
+ * append.
+ *
+ * @param entry the view of the first entry, which has got `reply`
+ * @returns false: that entry has failed, or the IDs would leave the numbers that are exact
+ */
+function appendRest(
+  state: Keyspace,
+  entry: Argv,
+  ends: readonly number[],
+  reply: Reply,
+  at: ApplyContext,
+): boolean {
+  if (reply.kind !== 'id' || !Number.isSafeInteger(Number(reply.id.seq) + ends.length)) return false
+  const key = entry.key(1)
+  const stream = state.stream(key) as Stream
+  const { blockEntries, listener } = state.shared
+  const { ms, seq } = reply.id
+  for (let i = 1; i < ends.length; i += 1) {
+    const firstField = entry.count + 1
+    entry.count = ends[i] as number
+    if (stream.append({ ms, seq: (seq as number) + i }, entry, firstField, blockEntries))
+      state.table.longStreams.note(key, stream)
+    if (listener !== null) state.notify(EVENT.STREAM, 'xadd', key)
+  }
+  if (ends.length > 1) state.queues?.wrote(key, stream, ends.length - 1, at)
+  return true
 }
 
 function lastIdAt(state: Keyspace, key: string): StreamId {
