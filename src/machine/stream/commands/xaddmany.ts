@@ -110,7 +110,9 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
         `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values. None was added`,
       )
     if (needsIds && !hasId(argv, at + 1, pairs))
-      return fail(`ERR entry ${number} of ${count} needs a field id that is not empty. None was added`)
+      return fail(
+        `ERR entry ${number} of ${count} needs a field id that is not empty. None was added`,
+      )
     at += 1 + 2 * pairs
     ends.push(at)
   }
