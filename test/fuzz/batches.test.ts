@@ -31,10 +31,12 @@ const LENGTH_LIMITS = ['MAXLEN 200', 'MAXLEN 200', 'MAXLEN ~ 200', 'MAXLEN ~ 20 
 type Batch = typeof batches extends fc.Arbitrary<infer T> ? T : never
 
 /** Applies the commands as one entry. @returns their replies, and the events but those of trims */
-function apply(r: Runner, commands: readonly (readonly Word[])[]) {
+function apply(r: Runner, commands: readonly (readonly Word[])[], listens = r.now % 3 === 0) {
   const [replies, events] = [[], []]
   const { shared } = r.machine.keyspace
-  shared.listener = { onEvent: (event, key) => event === 'xtrim' || events.push(`${event} ${key}`) }
+  const onEvent = (event, key) => event === 'xtrim' || events.push(`${event} ${key}`)
+  // Without a listener, jobs take a shortcut.
+  shared.listener = listens ? { classes: -1, onEvent } : null
   r.index += 1
   r.machine.apply(entryAt(LEVELS.max, r.now, commands), r.index, replies)
   shared.listener = null
@@ -102,6 +104,31 @@ test('a batch gives the entries, records, events and replies of its XADDs', () =
     }
   }
   for (const kind of ['one run', 'several runs', 'error', 'null']) assert.ok(kinds.has(kind), kind)
+})
+
+test('the shortcut for jobs leaves the keys of their XADDs', () => {
+  const random = new Prng('shortcut')
+  const [whole, singles] = [new Runner(LEVELS.max), new Runner(LEVELS.max)]
+  for (let round = 0; round < 12; round += 1) {
+    const head = ['JOB', random.pick([86_400_001, 40, 70_000]), '*']
+    const key = random.pick(['q', '{q}', '{t}:mail', 'k'.repeat(240)])
+    const ids = Array.from({ length: 300 }, () =>
+      `${random.below(2_000)}`.padEnd(random.below(20), 'é'),
+    )
+    const taken = ['SET', `{q}:job:${ids[5]}`, 'a key of the user']
+    for (const r of [whole, singles]) r.now += 30
+    const batch = ['XADDMANY', key, ids.length, ...head, ...ids.flatMap(id => [1, 'id', id])]
+    const [, reply] = apply(whole, [taken, batch], false).replies
+    const each = ids.map(id => ['XADD', key, ...head, 'id', id])
+    const [, ...replies] = apply(singles, [taken, ...each], false).replies
+    assert.deepEqual(unfoldRuns(reply, ids.length).map(plain), replies.map(plain))
+    const [a, b] = [whole, singles].map(({ machine }) => restored(snapshotBytes(machine)))
+    assert.deepEqual(a.keyspace.due(Infinity, 1e6), b.keyspace.due(Infinity, 1e6))
+  }
+  const facts = ({ machine }) =>
+    recordsOf(machine.keyspace).map(({ value, recent, ...rest }) => rest)
+  assert.deepEqual(facts(whole), facts(singles))
+  assert.deepEqual(contentsOf(whole, false), contentsOf(singles, false))
 })
 
 test('a batch that adds nothing trims nothing', () => {

@@ -58,13 +58,18 @@ export class KeyOrder {
 
   /** Adds a record whose number is above all others, and sets its location. */
   push(record: KeyRecord): void {
+    this.roomy().push(record)
+  }
+
+  /** The last page, which has a free place. */
+  roomy(): KeyPage {
     let page = this.#pages.at(-1)
     if (page === undefined || page.length === PAGE_PLACES) {
       page = this.#spare ?? this.#makePage(page !== undefined)
       this.#spare = null
       this.#pages.push(page)
     }
-    page.push(record)
+    return page
   }
 
   #makePage(isFilled: boolean): KeyPage {

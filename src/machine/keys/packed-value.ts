@@ -14,7 +14,7 @@ import { Text } from '../string/text.ts'
 import { SortedSet } from '../zset/sorted-set.ts'
 import type { Value, ValueType } from './value.ts'
 
-const TEXT = 0
+export const TEXT = 0
 const NUMBER = 1
 const SORTED_SET = 2
 const HASH = 3

@@ -50,9 +50,17 @@ function readLenient(text: string): Half | null {
 
 function readId(bytes: Buffer, from: number, to: number, missing: Half): StreamId | null {
   if (to - from > ID_BYTES_MAX) return null
+  // The time is read while the dash is sought, since an XACK has thousands of IDs.
   let dash = from
+  let value = 0
+  for (; dash < to; dash += 1) {
+    const byte = bytes[dash] as number
+    if (byte < ZERO || byte > NINE) break
+    value = value * 10 + (byte - ZERO)
+  }
+  const isPlain = dash > from && dash - from <= SAFE_DIGITS && (dash === to || bytes[dash] === DASH)
   while (dash < to && bytes[dash] !== DASH) dash += 1
-  const ms = readHalf(bytes, from, dash)
+  const ms = isPlain ? value : readHalf(bytes, from, dash)
   if (ms === null) return null
   if (dash === to) return { ms, seq: missing }
   const seq = readHalf(bytes, dash + 1, to)

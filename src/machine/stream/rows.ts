@@ -51,13 +51,8 @@ class Chunk {
   }
 }
 
-// Words of the key that was split last. An ID has four.
-let key0 = 0
-let key1 = 0
-let key2 = 0
-let key3 = 0
-let key4 = 0
-let key5 = 0
+/** Words of the key that was split last. An ID has four. In variables, each one above 2^31 would be a new object. */
+const key = new Float64Array(TIMED_WORDS)
 
 export function lowWord(value: Half): number {
   return typeof value === 'number' ? value >>> 0 : Number(value & 0xffff_ffffn)
@@ -68,19 +63,19 @@ export function highWord(value: Half): number {
 }
 
 function split(id: StreamId): void {
-  key0 = highWord(id.ms)
-  key1 = lowWord(id.ms)
-  key2 = highWord(id.seq)
-  key3 = lowWord(id.seq)
+  key[0] = highWord(id.ms)
+  key[1] = lowWord(id.ms)
+  key[2] = highWord(id.seq)
+  key[3] = lowWord(id.seq)
 }
 
 function splitTimed(timeHigh: number, timeLow: number, id: StreamId): void {
-  key0 = timeHigh
-  key1 = timeLow
-  key2 = highWord(id.ms)
-  key3 = lowWord(id.ms)
-  key4 = highWord(id.seq)
-  key5 = lowWord(id.seq)
+  key[0] = timeHigh
+  key[1] = timeLow
+  key[2] = highWord(id.ms)
+  key[3] = lowWord(id.ms)
+  key[4] = highWord(id.seq)
+  key[5] = lowWord(id.seq)
 }
 
 function join(high: number, low: number): Half {
@@ -90,12 +85,12 @@ function join(high: number, low: number): Half {
 
 /** Compares the row at word `at` with the split key, which has four words, or six if `timed`. */
 function compareToKey(words: Uint32Array, at: number, timed: boolean): number {
-  if (words[at] !== key0) return (words[at] as number) - key0
-  if (words[at + 1] !== key1) return (words[at + 1] as number) - key1
-  if (words[at + 2] !== key2) return (words[at + 2] as number) - key2
-  if (!timed || words[at + 3] !== key3) return (words[at + 3] as number) - key3
-  if (words[at + 4] !== key4) return (words[at + 4] as number) - key4
-  return (words[at + 5] as number) - key5
+  if (words[at] !== key[0]) return (words[at] as number) - (key[0] as number)
+  if (words[at + 1] !== key[1]) return (words[at + 1] as number) - (key[1] as number)
+  if (words[at + 2] !== key[2]) return (words[at + 2] as number) - (key[2] as number)
+  if (!timed || words[at + 3] !== key[3]) return (words[at + 3] as number) - (key[3] as number)
+  if (words[at + 4] !== key[4]) return (words[at + 4] as number) - (key[4] as number)
+  return (words[at + 5] as number) - (key[5] as number)
 }
 
 /** An immutable view of rows: a cut. */
@@ -356,13 +351,13 @@ export class Rows {
     const end = chunk.to * this.width
     if (at < end) chunk.words.copyWithin(at + this.width, at, end)
     chunk.to += 1
-    chunk.words[at] = key0
-    chunk.words[at + 1] = key1
-    chunk.words[at + 2] = key2
-    chunk.words[at + 3] = key3
+    chunk.words[at] = key[0] as number
+    chunk.words[at + 1] = key[1] as number
+    chunk.words[at + 2] = key[2] as number
+    chunk.words[at + 3] = key[3] as number
     if (this.timed) {
-      chunk.words[at + 4] = key4
-      chunk.words[at + 5] = key5
+      chunk.words[at + 4] = key[4] as number
+      chunk.words[at + 5] = key[5] as number
     }
     this.#size += 1
     return true

@@ -16,21 +16,22 @@ export class ReplyRuns {
   /** Whether all replies so far are the same object, as errors and nulls are. */
   #isUniform = true
 
-  add(reply: Reply): void {
+  /** @returns whether it is an ID, or tells of a job that was added */
+  add(reply: Reply): boolean {
     const first = this.#first
     if (first !== null && reply !== first) this.#isUniform = false
-    if (first !== null && follows(reply, first, this.#length)) {
-      this.#length += 1
-      return
+    if (first !== null && follows(reply, first, this.#length)) this.#length += 1
+    else {
+      if (first !== null) this.#items.push(integer(this.#length), first)
+      this.#first = reply
+      this.#length = 1
     }
-    if (first !== null) this.#items.push(integer(this.#length), first)
-    this.#first = reply
-    this.#length = 1
+    return reply.kind === 'id' || addedJobIn(reply) !== null
   }
 
-  /** So many more entries have got the IDs that follow the last one. */
-  extend(count: number): void {
-    this.#length += count
+  /** Another entry has got the ID that follows the last one. */
+  extend(): void {
+    this.#length += 1
   }
 
   /** A batch whose entries have all failed alike fails as a whole. */

@@ -2,8 +2,8 @@
 //
 //   XADDMANY key count [AFTER sequence] [option of XADD ...] id pairs field value ... [pairs field value ...] ...
 //
-// The first entry takes the path of XADD, and so do the others unless they need nothing but the next ID. The trim waits
-// for the last entry.
+// The first entry takes the path of XADD, and so do the others unless batch-shortcuts.ts has a quicker way to the same
+// state. The trim waits for the last entry.
 
 import { Argv } from '../../../base/argv.ts'
 import { BATCH_LEVEL } from '../../../base/level.ts'
@@ -13,12 +13,12 @@ import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
-import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
-import { JOB_FIELDS } from '../jobs/format.ts'
+import { jobIdWord } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { type Shortcut, shortcutFor } from './batch-shortcuts.ts'
 import { ReplyRuns } from './reply-runs.ts'
 import {
   appendMayRead,
@@ -86,14 +86,6 @@ function deliveryOf(argv: Argv): XaddArgs['delivery'] {
   return isError(head) ? null : head.delivery
 }
 
-/** Whether the first field `id` among the `pairs` from word `from` on has a value. */
-function hasId(argv: Argv, from: number, pairs: number): boolean {
-  for (let i = from; i < from + 2 * pairs; i += 2)
-    if (argv.length(i) === JOB_FIELDS.id.length && argv.key(i) === JOB_FIELDS.id)
-      return argv.length(i + 1) > 0
-  return false
-}
-
 function parseBatch(argv: Argv): Batch | ErrorReply {
   const count = countOf(argv)
   if (count === 0) return badCount
@@ -109,7 +101,7 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
       return fail(
         `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values. None was added`,
       )
-    if (needsIds && !hasId(argv, at + 1, pairs))
+    if (needsIds && jobIdWord(argv, at + 1, at + 1 + 2 * pairs) < 0)
       return fail(
         `ERR entry ${number} of ${count} needs a field id that is not empty. None was added`,
       )
@@ -128,52 +120,25 @@ function applyBatch(state: Keyspace, { argv, count, head, ends }: Batch, at: App
   const entry = Object.assign(new Argv(), { buffer, bounds, start, database })
   const args = Object.assign(new XaddArgs(), head, { argv: entry, trims: false })
   const runs = new ReplyRuns()
-  const isPlain = head.delivery === null && head.producer === 0 && head.id === null
+  /** It is set while the last entry has been added under the stream's last ID. */
+  let shortcut = null as Shortcut | null
+  let made: Shortcut | null = null
   entry.count = head.firstField
   for (const end of ends) {
     args.firstField = entry.count + 1
     entry.count = end
-    entry.end = argv.to(end - 1) + 2
-    const reply = applyXadd(state, args, at)
-    runs.add(reply)
-    if (isPlain && end === ends[0] && appendRest(state, entry, ends, reply, at)) {
-      runs.extend(count - 1)
-      break
+    if (shortcut?.append(entry, args.firstField) === true) {
+      runs.extend()
+      continue
     }
+    entry.end = argv.to(end - 1) + 2
+    const isAdded = runs.add(applyXadd(state, args, at))
+    if (isAdded && end < argv.count) made ??= shortcutFor(state, key, head, at)
+    shortcut = isAdded ? made : null
   }
   if (!equalIds(lastIdAt(state, key), before))
     finishAppends(state, key, state.stream(key) as Stream, head.trim, at, count)
   return runs.reply()
-}
-
-/**
- * Appends the entries after the first, each under the next ID. That saves the look-ups of XADD, which are a third of an
- * append.
- *
- * @param entry the view of the first entry, which has got `reply`
- * @returns false: that entry has failed, or the IDs would leave the numbers that are exact
- */
-function appendRest(
-  state: Keyspace,
-  entry: Argv,
-  ends: readonly number[],
-  reply: Reply,
-  at: ApplyContext,
-): boolean {
-  if (reply.kind !== 'id' || !Number.isSafeInteger(Number(reply.id.seq) + ends.length)) return false
-  const key = entry.key(1)
-  const stream = state.stream(key) as Stream
-  const { blockEntries, listener } = state.shared
-  const { ms, seq } = reply.id
-  for (let i = 1; i < ends.length; i += 1) {
-    const firstField = entry.count + 1
-    entry.count = ends[i] as number
-    if (stream.append({ ms, seq: (seq as number) + i }, entry, firstField, blockEntries))
-      state.table.longStreams.note(key, stream)
-    if (listener !== null) state.notify(EVENT.STREAM, 'xadd', key)
-  }
-  if (ends.length > 1) state.queues?.wrote(key, stream, ends.length - 1, at)
-  return true
 }
 
 function lastIdAt(state: Keyspace, key: string): StreamId {

@@ -1,5 +1,7 @@
 // The names and limits that make a stream a queue of jobs (docs/jobs.md). They change only with a level.
 
+import type { Argv } from '../../../base/argv.ts'
+import { isTextAt } from '../../../base/ascii.ts'
 import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
 
 /** The group whose progress is a job's state. */
@@ -45,4 +47,12 @@ export type JobState = (typeof JOB_STATES)[number]
 export function jobIdOf(entry: EntryFields): string {
   const at = findValue(entry, JOB_FIELDS.id)
   return at < 0 ? '' : wordAt(entry, at)
+}
+
+/** The word of the job's `id` among the fields from word `from` to `to`; -1: it has none, or an empty one. */
+export function jobIdWord(argv: Argv, from: number, to: number): number {
+  for (let i = from; i < to; i += 2)
+    if (isTextAt(JOB_FIELDS.id, argv.buffer, argv.from(i), argv.to(i)))
+      return argv.length(i + 1) > 0 ? i + 1 : -1
+  return -1
 }

@@ -5,7 +5,7 @@
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
 
-import { Reader, Writer } from '../../../base/bytes.ts'
+import { Reader, varintBytes, Writer } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
@@ -142,12 +142,26 @@ function clamped(time: number | bigint): Ms {
 const writer = new Writer()
 
 export function encodeRecord(queue: string, record: JobRecord): Text {
+  writeRecordBytes(queue, record)
+  return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
+}
+
+/** The bytes of `record` before and after the sequence of its entry. Jobs of one batch differ only between them. */
+export function recordAround(queue: string, record: JobRecord): readonly [Buffer, Buffer] {
+  const end = writeRecordBytes(queue, record)
+  const before = writer.view(0, end - varintBytes(record.entryId.seq))
+  return [Buffer.from(before), Buffer.from(writer.view(end, writer.length))]
+}
+
+/** @returns where the ID ends */
+function writeRecordBytes(queue: string, record: JobRecord): number {
   const { entryId, location } = record
   writer.clear()
   writer.u8(MARK)
   writer.varint(queue.length)
   writer.u8(LOCATIONS.indexOf(location))
   writeId(writer, entryId)
+  const idEnd = writer.length
   writer.varint(record.rememberMs)
   writer.varint(record.deliveries)
   writeTime(record.addedAt, entryId)
@@ -157,7 +171,7 @@ export function encodeRecord(queue: string, record: JobRecord): Text {
   writer.latin1(record.progress)
   writer.latin1(record.result)
   writer.latin1(record.error)
-  return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
+  return idEnd
 }
 
 function writeTime(time: Ms, { ms }: StreamId): void {

@@ -1,0 +1,124 @@
+// Quicker ways for the later entries of a batch, which give the state that XADD would give.
+//
+// Whether a replica takes them may depend on what is no part of the state, such as its listeners. The fuzzer
+// test/fuzz/batches.test.ts compares both ways.
+
+import type { Argv } from '../../../base/argv.ts'
+import { writeVarint } from '../../../base/bytes.ts'
+import { limits } from '../../../base/limits.ts'
+import { slotOfKey } from '../../../base/slot.ts'
+import type { Ms } from '../../../base/types.ts'
+import type { ApplyContext } from '../../command.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { PackedText } from '../../keys/packed-text.ts'
+import { digitsOf, writeDigits } from '../../list/element.ts'
+import { jobIdWord, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from '../jobs/format.ts'
+import { idKeyOf, newRecord, recordAround, recordKeyOf } from '../jobs/record.ts'
+import type { Stream } from '../stream.ts'
+import type { XaddArgs } from './xadd.ts'
+
+export interface Shortcut {
+  /** Adds the entry under the ID after the stream's last. @returns false: it has done nothing, and XADD must */
+  append(entry: Argv, firstField: number): boolean
+}
+
+/** To be called after an entry with the options `head` was added to the stream at `key`. */
+export function shortcutFor(
+  state: Keyspace,
+  key: string,
+  { delivery, producer, id }: XaddArgs,
+  at: ApplyContext,
+): Shortcut | null {
+  if (producer > 0 || id !== null || delivery?.isDelayed === true) return null
+  const stream = state.stream(key) as Stream
+  // With so much room, all IDs of the batch are exact numbers with the same time, and ReplyRuns folds them.
+  if (!Number.isSafeInteger(Number(stream.lastId.seq) + 2 * limits.batchEntriesMax)) return null
+  const entries = new NextEntries(state, key, stream, at)
+  if (delivery === null) return entries
+  const { rememberMs, ttl } = delivery
+  // Listeners and savepoints have to see each new key.
+  const isWatched = state.shared.listener !== null || state.shared.savepoint !== null
+  if (rememberMs === null || ttl !== null || isWatched) return null
+  const ms = rememberMs === REMEMBER_DEFAULT ? REMEMBER_DEFAULT_MS : rememberMs
+  return new NextJobs(state, key, entries, ms, at.now)
+}
+
+/** Plain entries need none of the look-ups of XADD. */
+class NextEntries implements Shortcut {
+  readonly stream: Stream
+  readonly #state: Keyspace
+  readonly #key: string
+  readonly #at: ApplyContext
+
+  constructor(state: Keyspace, key: string, stream: Stream, at: ApplyContext) {
+    this.#state = state
+    this.#key = key
+    this.stream = stream
+    this.#at = at
+  }
+
+  append(entry: Argv, firstField: number): boolean {
+    const { stream } = this
+    const state = this.#state
+    const { ms, seq } = stream.lastId
+    const id = { ms, seq: (seq as number) + 1 }
+    if (stream.append(id, entry, firstField, state.shared.blockEntries))
+      state.table.longStreams.note(this.#key, stream)
+    state.queues?.wrote(this.#key, stream, 1, this.#at)
+    if (state.shared.listener !== null) state.notify(EVENT.STREAM, 'xadd', this.#key)
+    return true
+  }
+}
+
+/** A job whose `id` is new gets the two keys of `addOnce`, written straight into their page. */
+class NextJobs implements Shortcut {
+  readonly #state: Keyspace
+  readonly #entries: NextEntries
+  readonly #idKey: PackedText
+  readonly #recordKey: PackedText
+  /** What the value of each `id` begins with. */
+  readonly #time: Buffer
+  readonly #record: readonly [before: Buffer, after: Buffer]
+  readonly #expiry: Ms
+
+  constructor(state: Keyspace, key: string, entries: NextEntries, rememberMs: Ms, now: Ms) {
+    const { index, age } = state.shared
+    const entryId = entries.stream.lastId
+    const keyOf = (prefix: string | null): PackedText =>
+      new PackedText(prefix as string, slotOfKey(key), index, age)
+    this.#state = state
+    this.#entries = entries
+    this.#idKey = keyOf(idKeyOf(key, ''))
+    this.#recordKey = keyOf(recordKeyOf(key, ''))
+    this.#time = Buffer.from(`${entryId.ms}-`)
+    this.#record = recordAround(key, newRecord({ location: 'queue', entryId }, rememberMs, now))
+    this.#expiry = now + rememberMs
+  }
+
+  append(entry: Argv, firstField: number): boolean {
+    const { table, store } = this.#state
+    const idKey = this.#idKey
+    const recordKey = this.#recordKey
+    const word = jobIdWord(entry, firstField, entry.count)
+    const from = entry.from(word)
+    const to = entry.to(word)
+    if (!idKey.begin(entry.buffer, from, to) || !recordKey.begin(entry.buffer, from, to))
+      return false
+    const idHash = store.hashOf(idKey.bytes, 1, idKey.nameEnd)
+    const recordHash = store.hashOf(recordKey.bytes, 1, recordKey.nameEnd)
+    if (store.mayHave(idHash) || store.mayHave(recordHash)) return false
+    this.#entries.append(entry, firstField)
+    const seq = this.#entries.stream.lastId.seq as number
+    const digits = digitsOf(seq)
+    idKey.write(this.#time)
+    writeDigits(idKey.bytes, idKey.size, seq, digits)
+    idKey.size += digits
+    recordKey.write(this.#record[0])
+    recordKey.size = writeVarint(recordKey.bytes, recordKey.size, seq)
+    recordKey.write(this.#record[1])
+    table.addPacked(idKey, idHash, this.#expiry)
+    table.addPacked(recordKey, recordHash, this.#expiry)
+    return true
+  }
+}
