@@ -1,7 +1,7 @@
 <!-- The jars of Kafka's servers and clients. cluster.ts copies them out of Maven Central. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.slotcast</groupId>
+  <groupId>io.slotcast.bench</groupId>
   <artifactId>bench-kafka</artifactId>
   <version>1</version>
   <packaging>pom</packaging>

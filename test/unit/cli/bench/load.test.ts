@@ -165,7 +165,7 @@ test('over a Session results, redirects and errors each reach their command', as
         if (seen === 30) return { tag, outcome: { $case: 'error', value: failure } }
         return seen === 50 ? elsewhere(tag, port) : done(tag, ID)
       })
-      stream.write({ results: results.reverse(), configEpoch: 1n })
+      stream.write({ results: results.reverse(), configEpoch: 1n, clusterVersion: 0 })
     })
     stream.on('end', () => stream.end())
     stream.on('error', () => {})
