@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -208,13 +209,23 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
     BlockingQueue<Entry> read = new LinkedBlockingQueue<>();
     client.tail("{log}", "$", read::add).ready().join();
     var load = new OrderedLoad(client, "{log}");
-    for (long redirects = client.redirects(); client.redirects() == redirects; Thread.sleep(10)) {
+    for (int roundsLeft = 10; roundsLeft > 0; Thread.sleep(10)) {
+      if (!isSeedListening()) roundsLeft--;
       load.append(60);
       load.add(10);
     }
     load.check(client);
     for (Entry entry : client.range("{log}", "-", "+", Integer.MAX_VALUE)) same(entry, read.take());
     client.ping();
+  }
+
+  private boolean isSeedListening() {
+    String[] parts = respAddress.split(":");
+    try (var socket = new Socket(parts[0], Integer.parseInt(parts[1]))) {
+      return socket.isConnected();
+    } catch (IOException refused) {
+      return false;
+    }
   }
 
   void withoutBatches() {
