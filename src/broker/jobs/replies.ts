@@ -1,5 +1,6 @@
 // Takes apart the replies of the commands on jobs.
 
+import { isTextAt } from '../../base/ascii.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { JOB_FIELDS, type JobState } from '../../machine/stream/jobs/format.ts'
@@ -83,12 +84,7 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
 
 /** Which of JOB_FIELDS has the name from `from` to `to`. It makes no string, since it runs for each job. */
 function knownAt(bytes: Buffer, from: number, to: number): keyof typeof JOB_FIELDS | null {
-  for (const { key, name } of KNOWN) {
-    if (name.length !== to - from) continue
-    let k = 0
-    while (k < name.length && bytes[from + k] === name.charCodeAt(k)) k += 1
-    if (k === name.length) return key
-  }
+  for (const { key, name } of KNOWN) if (isTextAt(name, bytes, from, to)) return key
   return null
 }
 

@@ -120,7 +120,7 @@ function applyBatch(state: Keyspace, { argv, count, head, ends }: Batch, at: App
   const entry = Object.assign(new Argv(), { buffer, bounds, start, database })
   const args = Object.assign(new XaddArgs(), head, { argv: entry, trims: false })
   const runs = new ReplyRuns()
-  /** It is set while the last entry has been added under the stream's last ID. */
+  // A shortcut continues the reply's current run, so it applies only after an entry that was added.
   let shortcut = null as Shortcut | null
   let made: Shortcut | null = null
   entry.count = head.firstField
