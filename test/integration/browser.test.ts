@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { freePortBase } from '../support/ports.ts'
-import { eventually } from '../support/until.ts'
+import { until } from '../support/until.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -20,8 +20,9 @@ const BROWSER = ['chromium', 'chromium-browser', 'google-chrome'].find(
 const patience = { skip: BROWSER === undefined ? 'no Chromium' : false, timeout: 180_000 }
 /** The browser finds this website on this machine, as it would any on the internet. */
 const FOREIGN = 'evil.example.org'
-/** Streams that three nodes lead, or two of them. */
-const KEYS = ['orders', 'a', 'b', 'c', 'd', 'e', 'f', 'g']
+/** Each shard has one of these streams. Six on one node would take all the connections of a browser. */
+const KEYS = ['orders', 'a', 'c']
+const REPORT_MS = 120_000
 
 let cluster: SlotcastProcess
 let base = 0
@@ -118,9 +119,8 @@ test(
     }
     pages.set('/all', KEYS.map(key => `<iframe src="/${key}"></iframe>`).join(''))
     await browse(`http://localhost:${pagePort}/all`, async () => {
-      for (const key of KEYS) {
-        await eventually(() => reports.includes(`${key} {"item":"book","count":"2"}`))
-      }
+      const isShown = (key: string) => reports.includes(`${key} {"item":"book","count":"2"}`)
+      await until(() => KEYS.every(isShown), 'all pages show their entry', REPORT_MS)
     })
   },
 )
@@ -152,7 +152,7 @@ test('a foreign website reads nothing and changes nothing', patience, async () =
     </script>`,
   )
   await browse(`http://${FOREIGN}:${pagePort}/evil`, async () => {
-    await eventually(() => reports.some(text => text.startsWith('evil')))
+    await until(() => reports.some(text => text.startsWith('evil')), 'the report', REPORT_MS)
   })
   assert.ok(reports.includes('evil '), reports.at(-1))
   const answers = await Promise.all(

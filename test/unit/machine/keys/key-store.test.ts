@@ -290,17 +290,22 @@ test('a small hash takes less memory than the 202 bytes of Redis, and gives it b
     return heapUsed + arrayBuffers
   }
   const COUNT = 100_000
-  const before = used()
-  const keyspace = hashes(COUNT)
-  const full = (used() - before) / COUNT
-  assert.ok(full < 160, `${full} bytes for each key`)
-  /** Keeps so many tenths of the keys. @returns the bytes that are left, for each key of the start */
-  const keep = (tenths: number): number => {
+  const thin = (keyspace: Keyspace, tenths: number): void => {
     for (let i = 0; i < COUNT; i += 1) {
       if (i % 10 >= tenths) keyspace.delete(`h:${i}`)
       keyspace.pack()
       keyspace.shared.touched.take()
     }
+  }
+  // A first round keeps compiled code and shared buffers out of the figures, since they are no memory of keys.
+  thin(hashes(COUNT / 5), 0)
+  const before = used()
+  const keyspace = hashes(COUNT)
+  const full = (used() - before) / COUNT
+  assert.ok(full < 150, `${full} bytes for each key`)
+  /** Keeps so many tenths of the keys. @returns the bytes that are left, for each key of the start */
+  const keep = (tenths: number): number => {
+    thin(keyspace, tenths)
     return (used() - before) / COUNT
   }
   const half = keep(4)
