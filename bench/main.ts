@@ -46,7 +46,7 @@ const QUICK = { rounds: 1, seconds: 0.5, warmUpSeconds: 0.5 }
 /** The phase `kafka` has many rows, and each of them warms the nodes up for the next. */
 const KAFKA_PLAN = { rounds: 3, seconds: 3, warmUpSeconds: 10 }
 /** Kafka's rate rises for several million records. */
-const KAFKA_WARM_UP_SECONDS = 40
+const KAFKA_WARM_UP_SECONDS = 120
 const ENTRIES = 1_000_000
 const QUICK_ENTRIES = 20_000
 /** At a low rate it takes long until the code is compiled. */

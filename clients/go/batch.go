@@ -4,6 +4,7 @@ package slotcast
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -74,11 +75,7 @@ func (b *batch) command(after uint64) [][]byte {
 		}
 	}
 	head := b.calls[0].head
-	words := 6 + len(head)
-	for _, p := range b.calls {
-		words += 1 + len(p.fields)
-	}
-	argv := append(make([][]byte, 0, words), xadd, []byte(b.lane.key))
+	argv := append(make([][]byte, 0, 8+len(head)+len(b.calls[0].fields)), xadd, []byte(b.lane.key))
 	if b.form == many {
 		argv[0], argv = xaddMany, append(argv, decimal(uint64(len(b.calls))))
 	}
@@ -91,14 +88,42 @@ func (b *batch) command(after uint64) [][]byte {
 	if argv = append(argv, head...); b.form == single {
 		return append(argv, b.calls[0].fields...)
 	}
-	var pairs []byte
-	for i, p := range b.calls {
-		if i == 0 || len(p.fields) != len(b.calls[i-1].fields) {
-			pairs = decimal(uint64(len(p.fields) / 2))
-		}
-		argv = append(append(argv, pairs), p.fields...)
+	if fields := b.calls[0].fields; len(b.calls) == 1 { // A lone entry may be too large for one word.
+		return append(append(argv, decimal(uint64(len(fields)/2))), fields...)
 	}
-	return argv
+	return append(argv, []byte("PACKED"), pack(b.calls))
+}
+
+// pack writes the values of each call, and its names wherever they differ from those of the call before.
+func pack(calls []*pending) []byte {
+	size := 0
+	for _, p := range calls {
+		size += sizeOf(p.fields) + 2*len(p.fields)
+	}
+	packed := make([]byte, 0, size)
+	var before [][]byte
+	for _, p := range calls {
+		if !haveSameNames(p.fields, before) {
+			packed = appendEverySecond(binary.AppendUvarint(packed, uint64(len(p.fields)/2)), p.fields)
+		}
+		packed, before = appendEverySecond(append(packed, 0), p.fields[1:]), p.fields
+	}
+	return packed
+}
+
+func haveSameNames(a, b [][]byte) bool {
+	same := len(a) == len(b)
+	for i := 0; same && i < len(a); i += 2 {
+		same = bytes.Equal(a[i], b[i])
+	}
+	return same
+}
+
+func appendEverySecond(packed []byte, words [][]byte) []byte {
+	for i := 0; i < len(words); i += 2 {
+		packed = append(binary.AppendUvarint(packed, uint64(len(words[i]))), words[i]...)
+	}
+	return packed
 }
 
 func decimal(number uint64) []byte { return strconv.AppendUint(nil, number, 10) }

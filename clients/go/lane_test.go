@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"sync"
@@ -69,7 +70,7 @@ func newScripted(t *testing.T, version uint32) *scripted {
 func (s *scripted) expect(want string) arrival {
 	s.t.Helper()
 	got := next(s.t, s.arrived)
-	equal(s.t, fmt.Sprintf("%d %s", got.Producer.GetSequence(), bytes.Join(got.Argv, []byte(" "))), want)
+	equal(s.t, fmt.Sprintf("%d %s", got.Producer.GetSequence(), bytes.Join(unpacked(got.Argv), []byte(" "))), want)
 	return got
 }
 
@@ -346,4 +347,29 @@ func TestACallWithoutADeadlineLastsWhileItsLaneMakesProgress(t *testing.T) {
 	check(t, (&pending{ctx: t.Context(), since: long}).expiry(now, now))
 	check(t, (&pending{ctx: t.Context(), since: now}).expiry(now, long))
 	check(t, (&pending{ctx: patient, since: long}).expiry(now, long))
+}
+
+// unpacked is a command with its packed entries as words.
+func unpacked(argv [][]byte) [][]byte {
+	if string(argv[len(argv)-2]) != "PACKED" {
+		return argv
+	}
+	words, packed := append([][]byte{}, argv[:len(argv)-2]...), bytes.NewBuffer(argv[len(argv)-1])
+	number := func() int {
+		value, _ := binary.ReadUvarint(packed)
+		return int(value)
+	}
+	for names := [][]byte{}; packed.Len() > 0; {
+		if count := number(); count > 0 {
+			for names = nil; len(names) < count; {
+				names = append(names, packed.Next(number()))
+			}
+			continue
+		}
+		words = append(words, decimal(uint64(len(names))))
+		for _, name := range names {
+			words = append(words, name, packed.Next(number()))
+		}
+	}
+	return words
 }

@@ -3,6 +3,7 @@
 // Messages are written forwards into a buffer that the socket sends from. Room is reserved once for a message,
 // not for each field.
 
+import { Buffer } from 'node:buffer'
 import { varintBytes, writeVarint } from './bytes.ts'
 import { BYTES, FIXED32, VARINT } from './protobuf-reader.ts'
 
@@ -128,12 +129,25 @@ export class ProtobufWriter {
   /** A field with text, in UTF-8. It takes at most three bytes for each unit of `text`. */
   text(field: number, text: string): void {
     this.byte((field << 3) | BYTES)
+    this.sizedText(text)
+  }
+
+  /** `text` in UTF-8 after its length. */
+  sizedText(text: string): void {
     if (text.length <= LOOP_BYTES_MAX) {
       this.#shortText(text)
       return
     }
-    this.varint(Buffer.byteLength(text))
-    this.utf8(text)
+    // Measuring takes as long as writing, and the length of such text has two bytes whatever its characters are.
+    const isTwoBytes = text.length >= 0x80 && text.length * 3 < 0x4000
+    if (!isTwoBytes) {
+      this.varint(Buffer.byteLength(text))
+      this.utf8(text)
+      return
+    }
+    const bytes = this.buffer.write(text, this.position + 2)
+    this.varint(bytes)
+    this.position += bytes
   }
 
   /** Length and text. The length takes one byte, also where each unit takes three. */

@@ -11,6 +11,7 @@ import { machineTable } from '../../src/machine/commands/table.ts'
 import type { Machine } from '../../src/machine/machine.ts'
 import { Stream } from '../../src/machine/stream/stream.ts'
 import { formatId } from '../../src/machine/stream/stream-id.ts'
+import { packed } from '../support/packed-entries.ts'
 import type { Word } from '../unit/machine/run.ts'
 import { HASH_READS, HASH_WRITES } from './hash-arguments.ts'
 import { SORT_READS, SORT_WRITES } from './sort-arguments.ts'
@@ -175,7 +176,12 @@ export function batchWords(batch: {
   readonly options: ArgvBuilder
   readonly entries: readonly ArgvBuilder[]
 }): ArgvBuilder {
-  const entries = batch.entries.flatMap(entry => [`${entry.length / 2}`, ...entry])
+  const word = packed(batch.entries)
+  // Arguments are text here, so only bytes of ASCII can be packed.
+  const entries =
+    batch.entries.length % 2 === 1 && word.every(byte => byte < 0x80)
+      ? ['PACKED', word.toString()]
+      : batch.entries.flatMap(entry => [`${entry.length / 2}`, ...entry])
   return [batch.key, `${batch.entries.length}`, ...batch.trim, ...batch.options, ...entries]
 }
 

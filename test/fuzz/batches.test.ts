@@ -12,6 +12,7 @@ import { unfoldRuns } from '../../src/machine/stream/commands/reply-runs.ts'
 import { Prng } from '../sim/prng.ts'
 import { IS_FULL } from '../support/full.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
+import { packed } from '../support/packed-entries.ts'
 import {
   entryAt,
   plain,
@@ -117,7 +118,9 @@ test('the shortcut for jobs leaves the keys of their XADDs', () => {
     )
     const taken = ['SET', `{q}:job:${ids[5]}`, 'a key of the user']
     for (const r of [whole, singles]) r.now += 30
-    const batch = ['XADDMANY', key, ids.length, ...head, ...ids.flatMap(id => [1, 'id', id])]
+    const jobs = ids.map(id => ['id', id])
+    const entries = round % 2 === 0 ? ['PACKED', packed(jobs)] : jobs.flatMap(job => [1, ...job])
+    const batch = ['XADDMANY', key, ids.length, ...head, ...entries]
     const [, reply] = apply(whole, [taken, batch], false).replies
     const each = ids.map(id => ['XADD', key, ...head, 'id', id])
     const [, ...replies] = apply(singles, [taken, ...each], false).replies

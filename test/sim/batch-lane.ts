@@ -4,6 +4,7 @@
 
 import { NOT_UPGRADED } from '../../src/base/error-texts.ts'
 import type { ProducerMark } from '../../src/base/producer-mark.ts'
+import { packed } from '../support/packed-entries.ts'
 import type { Client, Ending, Task } from './client.ts'
 import { formatPlain, listOf, type Plain } from './plain.ts'
 import type { Prng } from './prng.ts'
@@ -63,7 +64,12 @@ export class BatchLane {
     const batch: SentBatch = { options, entries, mark, ending: null, placed: [] }
     const isSingle = entries.length === 1 && this.#open.length === 0
     const fields = entries.map(fieldsOf)
-    const counted = fields.flatMap(words => [`${words.length / 2}`, ...words])
+    const word = packed(fields)
+    // Arguments are text here, so only bytes of ASCII can be packed.
+    const counted =
+      mark.sequence % 2 === 1 && word.every(byte => byte < 0x80)
+        ? ['PACKED', word.toString()]
+        : fields.flatMap(words => [`${words.length / 2}`, ...words])
     const wordsAfter = (before: SentBatch | undefined): string[] => {
       if (isSingle) return ['XADD', key, ...options, '*', ...fields.flat()]
       const link = before === undefined ? [] : ['AFTER', `${before.mark.sequence}`]

@@ -11,6 +11,7 @@ import {
   type TraceParent,
   type Tracer,
 } from '../../base/tracing.ts'
+import { lastEntryOf } from '../../machine/stream/commands/xaddmany.ts'
 import type { CommandIndex } from '../dispatch/command-index.ts'
 import { TokenBucket } from '../dispatch/token-bucket.ts'
 import type { Session } from '../sessions/session.ts'
@@ -108,12 +109,16 @@ export class Tracing {
 /** The context of the request, or else that of the entry that is appended. A batch has that of its last entry. */
 function parentOf({ traceparent }: Session, argv: Argv): TraceParent | null {
   if (traceparent !== '') return parseTraceParent(traceparent)
-  const first = Math.max(argv.count - CONTEXT_WORDS, 3)
-  for (let i = argv.count - 2; i >= first; i -= 2) {
-    const isContext = argv.length(i + 1) === TRACEPARENT_LENGTH && argv.is(i, 'TRACEPARENT')
-    if (isContext && (argv.is(0, 'XADD') || argv.is(0, 'XADDMANY')))
+  if (argv.is(0, 'XADD')) return contextIn(argv, 3)
+  const last = argv.is(0, 'XADDMANY') ? lastEntryOf(argv) : null
+  return last === null ? null : contextIn(last.entry, last.firstField)
+}
+
+function contextIn(argv: Argv, firstField: number): TraceParent | null {
+  const first = Math.max(argv.count - CONTEXT_WORDS, firstField)
+  for (let i = argv.count - 2; i >= first; i -= 2)
+    if (argv.length(i + 1) === TRACEPARENT_LENGTH && argv.is(i, 'TRACEPARENT'))
       return parseTraceParent(argv.latin1(i + 1))
-  }
   return null
 }
 

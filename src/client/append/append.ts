@@ -1,17 +1,8 @@
-// One entry on its way to a stream. Its fields are encoded at once, so the caller may reuse its buffers.
+// One entry on its way to a stream.
 
-import { ProtobufWriter } from '../../base/protobuf-writer.ts'
 import type { Call, Word } from '../session/call.ts'
 import type { Timed } from '../session/deadlines.ts'
-import { wordBytesAtMost, writeWord } from '../session/frame-writer.ts'
-
-/** More than the word with the number of pairs takes. */
-const COUNT_BYTES = 16
-/** An entry that may be larger gets a buffer of its own. */
-const SHARED_BYTES_MAX = 16 * 1024
-
-/** Entries that are made one after the other lie side by side, so a batch copies them in a few large pieces. */
-const shared = new ProtobufWriter()
+import { PackedFields } from './packed-fields.ts'
 
 /** Gets the outcome of an append, once. */
 export interface Receiver {
@@ -53,14 +44,10 @@ export interface Appender {
   withdraw(append: Append, error: Error): boolean
 }
 
-export class Append implements Timed<Append> {
+export class Append extends PackedFields implements Timed<Append> {
   readonly laneName: string
   readonly head: readonly Word[]
   readonly receiver: Receiver
-  /** The number of pairs and the fields, as arguments of a call, are in `buffer` from `from` to `to`. */
-  readonly buffer: Buffer
-  readonly from: number
-  readonly to: number
   order: string | undefined = undefined
   /** The call of its batch; null: it waits in its lane. */
   call: Call | null = null
@@ -84,25 +71,10 @@ export class Append implements Timed<Append> {
     fields: readonly Word[],
     receiver: Receiver,
   ) {
+    super(fields)
     this.laneName = laneName
     this.head = head.some(isBytes) ? head.map(copyOf) : head
     this.receiver = receiver
-    let bytes = COUNT_BYTES
-    for (let i = 0; i < fields.length; i += 1) bytes += wordBytesAtMost(fields[i] as Word)
-    const writer =
-      bytes > SHARED_BYTES_MAX ? new ProtobufWriter(Buffer.allocUnsafeSlow(bytes)) : shared
-    writer.begin(writer.buffer, writer.position)
-    writer.reserve(bytes)
-    this.buffer = writer.buffer
-    this.from = writer.position
-    writeWord(writer, fields.length / 2)
-    for (let i = 0; i < fields.length; i += 1) writeWord(writer, fields[i] as Word)
-    this.to = writer.position
-  }
-
-  /** Where the fields begin in `buffer`: after the tag, the length and the digits of the number of pairs. */
-  get fieldsFrom(): number {
-    return this.from + 2 + (this.buffer[this.from + 1] as number)
   }
 
   /** Whether both can be in one batch. */

@@ -6,6 +6,7 @@ import { Call, type CallBatch, type Word } from '../session/call.ts'
 import { ErrorValue, type Value } from '../session/value.ts'
 import { WINDOW_WEIGHT } from '../session/window.ts'
 import type { Append } from './append.ts'
+import { writePacked, writeWords } from './packed-fields.ts'
 
 export const BATCH_ENTRIES_MAX = 512
 export const BATCH_BYTES_MAX = 256 * 1024
@@ -86,32 +87,24 @@ export class Batch implements CallBatch {
     const { call, earlier } = this
     if (this.callers < this.appends.length && !call.isDoubtful) {
       this.appends = this.appends.filter(append => !append.isSettled)
-      this.bytes = this.appends.reduce((sum, { from, to }) => sum + to - from, 0)
+      this.bytes = this.appends.reduce((sum, { bytes }) => sum + bytes, 0)
       // A mark stands for one command. The dispatcher has left a number free for each entry.
       if (this.#wasWritten) call.sequence += 1
     }
     this.#wasWritten = true
     const key = this.#key
     const count = this.appends.length
-    if (!this.isMany) call.args = ['XADD', key, ...this.#head]
-    else if (earlier === null) call.args = ['XADDMANY', key, count, ...this.#head]
-    else call.args = ['XADDMANY', key, count, 'AFTER', earlier.call.sequence, ...this.#head]
+    const after = earlier === null ? [] : ['AFTER', earlier.call.sequence]
+    // A lone entry may be too large for one word.
+    const form = count > 1 ? 'PACKED' : (this.appends[0] as Append).names.words.length
+    call.args = this.isMany
+      ? ['XADDMANY', key, count, ...after, ...this.#head, form]
+      : ['XADD', key, ...this.#head]
   }
 
   writeEntries(writer: ProtobufWriter): void {
-    const first = this.appends[0] as Append
-    let { buffer } = first
-    let from = this.isMany ? first.from : first.fieldsFrom
-    let to = first.from
-    for (const append of this.appends) {
-      if (append.buffer !== buffer || append.from !== to) {
-        writer.raw(buffer, from, to)
-        buffer = append.buffer
-        from = append.from
-      }
-      to = append.to
-    }
-    writer.raw(buffer, from, to)
+    if (this.appends.length > 1) writePacked(writer, this.appends, this.bytes)
+    else writeWords(writer, this.appends[0] as Append)
   }
 
   /** Gives each append its part of the reply, which for XADDMANY has runs: a count, and the reply to the first. */

@@ -84,12 +84,12 @@ export class Lane {
     const { waiting } = this
     const most = canChain ? BATCH_ENTRIES_MAX : 1
     const appends = [waiting.shift() as Append]
-    let bytes = first.to - first.from
+    let bytes = first.bytes
     for (let next = waiting.peek(); next && appends.length < most; next = waiting.peek()) {
       if (!next.isSettled) {
         if (next instanceof Call || !next.hasHeadOf(first)) break
-        if (bytes + next.to - next.from > BATCH_BYTES_MAX) break
-        bytes += next.to - next.from
+        if (bytes + next.bytes > BATCH_BYTES_MAX) break
+        bytes += next.bytes
         appends.push(next)
       }
       waiting.shift()

@@ -3,6 +3,7 @@
 // The dispatcher sends a batch like any other call, until it has an answer or its last caller has left. Deadlines and
 // signals belong to the appends.
 
+import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
 import { BATCH_LEVEL } from '../../base/level.ts'
 import { wrongAppend } from '../arguments.ts'

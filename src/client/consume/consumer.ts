@@ -3,6 +3,7 @@
 // This file has the entries between their arrival and their ack. calls.ts has the nodes, and leases.ts the renewal.
 
 import { setMaxListeners } from 'node:events'
+import { performance } from 'node:perf_hooks'
 import type { Fields } from '../entry.ts'
 import { AbortedError, ClosedError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'

@@ -1,6 +1,7 @@
 // Adds jobs as appends, which are stored once and in the order of their calls.
 
 import type { Appender, AppendLimits } from '../append/append.ts'
+import { afterSending, paceResult, SLICE_RESULTS } from '../append/result-pacer.ts'
 import { AbortedError, SlotcastError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
@@ -48,7 +49,7 @@ export class Adder {
     const progress = job.order !== undefined && deadlineMs === undefined ? { at: 0 } : undefined
     return new Promise((resolve, reject) => {
       const settle = (outcome: AddedJob | Error): void =>
-        'entryId' in outcome ? resolve(outcome) : reject(outcome)
+        'entryId' in outcome ? paceResult(resolve, outcome) : paceResult(reject, outcome)
       this.#partitioner.add(job, { deadlineMs, signal, progress }, { settle })
     })
   }
@@ -64,13 +65,14 @@ export class Adder {
       run.takesMore() && (run.isFull(this.#locator.keysOf(to.name).length) || !this.#hasRoom())
     const addLater = async (prepared: PreparedJob | Promise<PreparedJob>): Promise<void> => {
       const job = await prepared
+      if (run.endsSlice) await afterSending()
       while (mustWait(job)) await run.change()
       run.add(job)
     }
     /** @returns a promise only if the job has to wait, since an `await` costs as much as the rest */
     const add = (each: T): Promise<void> | null => {
       const job = isPromise<T>(each) ? each.then(prepare) : prepare(each)
-      if ('then' in job || mustWait(job)) return addLater(job)
+      if ('then' in job || run.endsSlice || mustWait(job)) return addLater(job)
       run.add(job)
       return null
     }
@@ -118,6 +120,11 @@ class Run implements JobCaller {
 
   get goesOn(): boolean {
     return this.#causes.length === 0
+  }
+
+  /** Whether the jobs so far should leave before the next one, so that the cluster works while more are made. */
+  get endsSlice(): boolean {
+    return this.#outcomes.length > WINDOW_WEIGHT && this.#outcomes.length % SLICE_RESULTS === 0
   }
 
   /** An abort is an error only if it keeps a job from being added. */

@@ -3,6 +3,7 @@
 // The jobs on their way to one stream are a route. After a miss, the route holds further jobs until all that it has
 // sent are answered and the partitions are looked up. Then it places them anew, in the order of their calls.
 
+import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
 import { OOM_RETRY_LEVEL } from '../../base/level.ts'
 import { entryIn } from '../../base/partitions.ts'

@@ -1,5 +1,6 @@
 // Runs a handler for the jobs that a node sends. The node keeps to the concurrency, and renews the leases.
 
+import { performance } from 'node:perf_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { TurnoverMap } from '../../base/turnover-map.ts'
 import { checkWhole } from '../arguments.ts'

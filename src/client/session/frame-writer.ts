@@ -11,18 +11,9 @@ const HEAD_BYTES = 2
 const HEAD_BYTES_MAX = 6
 /** More than a number takes in decimal. */
 const NUMBER_BYTES = 24
-/** Longer text is measured, since three bytes for each of its units would waste memory. */
-const LONG_TEXT = 2_048
-
-/** The room that `writeWord` needs. */
-export function wordBytesAtMost(word: Word): number {
-  if (typeof word === 'object') return word.length + HEAD_BYTES_MAX
-  const text = typeof word === 'string' ? word : String(word)
-  return (text.length > LONG_TEXT ? Buffer.byteLength(text) : text.length * 3) + HEAD_BYTES_MAX
-}
 
 /** Writes an argument of a call. */
-export function writeWord(writer: ProtobufWriter, word: Word): void {
+function writeWord(writer: ProtobufWriter, word: Word): void {
   if (typeof word === 'object') writer.bytes(2, word, true)
   else writer.text(2, typeof word === 'string' ? word : String(word))
 }

@@ -19,7 +19,7 @@ import type { Value } from './value.ts'
 /** Most calls of a frame. More are not faster, and make the node's turns uneven. */
 const FRAME_CALLS_MAX = 64
 /** Size at which a frame is sent, so that the node can begin with the first batches. One large call may exceed it. */
-const FRAME_BYTES_SOFT_MAX = 128 * 1024
+const FRAME_BYTES_SOFT_MAX = 256 * 1024
 /**
  * Most bytes that are buffered for the socket. Further calls wait here, since a call that was not sent was not done.
  */

@@ -1,6 +1,7 @@
 // Streams: append, read, trim, retention.
 
-import type { Appender } from '../append/append.ts'
+import type { Appender, Receiver } from '../append/append.ts'
+import { paceResult } from '../append/result-pacer.ts'
 import { checkFields } from '../arguments.ts'
 import { type Entry, entriesOf, type Fields, type FieldsOf, wordsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
@@ -77,8 +78,8 @@ export class Streams {
     if (words.length === 0 || isForOneCommand(options))
       return this.#executor.execute(['XADD', key, ...head, ...words], options) as Promise<string>
     if (options !== NO_OPTIONS) warnOfUnknownOptions('XADD', options)
-    return new Promise((stored, failed) => {
-      this.#appender.append(key, head, words, options, { stored, failed })
+    return new Promise((resolve, reject) => {
+      this.#appender.append(key, head, words, options, new PromisedId(resolve, reject))
     })
   }
 
@@ -172,6 +173,24 @@ export class Streams {
   ): Promise<Value> {
     const count = options.count === undefined ? [] : ['COUNT', options.count]
     return this.#executor.execute([name, key, from, to, ...count], { ...options, as: 'bytes' })
+  }
+}
+
+class PromisedId implements Receiver {
+  readonly #resolve: (id: string | null) => void
+  readonly #reject: (error: Error) => void
+
+  constructor(resolve: (id: string | null) => void, reject: (error: Error) => void) {
+    this.#resolve = resolve
+    this.#reject = reject
+  }
+
+  stored(id: string | null): void {
+    paceResult(this.#resolve, id)
+  }
+
+  failed(error: Error): void {
+    paceResult(this.#reject, error)
   }
 }
 

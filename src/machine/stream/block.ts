@@ -15,6 +15,7 @@
 // snapshots and replies can keep references to the bytes.
 
 import type { Argv } from '../../base/argv.ts'
+import type { ByteCopier } from '../../base/byte-copier.ts'
 import { Reader, readVarint, varintEnd, writeVarint } from '../../base/bytes.ts'
 import { digitsOf, LOOP_BYTES_MAX } from '../list/element.ts'
 import { HALF_MAX, type Half, half, type StreamId } from './stream-id.ts'
@@ -212,6 +213,59 @@ export function appendEntry(
   block.count += 1
   block.lastMs = id.ms
   block.lastSeq = id.seq
+}
+
+/** Entries without IDs, each from its shape on. They lie in the buffer of `entry`, and have its names. */
+export type PackedRun = {
+  readonly entry: Argv
+  readonly firstField: number
+  position: number
+  readonly end: number
+}
+
+/**
+ * Adds entries of `run` under the IDs after the block's last, whose sequence must stay an exact number.
+ *
+ * @param endMax an entry is added only if `entryBytesMax` does not take the block beyond this position
+ * @returns how many it has added
+ */
+export function appendPacked(
+  block: Block,
+  run: PackedRun,
+  countMax: number,
+  endMax: number,
+  copier: ByteCopier,
+): number {
+  if (!hasSameNames(block, run.entry, run.firstField)) return 0
+  const source = run.entry.buffer
+  const { bytes } = block
+  const pairs = readLength(bytes, 0)
+  const delta = distance(block.lastMs, block.baseMs)
+  const lastSeq = block.lastSeq as number
+  const seq = delta === 0 ? lastSeq - (block.baseSeq as number) : lastSeq
+  let { position } = run
+  let { end } = block
+  let count = 0
+  while (count < countMax && position < run.end && source[position] === 0) {
+    let next = position + 1
+    let bytesMax = ENTRY_HEAD_BYTES_MAX
+    for (let i = 0; i < pairs; i += 1) {
+      const length = readLength(source, next)
+      next = lengthEnd + length
+      bytesMax += length + WORD_HEAD_BYTES_MAX
+    }
+    if (end + bytesMax > endMax) break
+    count += 1
+    end = writeVarint(bytes, writeVarint(bytes, end, delta), seq + count)
+    copier.copy(source, position, next, bytes, end)
+    end += next - position
+    position = next
+  }
+  run.position = position
+  block.end = end
+  block.count += count
+  block.lastSeq = lastSeq + count
+  return count
 }
 
 /** The ID of an entry, and what decides the size of its reply. */

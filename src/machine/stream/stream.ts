@@ -8,6 +8,7 @@
 // Old blocks of a long stream are in extents (runs.ts). That changes the time of a command, but never its result.
 
 import type { Argv } from '../../base/argv.ts'
+import type { ByteCopier } from '../../base/byte-copier.ts'
 import { LEVELS, type Level } from '../../base/level.ts'
 import type { Cut } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
@@ -15,6 +16,7 @@ import type { RateMeter } from '../queue-monitor/rate-meter.ts'
 import type { Reply } from '../replies/reply.ts'
 import {
   appendEntry,
+  appendPacked,
   Block,
   BlockCursor,
   bytesOf,
@@ -24,6 +26,7 @@ import {
   isBefore,
   moved,
   namesBytesMax,
+  type PackedRun,
   withEntry,
   withoutEntries,
   withoutFirst,
@@ -218,6 +221,23 @@ export class Stream implements Value {
     this.lastId = id
     this.entriesAdded = increment(this.entriesAdded)
     return block.count === 1
+  }
+
+  /**
+   * Adds as many entries of `run` as `append` would put into the last block's present buffer. That block must end with
+   * `lastId`, and the entries get the IDs after it.
+   *
+   * @returns how many it has added
+   */
+  appendPacked(run: PackedRun, blockEntries: number, copier: ByteCopier): number {
+    const block = this.runs.tail.last() as Block
+    const countMax = blockEntries > 0 ? blockEntries - block.count : Number.POSITIVE_INFINITY
+    const endMax = Math.min(block.start + BLOCK_BYTES_MAX, block.bytes.length)
+    const count = appendPacked(block, run, countMax, endMax, copier)
+    this.#length += count
+    this.#lastSeq = block.lastSeq
+    for (let i = 0; i < count; i += 1) this.entriesAdded = increment(this.entriesAdded)
+    return count
   }
 
   /** Begins a block, which will probably be as large as the one `before`. */

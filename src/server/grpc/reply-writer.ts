@@ -172,18 +172,26 @@ function writeBulks(frame: ProtobufWriter, { bytes, bounds, shape }: Bulks): voi
   frame.close(at)
 }
 
+/** The digits of the last ID's time. The entries of a batch share it, and large numbers divide slowly. */
+const lastTime = { ms: -1, digits: 0, bytes: Buffer.alloc(16) }
+
 export function writeId(frame: ProtobufWriter, field: number, id: StreamId): void {
   const { ms, seq } = id
   if (typeof ms !== 'number' || typeof seq !== 'number') {
     writeText(frame, field, formatId(id))
     return
   }
-  const msDigits = digitsOf(ms)
+  if (ms !== lastTime.ms) {
+    lastTime.ms = ms
+    lastTime.digits = digitsOf(ms)
+    writeDigits(lastTime.bytes, 0, ms, lastTime.digits)
+  }
+  const msDigits = lastTime.digits
   const seqDigits = digitsOf(seq)
   frame.reserve(msDigits + seqDigits + AROUND_BYTES)
   frame.byte((field << 3) | BYTES)
   frame.varint(msDigits + 1 + seqDigits)
-  writeDecimal(frame, ms, msDigits)
+  frame.raw(lastTime.bytes, 0, msDigits)
   frame.byte(MINUS)
   writeDecimal(frame, seq, seqDigits)
 }

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
 import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
 import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
+import { unpacked } from '../../support/packed-entries.ts'
 import { eventually } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
@@ -41,7 +42,7 @@ function scenario(title, run, { version = 15, isFresh = false, ...options } = {}
           const refuse = error => say('error', error)
           const sequence = Number(producer?.sequence ?? 0)
           if (String(argv[0]) === 'PING') reply('PONG')
-          else node.came.push({ text: argv.join(' '), argv, sequence, reply, refuse })
+          else node.came.push({ text: unpacked(argv).join(' '), argv, sequence, reply, refuse })
         }
       }
       /** Waits until the client has the answers so far, and the node all that the client has sent since. */

@@ -81,7 +81,8 @@ export class Attempt {
   ) {
     const { queue, index, count } = location
     const stream = count === 0 ? queue : `${queue}.${index}.${count}`
-    this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
+    // A template would make a tree of pieces, which lives as long as the job and is copied by each collection.
+    this.token = [stream, entry, delivery, deadline, mark].join('/')
     this.location = location
     this.runsAlone = mark.startsWith('_')
     this.keepsResult = !mark.endsWith('N')

@@ -3,7 +3,7 @@
 // Whether a replica takes them may depend on what is no part of the state, such as its listeners. The fuzzer
 // test/fuzz/batches.test.ts compares both ways.
 
-import type { Argv } from '../../../base/argv.ts'
+import { ByteCopier } from '../../../base/byte-copier.ts'
 import { writeVarint } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import { slotOfKey } from '../../../base/slot.ts'
@@ -16,11 +16,16 @@ import { digitsOf, writeDigits } from '../../list/element.ts'
 import { jobIdWord, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from '../jobs/format.ts'
 import { idKeyOf, newRecord, recordAround, recordKeyOf } from '../jobs/record.ts'
 import type { Stream } from '../stream.ts'
+import { type BatchEntries, PackedEntries } from './batch-entries.ts'
 import type { XaddArgs } from './xadd.ts'
 
 export interface Shortcut {
-  /** Adds the entry under the ID after the stream's last. @returns false: it has done nothing, and XADD must */
-  append(entry: Argv, firstField: number): boolean
+  /**
+   * Adds the current entry, and perhaps later ones, under the IDs after the stream's last.
+   *
+   * @returns how many it has added; 0: XADD must add the current one
+   */
+  append(entries: BatchEntries): number
 }
 
 /** To be called after an entry with the options `head` was added to the stream at `key`. */
@@ -50,6 +55,7 @@ class NextEntries implements Shortcut {
   readonly #state: Keyspace
   readonly #key: string
   readonly #at: ApplyContext
+  readonly #copier = new ByteCopier()
 
   constructor(state: Keyspace, key: string, stream: Stream, at: ApplyContext) {
     this.#state = state
@@ -58,7 +64,16 @@ class NextEntries implements Shortcut {
     this.#at = at
   }
 
-  append(entry: Argv, firstField: number): boolean {
+  append(entries: BatchEntries): number {
+    const { shared, queues } = this.#state
+    this.appendOne(entries)
+    if (!(entries instanceof PackedEntries) || shared.listener !== null) return 1
+    const more = this.stream.appendPacked(entries, shared.blockEntries, this.#copier)
+    if (more > 0) queues?.wrote(this.#key, this.stream, more, this.#at)
+    return 1 + more
+  }
+
+  appendOne({ entry, firstField }: BatchEntries): void {
     const { stream } = this
     const state = this.#state
     const { ms, seq } = stream.lastId
@@ -67,7 +82,6 @@ class NextEntries implements Shortcut {
       state.table.longStreams.note(this.#key, stream)
     state.queues?.wrote(this.#key, stream, 1, this.#at)
     if (state.shared.listener !== null) state.notify(EVENT.STREAM, 'xadd', this.#key)
-    return true
   }
 }
 
@@ -96,19 +110,19 @@ class NextJobs implements Shortcut {
     this.#expiry = now + rememberMs
   }
 
-  append(entry: Argv, firstField: number): boolean {
+  append(entries: BatchEntries): number {
+    const { entry, firstField } = entries
     const { table, store } = this.#state
     const idKey = this.#idKey
     const recordKey = this.#recordKey
     const word = jobIdWord(entry, firstField, entry.count)
     const from = entry.from(word)
     const to = entry.to(word)
-    if (!idKey.begin(entry.buffer, from, to) || !recordKey.begin(entry.buffer, from, to))
-      return false
+    if (!idKey.begin(entry.buffer, from, to) || !recordKey.begin(entry.buffer, from, to)) return 0
     const idHash = store.hashOf(idKey.bytes, 1, idKey.nameEnd)
     const recordHash = store.hashOf(recordKey.bytes, 1, recordKey.nameEnd)
-    if (store.mayHave(idHash) || store.mayHave(recordHash)) return false
-    this.#entries.append(entry, firstField)
+    if (store.mayHave(idHash) || store.mayHave(recordHash)) return 0
+    this.#entries.appendOne(entries)
     const seq = this.#entries.stream.lastId.seq as number
     const digits = digitsOf(seq)
     idKey.write(this.#time)
@@ -119,6 +133,6 @@ class NextJobs implements Shortcut {
     recordKey.write(this.#record[1])
     table.addPacked(idKey, idHash, this.#expiry)
     table.addPacked(recordKey, recordHash, this.#expiry)
-    return true
+    return 1
   }
 }

@@ -11,7 +11,7 @@ xackdel -6 8.2.0 write fast, key 1 RW UPDATE DELETE
 xadd -5 5.0.0 write denyoom fast, key 1 RW UPDATE, tips nondeterministic_output
   Appends a new message to a stream. Creates the key if it does not exist.
   O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.
-xaddmany -7 1.0.0 write denyoom fast noscript no_multi, key 1 RW UPDATE, tips nondeterministic_output
+xaddmany -6 1.0.0 write denyoom fast noscript no_multi, key 1 RW UPDATE, tips nondeterministic_output
   Appends a batch of entries with the same options to a stream. Creates the key if it does not exist.
   O(N) with N the entries added and evicted.
 xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output, traits addsObjects revealsData

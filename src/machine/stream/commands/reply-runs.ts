@@ -29,9 +29,9 @@ export class ReplyRuns {
     return reply.kind === 'id' || addedJobIn(reply) !== null
   }
 
-  /** Another entry has got the ID that follows the last one. */
-  extend(): void {
-    this.#length += 1
+  /** Further entries have got the IDs that follow the last one. */
+  extend(count: number): void {
+    this.#length += count
   }
 
   /** A batch whose entries have all failed alike fails as a whole. */

@@ -1,6 +1,7 @@
 // XADDMANY appends a batch: several XADDs on one key that have the same options (docs/reference/batches.md).
 //
 //   XADDMANY key count [AFTER sequence] [option of XADD ...] id pairs field value ... [pairs field value ...] ...
+//   XADDMANY key count [AFTER sequence] [option of XADD ...] id PACKED entries
 //
 // The first entry takes the path of XADD, and so do the others unless batch-shortcuts.ts has a quicker way to the same
 // state. The trim waits for the last entry.
@@ -12,12 +13,12 @@ import { partitionOfKey } from '../../../base/partitions.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
-import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
 import { jobIdWord } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { type BatchEntries, entriesOf, measureEntries, numberAt } from './batch-entries.ts'
 import { type Shortcut, shortcutFor } from './batch-shortcuts.ts'
 import { ReplyRuns } from './reply-runs.ts'
 import {
@@ -41,16 +42,8 @@ const badSequence = fail('ERR AFTER needs a sequence from 1 to 2^53 - 1')
 type Batch = {
   readonly argv: Argv
   readonly count: number
-  /** Its `firstField` is the word with the first entry's number of pairs. */
+  /** Its `firstField` is the word after the ID. */
   readonly head: XaddArgs
-  /** For each entry, the word after its last value. */
-  readonly ends: readonly number[]
-}
-
-/** Word i as a number from 1 to `max`, or else 0. */
-function numberAt(argv: Argv, i: number, max: number): number {
-  const value = i < argv.count ? parseInteger(argv, i) : null
-  return typeof value === 'number' && value >= 1 && value <= max ? value : 0
 }
 
 /** The number of a batch's entries; 0: it is malformed. */
@@ -92,48 +85,62 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
   if (headAt(argv) > AFTER_AT && predecessorOf(argv) === 0) return badSequence
   const head = headOf(argv)
   if (isError(head)) return head
+  const measured = measureEntries(argv, head.firstField, count)
+  if (isError(measured)) return measured
+  const batch = { argv, count, head }
   const needsIds = (head.delivery?.rememberMs ?? null) !== null
-  const ends: number[] = []
-  let at = head.firstField
+  return (needsIds ? missingId(batch) : null) ?? batch
+}
+
+function missingId({ argv, count, head }: Batch): ErrorReply | null {
+  const entries = entriesOf(argv, head.firstField)
   for (let number = 1; number <= count; number += 1) {
-    const pairs = numberAt(argv, at, (argv.count - at - 1) / 2)
-    if (pairs === 0)
-      return fail(
-        `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values. None was added`,
-      )
-    if (needsIds && jobIdWord(argv, at + 1, at + 1 + 2 * pairs) < 0)
+    entries.next()
+    if (jobIdWord(entries.entry, entries.firstField, entries.entry.count) < 0)
       return fail(
         `ERR entry ${number} of ${count} needs a field id that is not empty. None was added`,
       )
-    at += 1 + 2 * pairs
-    ends.push(at)
   }
-  if (at === argv.count) return { argv, count, head, ends }
-  return fail(`ERR the batch has words after its entry ${count}, which is the last. None was added`)
+  return null
 }
 
-function applyBatch(state: Keyspace, { argv, count, head, ends }: Batch, at: ApplyContext): Reply {
+/** The fields of the last entry. Null: the batch is malformed. */
+export function lastEntryOf(argv: Argv): BatchEntries | null {
+  const batch = parseBatch(argv)
+  if (isError(batch)) return null
+  const entries = entriesOf(argv, batch.head.firstField)
+  for (let left = batch.count; left > 0; left -= 1) entries.next()
+  return entries
+}
+
+/** The memory that a batch may take beyond its own bytes. */
+function expansionOf(argv: Argv): number {
+  const head = headOf(argv)
+  if (isError(head)) return 0
+  const count = countOf(argv)
+  const saved = measureEntries(argv, head.firstField, count)
+  const delivery = head.delivery === null ? 0 : count * (DELIVERY_BYTES + 2 * argv.length(1))
+  return isError(saved) ? 0 : saved + delivery
+}
+
+function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyContext): Reply {
   const key = argv.key(1)
   const before = lastIdAt(state, key)
-  // XADD takes all words up to the end for fields, so it gets a view that ends with the current entry.
-  const { buffer, bounds, start, database } = argv
-  const entry = Object.assign(new Argv(), { buffer, bounds, start, database })
-  const args = Object.assign(new XaddArgs(), head, { argv: entry, trims: false })
+  const entries = entriesOf(argv, head.firstField)
+  const args = Object.assign(new XaddArgs(), head, { argv: entries.entry, trims: false })
   const runs = new ReplyRuns()
   // A shortcut continues the reply's current run, so it applies only after an entry that was added.
   let shortcut = null as Shortcut | null
   let made: Shortcut | null = null
-  entry.count = head.firstField
-  for (const end of ends) {
-    args.firstField = entry.count + 1
-    entry.count = end
-    if (shortcut?.append(entry, args.firstField) === true) {
-      runs.extend()
-      continue
-    }
-    entry.end = argv.to(end - 1) + 2
+  for (let left = count; left > 0; ) {
+    entries.next()
+    const added = shortcut?.append(entries) ?? 0
+    runs.extend(added)
+    left -= Math.max(added, 1)
+    if (added > 0) continue
+    args.firstField = entries.firstField
     const isAdded = runs.add(applyXadd(state, args, at))
-    if (isAdded && end < argv.count) made ??= shortcutFor(state, key, head, at)
+    if (isAdded && left > 0) made ??= shortcutFor(state, key, head, at)
     shortcut = isAdded ? made : null
   }
   if (!equalIds(lastIdAt(state, key), before))
@@ -161,8 +168,7 @@ export const xaddmany = command<Batch>('xaddmany', {
   moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? [],
   prepared: ({ head }, argv, calendar, clock) =>
     head.delivery?.prepared(argv, calendar, clock.now(), headAt(argv)) ?? null,
-  expands: argv =>
-    deliveryOf(argv) === null ? 0 : countOf(argv) * (DELIVERY_BYTES + 2 * argv.length(1)),
+  expands: expansionOf,
   feeds: argv =>
     deliveryOf(argv)?.isDelayed === true
       ? []

@@ -1,6 +1,7 @@
 // Writes the entries in a reply of XREADGROUP as slotcast.v1.ConsumedEntries, straight into a frame.
 
 import { assert } from '../../../base/assert.ts'
+import { ByteCopier } from '../../../base/byte-copier.ts'
 import { varintBytes } from '../../../base/bytes.ts'
 import { BYTES, VARINT } from '../../../base/protobuf-reader.ts'
 import type { ProtobufWriter } from '../../../base/protobuf-writer.ts'
@@ -46,6 +47,7 @@ export class ConsumedEntries {
   lastId: Reply | undefined
   readonly #frame: ProtobufWriter
   readonly #at: number
+  readonly #copier = new ByteCopier()
 
   constructor(frame: ProtobufWriter, key: Buffer, bytesGuess: number) {
     this.#frame = frame
@@ -80,7 +82,7 @@ export class ConsumedEntries {
     const consumed = frame.open(ENTRIES.entries, size + ID_BYTES)
     const entry = frame.open(CONSUMED.entry, size + ID_BYTES)
     writeId(frame, ENTRY.id, id.id)
-    for (let i = 0; i < bounds.length; i += 4) writeField(frame, bytes, bounds, i)
+    for (let i = 0; i < bounds.length; i += 4) writeField(frame, bytes, bounds, i, this.#copier)
     frame.flag(ENTRY.deleted, isDeleted)
     if (claims && idleMs !== null) {
       const history = frame.open(ENTRY.history)
@@ -110,6 +112,7 @@ function writeField(
   bytes: Uint8Array,
   bounds: ArrayLike<number>,
   i: number,
+  copier: ByteCopier,
 ): void {
   const name = bounds[i] as number
   const nameEnd = bounds[i + 1] as number
@@ -118,7 +121,10 @@ function writeField(
   frame.byte((ENTRY.fields << 3) | BYTES)
   frame.varint(fieldBytes(nameEnd - name) + fieldBytes(valueEnd - value))
   frame.slice(FIELD.name, bytes, name, nameEnd)
-  frame.slice(FIELD.value, bytes, value, valueEnd)
+  frame.byte((FIELD.value << 3) | BYTES)
+  frame.varint(valueEnd - value)
+  copier.copy(bytes, value, valueEnd, frame.buffer, frame.position)
+  frame.position += valueEnd - value
 }
 
 function fieldBytes(length: number): number {

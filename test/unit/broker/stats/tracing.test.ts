@@ -7,6 +7,7 @@ import type { CommandRecord } from '../../../../src/base/tracing.ts'
 import { Broker } from '../../../../src/broker/broker.ts'
 import { TRACES_PER_SECOND } from '../../../../src/broker/stats/tracing.ts'
 import { Prng } from '../../../sim/prng.ts'
+import { packed } from '../../../support/packed-entries.ts'
 import { Rig, RigClient } from '../rig.ts'
 
 const CONTEXT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
@@ -42,6 +43,22 @@ test('traces a second are bounded, and those of the node leave room for those of
   rig.clock.turn()
   const continued = records.filter(({ parent }) => parent !== null)
   assert.deepEqual([records.length, continued.length], [2 * TRACES_PER_SECOND, TRACES_PER_SECOND])
+})
+
+test('a batch continues the trace of its last entry, packed or not', () => {
+  const { rig, records, client } = traced(1)
+  const [plain, last] = [
+    ['a', 'b'],
+    ['a', 'b', 'traceparent', CONTEXT],
+  ]
+  client.ask('XADDMANY', '{b}', '2', '*', '1', ...plain, '2', ...last)
+  client.ask('XADDMANY', '{b}', '2', '*', 'PACKED', `${packed([plain, last])}`)
+  client.ask('XADDMANY', '{b}', '2', '*', 'PACKED', `${packed([last, plain])}`)
+  rig.clock.turn()
+  assert.deepEqual(
+    records.map(({ parent }) => parent !== null),
+    [true, true, false],
+  )
 })
 
 test('a redirect is no failure, and the trace of a client that leaves ends then', () => {

@@ -18,6 +18,7 @@ import slotcast.v1.ReplyOuterClass.Reply;
 final class AppendBatch {
   private static final ByteString XADDMANY = ByteString.copyFromUtf8("XADDMANY");
   private static final ByteString AFTER = ByteString.copyFromUtf8("AFTER");
+  private static final ByteString PACKED = ByteString.copyFromUtf8("PACKED");
 
   /** Takes the ID of an entry, or else its error. */
   interface Settler {
@@ -73,16 +74,10 @@ final class AppendBatch {
     call.addArgv(XADDMANY).addArgv(first.get(1)).addArgv(word(entries.size()));
     if (previous != null) call.addArgv(AFTER).addArgv(word(previous.mark.getSequence()));
     call.addArgv(first.get(2));
-    int words = 0;
-    ByteString pairs = ByteString.EMPTY;
-    for (Append entry : entries) {
-      List<ByteString> argv = entry.argv;
-      if (argv.size() != words) pairs = word((argv.size() - Append.HEAD_WORDS) / 2);
-      words = argv.size();
-      call.addArgv(pairs);
-      for (int i = Append.HEAD_WORDS; i < words; i++) call.addArgv(argv.get(i));
-    }
-    return call;
+    if (entries.size() > 1) return call.addArgv(PACKED).addArgv(PackedEntries.of(entries));
+    // A lone entry may be too large for one word.
+    List<ByteString> fields = first.subList(Append.HEAD_WORDS, first.size());
+    return call.addArgv(word(fields.size() / 2)).addAllArgv(fields);
   }
 
   /** Gives each entry its result. The reply of XADDMANY has runs: a length, and the reply to the run's first entry. */

@@ -1,0 +1,84 @@
+// XADDMANY PACKED stores what the same entries store as words, and a malformed word adds nothing.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Argv } from '../../../../../src/base/argv.ts'
+import { LEVELS } from '../../../../../src/base/level.ts'
+import { dump } from '../../../../../src/machine/encoding/dump.ts'
+import { xaddmany } from '../../../../../src/machine/stream/commands/xaddmany.ts'
+import { Prng } from '../../../../sim/prng.ts'
+import { packed } from '../../../../support/packed-entries.ts'
+import { Runner } from '../../run.ts'
+
+const SHAPES = [['f'], ['f'], ['f', 'g'], ['', 'n'.repeat(200)], ['g']]
+const SIZES = [0, 1, 23, 24, 25, 31, 47, 127, 128, 200, 255, 257, 3_000, 17_000]
+
+test('packed entries give the blocks and replies of their words', () => {
+  const random = new Prng('packed')
+  const [words, packs] = [new Runner(LEVELS.max), new Runner(LEVELS.max)]
+  const randomBytes = (size: number) =>
+    Buffer.from(Array.from({ length: size }, () => random.below(256)))
+  const blocksOf = ({ machine }: Runner) => dump(machine.keyspace.inspect('s'), 1e9)
+  for (let round = 0; round < 150; round += 1) {
+    let [names, size] = [random.pick(SHAPES), random.pick(SIZES)]
+    const entries = Array.from({ length: 1 + random.below(size > 300 ? 9 : 300) }, () => {
+      if (random.chance(0.02)) [names, size] = [random.pick(SHAPES), random.pick(SIZES) % 300]
+      return names.flatMap(name => [name, randomBytes(size)])
+    })
+    const head = ['XADDMANY', 's', entries.length, ...random.pick([[], [], ['MAXLEN', 250]]), '*']
+    const [elapsed, blockEntries] = [random.pick([0, 0, 1, 200]), random.pick([100, 100, 7, 0])]
+    for (const r of [words, packs]) {
+      r.now += elapsed
+      r.machine.keyspace.shared.blockEntries = blockEntries
+    }
+    assert.deepEqual(
+      packs.run(...head, 'PACKED', packed(entries)),
+      words.run(...head, ...entries.flatMap(fields => [fields.length / 2, ...fields])),
+    )
+    assert.deepEqual(blocksOf(packs), blocksOf(words), `round ${round}`)
+  }
+})
+
+test('a packed word that is cut, changed or too long is stored whole or not at all', () => {
+  const r = new Runner(LEVELS.max)
+  const good = packed([
+    ['a', 'x'.repeat(130)],
+    ['a', ''],
+    ['b', '1', 'c', '2'],
+  ])
+  const run = (bytes: Buffer, count = 3) => r.run('XADDMANY', 's', count, '*', 'PACKED', bytes)
+  for (let end = 0; end < good.length; end += 1)
+    assert.match(`${run(good.subarray(0, end))}`, /entry \d of 3 is not packed well/)
+  assert.match(`${run(good, 2)}`, /has bytes after its entry 2/)
+  assert.match(`${run(Buffer.of(0, 1, 97), 1)}`, /entry 1 of 1/, 'it has no names')
+  assert.match(`${run(Buffer.of(1, 1, 97, 0, 0x81, 0, 97), 1)}`, /entry 1 of 1/, 'a padded length')
+  assert.equal(r.run('EXISTS', 's'), 0)
+  for (let at = 0; at < good.length; at += 1)
+    for (const byte of [0, 1, 2, 0x7f, 0x80, 0xff]) {
+      const isError = /None was added/.test(`${run(Buffer.from(good).fill(byte, at, at + 1))}`)
+      assert.equal(r.run('XRANGE', 's', '-', '+').length, isError ? 0 : 3)
+      r.run('DEL', 's')
+    }
+})
+
+test('names that packing saves count towards the limit and the memory of a batch', () => {
+  const batch = (bytes: number) => {
+    const first = packed([['n'.repeat(bytes), '']])
+    return ['XADDMANY', 's', '1000', '*', 'PACKED', Buffer.concat([first, Buffer.alloc(2 * 999)])]
+  }
+  assert.ok(xaddmany.expands(Argv.from(batch(1_000))) >= 999_000)
+  assert.match(`${new Runner(LEVELS.max).run(...batch(100_000))}`, /with the names of each entry/)
+})
+
+test('a packed job without an id fails its whole batch', () => {
+  const r = new Runner(LEVELS.max)
+  const jobs = packed([
+    ['id', 'a'],
+    ['id', ''],
+  ])
+  assert.match(
+    `${r.run('XADDMANY', 'q', 2, 'JOB', 500, '*', 'PACKED', jobs)}`,
+    /entry 2 of 2 needs/,
+  )
+  assert.equal(r.run('EXISTS', 'q'), 0)
+})
