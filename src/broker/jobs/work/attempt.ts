@@ -81,8 +81,7 @@ export class Attempt {
   ) {
     const { queue, index, count } = location
     const stream = count === 0 ? queue : `${queue}.${index}.${count}`
-    // A template would make a tree of pieces, which lives as long as the job and is copied by each collection.
-    this.token = [stream, entry, delivery, deadline, mark].join('/')
+    this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
     this.location = location
     this.runsAlone = mark.startsWith('_')
     this.keepsResult = !mark.endsWith('N')

@@ -28,8 +28,6 @@ import type { QueueLink } from './link.ts'
 import type { Membership } from './membership.ts'
 
 const READ_JOBS_MAX = 1_000
-/** A read of so many jobs is worth a log entry of its own. */
-const LARGE_READ_JOBS = 256
 /** Many gRPC clients accept at most 4 MiB. */
 const READ_BYTES_MAX = String(1024 * 1024)
 /** No entry is idle for so long. The reply has the delivery counts all the same. */
@@ -149,13 +147,11 @@ export class JobReader implements BacklogReader {
 
   read(capacity: number): void {
     assert(this.mayRead && capacity > 0, 'a read needs an idle reader and free capacity')
-    const { commands, open } = this.#link.host
+    const { commands } = this.#link.host
     const { isUpgraded } = commands
     const backlog = this.#backlog
     this.#link.hasRead = true
-    // With two halves under way, the worker runs one while the shard settles the other.
-    const half = Math.max(LARGE_READ_JOBS, Math.ceil(open.concurrency / 2))
-    const count = Math.min(capacity, half, READ_JOBS_MAX)
+    const count = Math.min(capacity, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
     const take = this.#begin((reply, release) => {
       const entries = this.#entriesIn(reply, isUpgraded)
