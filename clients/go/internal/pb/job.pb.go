@@ -125,7 +125,14 @@ type Job struct {
 	// The name of a schedule.
 	Schedule string `protobuf:"bytes,15,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	// The rule of a schedule: milliseconds, or cron fields.
-	Rule          string `protobuf:"bytes,16,opt,name=rule,proto3" json:"rule,omitempty"`
+	Rule string `protobuf:"bytes,16,opt,name=rule,proto3" json:"rule,omitempty"`
+	// The error that ended its last failed attempt. Unset if the worker sent none, as after a time limit, or if the node
+	// had no memory for it. `error` is set all the same.
+	Failure *JobFailure `protobuf:"bytes,17,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Its latest failed attempts, at most 8, oldest first. A job that is done has none.
+	Attempts []*JobAttempt `protobuf:"bytes,18,rep,name=attempts,proto3" json:"attempts,omitempty"`
+	// The group whose view this is.
+	Group         string `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -272,6 +279,246 @@ func (x *Job) GetRule() string {
 	return ""
 }
 
+func (x *Job) GetFailure() *JobFailure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *Job) GetAttempts() []*JobAttempt {
+	if x != nil {
+		return x.Attempts
+	}
+	return nil
+}
+
+func (x *Job) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// An error of a handler. The broker keeps about 4 KiB of it.
+type JobFailure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The class or type of the error.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// Its message.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// Its frames as the language prints them, without the type, the message and the causes.
+	Stack string `protobuf:"bytes,3,opt,name=stack,proto3" json:"stack,omitempty"`
+	// What has caused it, the nearest cause first. The broker keeps at most 8.
+	Causes []*JobFailureCause `protobuf:"bytes,4,rep,name=causes,proto3" json:"causes,omitempty"`
+	// Some text or some causes were left out.
+	Truncated     bool `protobuf:"varint,5,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobFailure) Reset() {
+	*x = JobFailure{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobFailure) ProtoMessage() {}
+
+func (x *JobFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
+func (*JobFailure) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *JobFailure) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *JobFailure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *JobFailure) GetStack() string {
+	if x != nil {
+		return x.Stack
+	}
+	return ""
+}
+
+func (x *JobFailure) GetCauses() []*JobFailureCause {
+	if x != nil {
+		return x.Causes
+	}
+	return nil
+}
+
+func (x *JobFailure) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+// An error that has led to another. Its fields are those of JobFailure.
+type JobFailureCause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The class or type of the error.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// Its message.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// Its frames.
+	Stack         string `protobuf:"bytes,3,opt,name=stack,proto3" json:"stack,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobFailureCause) Reset() {
+	*x = JobFailureCause{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobFailureCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobFailureCause) ProtoMessage() {}
+
+func (x *JobFailureCause) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobFailureCause.ProtoReflect.Descriptor instead.
+func (*JobFailureCause) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *JobFailureCause) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *JobFailureCause) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *JobFailureCause) GetStack() string {
+	if x != nil {
+		return x.Stack
+	}
+	return ""
+}
+
+// One attempt that has failed.
+type JobAttempt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The worker that had the job.
+	Worker string `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
+	// When the job was delivered, if that is known.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// When it failed.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// As `Job.error`.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobAttempt) Reset() {
+	*x = JobAttempt{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobAttempt) ProtoMessage() {}
+
+func (x *JobAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobAttempt.ProtoReflect.Descriptor instead.
+func (*JobAttempt) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *JobAttempt) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *JobAttempt) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *JobAttempt) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *JobAttempt) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // Names one job.
 type JobSelector struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -289,7 +536,7 @@ type JobSelector struct {
 
 func (x *JobSelector) Reset() {
 	*x = JobSelector{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	mi := &file_slotcast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -301,7 +548,7 @@ func (x *JobSelector) String() string {
 func (*JobSelector) ProtoMessage() {}
 
 func (x *JobSelector) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	mi := &file_slotcast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -314,7 +561,7 @@ func (x *JobSelector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSelector.ProtoReflect.Descriptor instead.
 func (*JobSelector) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *JobSelector) GetBy() isJobSelector_By {
@@ -408,7 +655,7 @@ type NewJob struct {
 
 func (x *NewJob) Reset() {
 	*x = NewJob{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -420,7 +667,7 @@ func (x *NewJob) String() string {
 func (*NewJob) ProtoMessage() {}
 
 func (x *NewJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -433,7 +680,7 @@ func (x *NewJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewJob.ProtoReflect.Descriptor instead.
 func (*NewJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *NewJob) GetData() []byte {
@@ -574,7 +821,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +833,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +846,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *QueueSettings) GetLease() *durationpb.Duration {
@@ -686,7 +933,7 @@ type JobCounts struct {
 
 func (x *JobCounts) Reset() {
 	*x = JobCounts{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[4]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -698,7 +945,7 @@ func (x *JobCounts) String() string {
 func (*JobCounts) ProtoMessage() {}
 
 func (x *JobCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[4]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -711,7 +958,7 @@ func (x *JobCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounts.ProtoReflect.Descriptor instead.
 func (*JobCounts) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobCounts) GetDelayed() uint64 {
@@ -760,7 +1007,7 @@ var File_slotcast_v1_job_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xa2\x04\n" +
+	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xa0\x05\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05entry\x18\x02 \x01(\tR\x05entry\x12+\n" +
@@ -781,8 +1028,29 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"start_time\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
 	"\bend_time\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x1a\n" +
 	"\bschedule\x18\x0f \x01(\tR\bschedule\x12\x12\n" +
-	"\x04rule\x18\x10 \x01(\tR\x04ruleB\a\n" +
-	"\x05_data\"[\n" +
+	"\x04rule\x18\x10 \x01(\tR\x04rule\x121\n" +
+	"\afailure\x18\x11 \x01(\v2\x17.slotcast.v1.JobFailureR\afailure\x123\n" +
+	"\battempts\x18\x12 \x03(\v2\x17.slotcast.v1.JobAttemptR\battempts\x12\x14\n" +
+	"\x05group\x18\x13 \x01(\tR\x05groupB\a\n" +
+	"\x05_data\"\xa4\x01\n" +
+	"\n" +
+	"JobFailure\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
+	"\x05stack\x18\x03 \x01(\tR\x05stack\x124\n" +
+	"\x06causes\x18\x04 \x03(\v2\x1c.slotcast.v1.JobFailureCauseR\x06causes\x12\x1c\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"U\n" +
+	"\x0fJobFailureCause\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
+	"\x05stack\x18\x03 \x01(\tR\x05stack\"\xae\x01\n" +
+	"\n" +
+	"JobAttempt\x12\x16\n" +
+	"\x06worker\x18\x01 \x01(\tR\x06worker\x129\n" +
+	"\n" +
+	"start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
+	"\bend_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"[\n" +
 	"\vJobSelector\x12\x10\n" +
 	"\x02id\x18\x01 \x01(\tH\x00R\x02id\x12\x16\n" +
 	"\x05entry\x18\x02 \x01(\tH\x00R\x05entry\x12\x1c\n" +
@@ -843,42 +1111,50 @@ func file_slotcast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_slotcast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_slotcast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: slotcast.v1.JobState
 	(*Job)(nil),                   // 1: slotcast.v1.Job
-	(*JobSelector)(nil),           // 2: slotcast.v1.JobSelector
-	(*NewJob)(nil),                // 3: slotcast.v1.NewJob
-	(*QueueSettings)(nil),         // 4: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),             // 5: slotcast.v1.JobCounts
-	(*timestamppb.Timestamp)(nil), // 6: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 7: google.protobuf.Duration
-	(*Recurrence)(nil),            // 8: slotcast.v1.Recurrence
-	(*Field)(nil),                 // 9: slotcast.v1.Field
-	(*Backoff)(nil),               // 10: slotcast.v1.Backoff
-	(*Rate)(nil),                  // 11: slotcast.v1.Rate
+	(*JobFailure)(nil),            // 2: slotcast.v1.JobFailure
+	(*JobFailureCause)(nil),       // 3: slotcast.v1.JobFailureCause
+	(*JobAttempt)(nil),            // 4: slotcast.v1.JobAttempt
+	(*JobSelector)(nil),           // 5: slotcast.v1.JobSelector
+	(*NewJob)(nil),                // 6: slotcast.v1.NewJob
+	(*QueueSettings)(nil),         // 7: slotcast.v1.QueueSettings
+	(*JobCounts)(nil),             // 8: slotcast.v1.JobCounts
+	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 10: google.protobuf.Duration
+	(*Recurrence)(nil),            // 11: slotcast.v1.Recurrence
+	(*Field)(nil),                 // 12: slotcast.v1.Field
+	(*Backoff)(nil),               // 13: slotcast.v1.Backoff
+	(*Rate)(nil),                  // 14: slotcast.v1.Rate
 }
 var file_slotcast_v1_job_proto_depIdxs = []int32{
 	0,  // 0: slotcast.v1.Job.state:type_name -> slotcast.v1.JobState
-	6,  // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
-	6,  // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
-	6,  // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	6,  // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
-	7,  // 5: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
-	6,  // 6: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
-	8,  // 7: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
-	7,  // 8: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
-	9,  // 9: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
-	7,  // 10: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
-	10, // 11: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
-	11, // 12: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
-	7,  // 13: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
-	7,  // 14: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	9,  // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
+	9,  // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
+	9,  // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	9,  // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
+	2,  // 5: slotcast.v1.Job.failure:type_name -> slotcast.v1.JobFailure
+	4,  // 6: slotcast.v1.Job.attempts:type_name -> slotcast.v1.JobAttempt
+	3,  // 7: slotcast.v1.JobFailure.causes:type_name -> slotcast.v1.JobFailureCause
+	9,  // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
+	9,  // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
+	10, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
+	9,  // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
+	11, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
+	10, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
+	12, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
+	10, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
+	13, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
+	14, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
+	10, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
+	10, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_proto_init() }
@@ -889,24 +1165,24 @@ func file_slotcast_v1_job_proto_init() {
 	file_slotcast_v1_delivery_proto_init()
 	file_slotcast_v1_stream_proto_init()
 	file_slotcast_v1_job_proto_msgTypes[0].OneofWrappers = []any{}
-	file_slotcast_v1_job_proto_msgTypes[1].OneofWrappers = []any{
+	file_slotcast_v1_job_proto_msgTypes[4].OneofWrappers = []any{
 		(*JobSelector_Id)(nil),
 		(*JobSelector_Entry)(nil),
 		(*JobSelector_Schedule)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[2].OneofWrappers = []any{
+	file_slotcast_v1_job_proto_msgTypes[5].OneofWrappers = []any{
 		(*NewJob_Delay)(nil),
 		(*NewJob_At)(nil),
 		(*NewJob_Every)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[3].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_proto_rawDesc), len(file_slotcast_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -234,7 +234,9 @@ type JobServiceGetRequest struct {
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Required.
-	Job           *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Job *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	// The group whose view of the job counts; `workers` if empty. Another one needs cluster version 15.
+	Group         *string `protobuf:"bytes,3,opt,name=group,proto3,oneof" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -281,6 +283,13 @@ func (x *JobServiceGetRequest) GetJob() *JobSelector {
 		return x.Job
 	}
 	return nil
+}
+
+func (x *JobServiceGetRequest) GetGroup() string {
+	if x != nil && x.Group != nil {
+		return *x.Group
+	}
+	return ""
 }
 
 // Response message for JobService.Get.
@@ -457,7 +466,11 @@ type JobServiceListRequest struct {
 	// From the page before. For dead jobs it may also be the `entry` after which the page begins.
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Pass over partitions that do not answer, and name them in `missing`. Otherwise the call fails at the first.
-	AllowPartial  *bool `protobuf:"varint,6,opt,name=allow_partial,json=allowPartial,proto3,oneof" json:"allow_partial,omitempty"`
+	AllowPartial *bool `protobuf:"varint,6,opt,name=allow_partial,json=allowPartial,proto3,oneof" json:"allow_partial,omitempty"`
+	// The group whose jobs are listed; `workers` if empty. Another one needs cluster version 15, and has no done jobs.
+	Group *string `protobuf:"bytes,7,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	// Dead or done jobs come in the reverse order of their end, across all partitions. It needs cluster version 15.
+	NewestFirst   *bool `protobuf:"varint,8,opt,name=newest_first,json=newestFirst,proto3,oneof" json:"newest_first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -541,6 +554,20 @@ func (x *JobServiceListRequest) GetPageToken() string {
 func (x *JobServiceListRequest) GetAllowPartial() bool {
 	if x != nil && x.AllowPartial != nil {
 		return *x.AllowPartial
+	}
+	return false
+}
+
+func (x *JobServiceListRequest) GetGroup() string {
+	if x != nil && x.Group != nil {
+		return *x.Group
+	}
+	return ""
+}
+
+func (x *JobServiceListRequest) GetNewestFirst() bool {
+	if x != nil && x.NewestFirst != nil {
+		return *x.NewestFirst
 	}
 	return false
 }
@@ -688,7 +715,9 @@ type JobServiceRetryRequest struct {
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Required.
-	Job           *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Job *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	// The group whose view of the job counts; `workers` if empty. Another one needs cluster version 15.
+	Group         *string `protobuf:"bytes,3,opt,name=group,proto3,oneof" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -735,6 +764,13 @@ func (x *JobServiceRetryRequest) GetJob() *JobSelector {
 		return x.Job
 	}
 	return nil
+}
+
+func (x *JobServiceRetryRequest) GetGroup() string {
+	if x != nil && x.Group != nil {
+		return *x.Group
+	}
+	return ""
 }
 
 // Response message for JobService.Retry.
@@ -792,6 +828,8 @@ type JobServiceRemoveRequest struct {
 	Job *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
 	// Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL).
 	BeforeArrival bool `protobuf:"varint,3,opt,name=before_arrival,json=beforeArrival,proto3" json:"before_arrival,omitempty"`
+	// With a group other than `workers`, it deletes only that group's dead job. That needs cluster version 15.
+	Group         *string `protobuf:"bytes,4,opt,name=group,proto3,oneof" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -845,6 +883,13 @@ func (x *JobServiceRemoveRequest) GetBeforeArrival() bool {
 		return x.BeforeArrival
 	}
 	return false
+}
+
+func (x *JobServiceRemoveRequest) GetGroup() string {
+	if x != nil && x.Group != nil {
+		return *x.Group
+	}
+	return ""
 }
 
 // Response message for JobService.Remove.
@@ -1058,7 +1103,9 @@ type JobServiceDescribeResponse struct {
 	// All zero for a queue that does not exist.
 	Counts *JobCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
 	// By their numbers; empty if the queue has none.
-	Partitions    []*QueuePartition `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"`
+	Partitions []*QueuePartition `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"`
+	// How many dead jobs each further group has.
+	DeadOfGroups  map[string]uint64 `protobuf:"bytes,4,rep,name=dead_of_groups,json=deadOfGroups,proto3" json:"dead_of_groups,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1110,6 +1157,13 @@ func (x *JobServiceDescribeResponse) GetCounts() *JobCounts {
 func (x *JobServiceDescribeResponse) GetPartitions() []*QueuePartition {
 	if x != nil {
 		return x.Partitions
+	}
+	return nil
+}
+
+func (x *JobServiceDescribeResponse) GetDeadOfGroups() map[string]uint64 {
+	if x != nil {
+		return x.DeadOfGroups
 	}
 	return nil
 }
@@ -1630,10 +1684,12 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\bAddedJob\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\bR\tduplicate\x12(\n" +
-	"\x05error\x18\x03 \x01(\v2\x12.slotcast.v1.ErrorR\x05error\"X\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.slotcast.v1.ErrorR\x05error\"}\n" +
 	"\x14JobServiceGetRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
-	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\";\n" +
+	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12\x19\n" +
+	"\x05group\x18\x03 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
+	"\x06_group\";\n" +
 	"\x15JobServiceGetResponse\x12\"\n" +
 	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"r\n" +
 	"\x15JobServiceWaitRequest\x12\x14\n" +
@@ -1641,7 +1697,7 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x123\n" +
 	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"<\n" +
 	"\x16JobServiceWaitResponse\x12\"\n" +
-	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\xfd\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\xdb\x02\n" +
 	"\x15JobServiceListRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12-\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateH\x00R\x05state\x12\x1e\n" +
@@ -1649,25 +1705,33 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\tpage_size\x18\x04 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x05 \x01(\tR\tpageToken\x12(\n" +
-	"\rallow_partial\x18\x06 \x01(\bH\x01R\fallowPartial\x88\x01\x01B\a\n" +
+	"\rallow_partial\x18\x06 \x01(\bH\x01R\fallowPartial\x88\x01\x01\x12\x19\n" +
+	"\x05group\x18\a \x01(\tH\x02R\x05group\x88\x01\x01\x12&\n" +
+	"\fnewest_first\x18\b \x01(\bH\x03R\vnewestFirst\x88\x01\x01B\a\n" +
 	"\x05whichB\x10\n" +
-	"\x0e_allow_partial\"\x9f\x01\n" +
+	"\x0e_allow_partialB\b\n" +
+	"\x06_groupB\x0f\n" +
+	"\r_newest_first\"\x9f\x01\n" +
 	"\x16JobServiceListResponse\x12$\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x10.slotcast.v1.JobR\x04jobs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x127\n" +
 	"\amissing\x18\x03 \x03(\v2\x1d.slotcast.v1.MissingPartitionR\amissing\">\n" +
 	"\x10MissingPartition\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x14\n" +
-	"\x05shard\x18\x02 \x01(\rR\x05shard\"Z\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard\"\x7f\n" +
 	"\x16JobServiceRetryRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
-	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\"3\n" +
+	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12\x19\n" +
+	"\x05group\x18\x03 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
+	"\x06_group\"3\n" +
 	"\x17JobServiceRetryResponse\x12\x18\n" +
-	"\aretried\x18\x01 \x01(\bR\aretried\"\x82\x01\n" +
+	"\aretried\x18\x01 \x01(\bR\aretried\"\xa7\x01\n" +
 	"\x17JobServiceRemoveRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12%\n" +
-	"\x0ebefore_arrival\x18\x03 \x01(\bR\rbeforeArrival\"4\n" +
+	"\x0ebefore_arrival\x18\x03 \x01(\bR\rbeforeArrival\x12\x19\n" +
+	"\x05group\x18\x04 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
+	"\x06_group\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x9e\x01\n" +
 	"\x1aJobServiceConfigureRequest\x12\x14\n" +
@@ -1680,13 +1744,17 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x1bJobServiceConfigureResponse\"V\n" +
 	"\x19JobServiceDescribeRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12#\n" +
-	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\xc1\x01\n" +
+	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\xe3\x02\n" +
 	"\x1aJobServiceDescribeResponse\x126\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12.\n" +
 	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts\x12;\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2\x1b.slotcast.v1.QueuePartitionR\n" +
-	"partitions\"h\n" +
+	"partitions\x12_\n" +
+	"\x0edead_of_groups\x18\x04 \x03(\v29.slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntryR\fdeadOfGroups\x1a?\n" +
+	"\x11DeadOfGroupsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"h\n" +
 	"\x0eQueuePartition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12.\n" +
 	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts\x12\x14\n" +
@@ -1750,7 +1818,7 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceAddRequest)(nil),        // 0: slotcast.v1.JobServiceAddRequest
 	(*JobServiceAddResponse)(nil),       // 1: slotcast.v1.JobServiceAddResponse
@@ -1779,73 +1847,75 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceSeekResponse)(nil),      // 24: slotcast.v1.JobServiceSeekResponse
 	(*JobServiceDeleteRequest)(nil),     // 25: slotcast.v1.JobServiceDeleteRequest
 	(*JobServiceDeleteResponse)(nil),    // 26: slotcast.v1.JobServiceDeleteResponse
-	(*NewJob)(nil),                      // 27: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),         // 28: google.protobuf.Duration
-	(*Producer)(nil),                    // 29: slotcast.v1.Producer
-	(*Error)(nil),                       // 30: slotcast.v1.Error
-	(*JobSelector)(nil),                 // 31: slotcast.v1.JobSelector
-	(*Job)(nil),                         // 32: slotcast.v1.Job
-	(JobState)(0),                       // 33: slotcast.v1.JobState
-	(*QueueSettings)(nil),               // 34: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),                   // 35: slotcast.v1.JobCounts
-	(*timestamppb.Timestamp)(nil),       // 36: google.protobuf.Timestamp
-	(*JobServiceWorkRequest)(nil),       // 37: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),      // 38: slotcast.v1.JobServiceWorkResponse
+	nil,                                 // 27: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	(*NewJob)(nil),                      // 28: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),         // 29: google.protobuf.Duration
+	(*Producer)(nil),                    // 30: slotcast.v1.Producer
+	(*Error)(nil),                       // 31: slotcast.v1.Error
+	(*JobSelector)(nil),                 // 32: slotcast.v1.JobSelector
+	(*Job)(nil),                         // 33: slotcast.v1.Job
+	(JobState)(0),                       // 34: slotcast.v1.JobState
+	(*QueueSettings)(nil),               // 35: slotcast.v1.QueueSettings
+	(*JobCounts)(nil),                   // 36: slotcast.v1.JobCounts
+	(*timestamppb.Timestamp)(nil),       // 37: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),       // 38: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),      // 39: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	27, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	28, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	29, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	28, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	29, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	30, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	30, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	31, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	32, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	28, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	32, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	33, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	32, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	31, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	32, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	33, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	29, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	33, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	34, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	33, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
 	9,  // 11: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
-	31, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	31, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	34, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	34, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	35, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	32, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	32, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	35, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	35, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	36, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
 	18, // 17: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	35, // 18: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	36, // 19: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 20: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 21: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	37, // 22: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 23: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 24: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 25: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 26: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 27: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 28: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	16, // 29: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	19, // 30: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	21, // 31: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	23, // 32: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	25, // 33: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 34: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 35: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	38, // 36: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 37: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 38: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 39: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 40: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 41: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 42: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	17, // 43: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	20, // 44: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	22, // 45: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	24, // 46: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	26, // 47: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	34, // [34:48] is the sub-list for method output_type
-	20, // [20:34] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	27, // 18: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	36, // 19: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	37, // 20: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 21: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 22: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	38, // 23: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 24: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 25: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 26: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 27: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 28: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 29: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	16, // 30: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	19, // 31: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	21, // 32: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	23, // 33: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	25, // 34: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 35: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 36: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	39, // 37: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 38: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 39: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 40: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 41: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 42: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 43: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	17, // 44: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	20, // 45: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	22, // 46: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	24, // 47: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	26, // 48: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	35, // [35:49] is the sub-list for method output_type
+	21, // [21:35] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -1858,10 +1928,13 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_reply_proto_init()
 	file_slotcast_v1_work_proto_init()
 	file_slotcast_v1_job_service_proto_msgTypes[0].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[7].OneofWrappers = []any{
 		(*JobServiceListRequest_State)(nil),
 		(*JobServiceListRequest_Schedules)(nil),
 	}
+	file_slotcast_v1_job_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[19].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[25].OneofWrappers = []any{}
@@ -1871,7 +1944,7 @@ func file_slotcast_v1_job_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

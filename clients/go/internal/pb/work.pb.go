@@ -381,7 +381,9 @@ type JobOutcome struct {
 	//	*JobOutcome_Failed
 	//	*JobOutcome_Rejected
 	//	*JobOutcome_Released
-	Outcome       isJobOutcome_Outcome `protobuf_oneof:"outcome"`
+	Outcome isJobOutcome_Outcome `protobuf_oneof:"outcome"`
+	// With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15.
+	Failure       *JobFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -471,6 +473,13 @@ func (x *JobOutcome) GetReleased() *durationpb.Duration {
 		if x, ok := x.Outcome.(*JobOutcome_Released); ok {
 			return x.Released
 		}
+	}
+	return nil
+}
+
+func (x *JobOutcome) GetFailure() *JobFailure {
+	if x != nil {
+		return x.Failure
 	}
 	return nil
 }
@@ -821,7 +830,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xe6\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xaa\x02\n" +
 	"\n" +
 	"JobOutcome\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
@@ -829,8 +838,11 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x13done_without_result\x18\x03 \x01(\tH\x00R\x11doneWithoutResult\x12\x18\n" +
 	"\x06failed\x18\x04 \x01(\tH\x00R\x06failed\x12\x1c\n" +
 	"\brejected\x18\x05 \x01(\tH\x00R\brejected\x127\n" +
-	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleasedB\t\n" +
-	"\aoutcome\"\x9f\x02\n" +
+	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleased\x126\n" +
+	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01B\t\n" +
+	"\aoutcomeB\n" +
+	"\n" +
+	"\b_failure\"\x9f\x02\n" +
 	"\x16JobServiceWorkResponse\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x03(\tR\tconfirmed\x12:\n" +
 	"\tcancelled\x18\x02 \x03(\v2\x1c.slotcast.v1.JobCancellationR\tcancelled\x12*\n" +
@@ -880,7 +892,8 @@ var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobCancellation)(nil),        // 7: slotcast.v1.JobCancellation
 	(*QueueSettings)(nil),          // 8: slotcast.v1.QueueSettings
 	(*durationpb.Duration)(nil),    // 9: google.protobuf.Duration
-	(*Field)(nil),                  // 10: slotcast.v1.Field
+	(*JobFailure)(nil),             // 10: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 11: slotcast.v1.Field
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
@@ -890,16 +903,17 @@ var file_slotcast_v1_work_proto_depIdxs = []int32{
 	8,  // 4: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
 	9,  // 5: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
 	9,  // 6: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	7,  // 7: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
-	6,  // 8: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	9,  // 9: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
-	10, // 10: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	9,  // 11: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	10, // 7: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	7,  // 8: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
+	6,  // 9: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
+	9,  // 10: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	11, // 11: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	9,  // 12: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }

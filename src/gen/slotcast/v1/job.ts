@@ -138,6 +138,57 @@ export interface Job {
   schedule: string;
   /** The rule of a schedule: milliseconds, or cron fields. */
   rule: string;
+  /**
+   * The error that ended its last failed attempt. Unset if the worker sent none, as after a time limit, or if the node
+   * had no memory for it. `error` is set all the same.
+   */
+  failure:
+    | JobFailure
+    | undefined;
+  /** Its latest failed attempts, at most 8, oldest first. A job that is done has none. */
+  attempts: JobAttempt[];
+  /** The group whose view this is. */
+  group: string;
+}
+
+/** An error of a handler. The broker keeps about 4 KiB of it. */
+export interface JobFailure {
+  /** The class or type of the error. */
+  type: string;
+  /** Its message. */
+  message: string;
+  /** Its frames as the language prints them, without the type, the message and the causes. */
+  stack: string;
+  /** What has caused it, the nearest cause first. The broker keeps at most 8. */
+  causes: JobFailureCause[];
+  /** Some text or some causes were left out. */
+  truncated: boolean;
+}
+
+/** An error that has led to another. Its fields are those of JobFailure. */
+export interface JobFailureCause {
+  /** The class or type of the error. */
+  type: string;
+  /** Its message. */
+  message: string;
+  /** Its frames. */
+  stack: string;
+}
+
+/** One attempt that has failed. */
+export interface JobAttempt {
+  /** The worker that had the job. */
+  worker: string;
+  /** When the job was delivered, if that is known. */
+  startTime:
+    | Timestamp
+    | undefined;
+  /** When it failed. */
+  endTime:
+    | Timestamp
+    | undefined;
+  /** As `Job.error`. */
+  reason: string;
 }
 
 /** Names one job. */
@@ -272,6 +323,9 @@ function createBaseJob(): Job {
     endTime: undefined,
     schedule: "",
     rule: "",
+    failure: undefined,
+    attempts: [],
+    group: "",
   };
 }
 
@@ -324,6 +378,15 @@ export const Job: MessageFns<Job> = {
     }
     if (message.rule !== "") {
       writer.uint32(130).string(message.rule);
+    }
+    if (message.failure !== undefined) {
+      JobFailure.encode(message.failure, writer.uint32(138).fork()).join();
+    }
+    for (const v of message.attempts) {
+      JobAttempt.encode(v!, writer.uint32(146).fork()).join();
+    }
+    if (message.group !== "") {
+      writer.uint32(154).string(message.group);
     }
     return writer;
   },
@@ -469,6 +532,30 @@ export const Job: MessageFns<Job> = {
             message.rule = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.failure = JobFailure.decode(reader, reader.uint32());
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.attempts.push(JobAttempt.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -515,6 +602,11 @@ export const Job: MessageFns<Job> = {
         : undefined,
       schedule: isSet(object.schedule) ? globalThis.String(object.schedule) : "",
       rule: isSet(object.rule) ? globalThis.String(object.rule) : "",
+      failure: isSet(object.failure) ? JobFailure.fromJSON(object.failure) : undefined,
+      attempts: globalThis.Array.isArray(object?.attempts)
+        ? object.attempts.map((e: any) => JobAttempt.fromJSON(e))
+        : [],
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
     };
   },
 
@@ -568,6 +660,15 @@ export const Job: MessageFns<Job> = {
     if (message.rule !== "") {
       obj.rule = message.rule;
     }
+    if (message.failure !== undefined) {
+      obj.failure = JobFailure.toJSON(message.failure);
+    }
+    if (message.attempts?.length) {
+      obj.attempts = message.attempts.map((e) => JobAttempt.toJSON(e));
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
     return obj;
   },
 
@@ -600,6 +701,376 @@ export const Job: MessageFns<Job> = {
       : undefined;
     message.schedule = object.schedule ?? "";
     message.rule = object.rule ?? "";
+    message.failure = (object.failure !== undefined && object.failure !== null)
+      ? JobFailure.fromPartial(object.failure)
+      : undefined;
+    message.attempts = object.attempts?.map((e) => JobAttempt.fromPartial(e)) || [];
+    message.group = object.group ?? "";
+    return message;
+  },
+};
+
+function createBaseJobFailure(): JobFailure {
+  return { type: "", message: "", stack: "", causes: [], truncated: false };
+}
+
+export const JobFailure: MessageFns<JobFailure> = {
+  encode(message: JobFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.type !== "") {
+      writer.uint32(10).string(message.type);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.stack !== "") {
+      writer.uint32(26).string(message.stack);
+    }
+    for (const v of message.causes) {
+      JobFailureCause.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.truncated !== false) {
+      writer.uint32(40).bool(message.truncated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.stack = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.causes.push(JobFailureCause.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobFailure {
+    return {
+      type: isSet(object.type) ? globalThis.String(object.type) : "",
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      stack: isSet(object.stack) ? globalThis.String(object.stack) : "",
+      causes: globalThis.Array.isArray(object?.causes)
+        ? object.causes.map((e: any) => JobFailureCause.fromJSON(e))
+        : [],
+      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : false,
+    };
+  },
+
+  toJSON(message: JobFailure): unknown {
+    const obj: any = {};
+    if (message.type !== "") {
+      obj.type = message.type;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.stack !== "") {
+      obj.stack = message.stack;
+    }
+    if (message.causes?.length) {
+      obj.causes = message.causes.map((e) => JobFailureCause.toJSON(e));
+    }
+    if (message.truncated !== false) {
+      obj.truncated = message.truncated;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobFailure>): JobFailure {
+    return JobFailure.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobFailure>): JobFailure {
+    const message = createBaseJobFailure();
+    message.type = object.type ?? "";
+    message.message = object.message ?? "";
+    message.stack = object.stack ?? "";
+    message.causes = object.causes?.map((e) => JobFailureCause.fromPartial(e)) || [];
+    message.truncated = object.truncated ?? false;
+    return message;
+  },
+};
+
+function createBaseJobFailureCause(): JobFailureCause {
+  return { type: "", message: "", stack: "" };
+}
+
+export const JobFailureCause: MessageFns<JobFailureCause> = {
+  encode(message: JobFailureCause, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.type !== "") {
+      writer.uint32(10).string(message.type);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.stack !== "") {
+      writer.uint32(26).string(message.stack);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobFailureCause {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobFailureCause();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.stack = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobFailureCause {
+    return {
+      type: isSet(object.type) ? globalThis.String(object.type) : "",
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      stack: isSet(object.stack) ? globalThis.String(object.stack) : "",
+    };
+  },
+
+  toJSON(message: JobFailureCause): unknown {
+    const obj: any = {};
+    if (message.type !== "") {
+      obj.type = message.type;
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.stack !== "") {
+      obj.stack = message.stack;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobFailureCause>): JobFailureCause {
+    return JobFailureCause.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobFailureCause>): JobFailureCause {
+    const message = createBaseJobFailureCause();
+    message.type = object.type ?? "";
+    message.message = object.message ?? "";
+    message.stack = object.stack ?? "";
+    return message;
+  },
+};
+
+function createBaseJobAttempt(): JobAttempt {
+  return { worker: "", startTime: undefined, endTime: undefined, reason: "" };
+}
+
+export const JobAttempt: MessageFns<JobAttempt> = {
+  encode(message: JobAttempt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.worker !== "") {
+      writer.uint32(10).string(message.worker);
+    }
+    if (message.startTime !== undefined) {
+      Timestamp.encode(message.startTime, writer.uint32(18).fork()).join();
+    }
+    if (message.endTime !== undefined) {
+      Timestamp.encode(message.endTime, writer.uint32(26).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobAttempt {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobAttempt();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.startTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.endTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobAttempt {
+    return {
+      worker: isSet(object.worker) ? globalThis.String(object.worker) : "",
+      startTime: isSet(object.startTime)
+        ? fromJsonTimestamp(object.startTime)
+        : isSet(object.start_time)
+        ? fromJsonTimestamp(object.start_time)
+        : undefined,
+      endTime: isSet(object.endTime)
+        ? fromJsonTimestamp(object.endTime)
+        : isSet(object.end_time)
+        ? fromJsonTimestamp(object.end_time)
+        : undefined,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+    };
+  },
+
+  toJSON(message: JobAttempt): unknown {
+    const obj: any = {};
+    if (message.worker !== "") {
+      obj.worker = message.worker;
+    }
+    if (message.startTime !== undefined) {
+      obj.startTime = fromTimestamp(message.startTime).toISOString();
+    }
+    if (message.endTime !== undefined) {
+      obj.endTime = fromTimestamp(message.endTime).toISOString();
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobAttempt>): JobAttempt {
+    return JobAttempt.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobAttempt>): JobAttempt {
+    const message = createBaseJobAttempt();
+    message.worker = object.worker ?? "";
+    message.startTime = (object.startTime !== undefined && object.startTime !== null)
+      ? Timestamp.fromPartial(object.startTime)
+      : undefined;
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Timestamp.fromPartial(object.endTime)
+      : undefined;
+    message.reason = object.reason ?? "";
     return message;
   },
 };

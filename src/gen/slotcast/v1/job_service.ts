@@ -89,7 +89,11 @@ export interface JobServiceGetRequest {
   /** The queue's name. */
   queue: string;
   /** Required. */
-  job: JobSelector | undefined;
+  job:
+    | JobSelector
+    | undefined;
+  /** The group whose view of the job counts; `workers` if empty. Another one needs cluster version 15. */
+  group?: string | undefined;
 }
 
 /** Response message for JobService.Get. */
@@ -135,7 +139,15 @@ export interface JobServiceListRequest {
   /** From the page before. For dead jobs it may also be the `entry` after which the page begins. */
   pageToken: string;
   /** Pass over partitions that do not answer, and name them in `missing`. Otherwise the call fails at the first. */
-  allowPartial?: boolean | undefined;
+  allowPartial?:
+    | boolean
+    | undefined;
+  /** The group whose jobs are listed; `workers` if empty. Another one needs cluster version 15, and has no done jobs. */
+  group?:
+    | string
+    | undefined;
+  /** Dead or done jobs come in the reverse order of their end, across all partitions. It needs cluster version 15. */
+  newestFirst?: boolean | undefined;
 }
 
 /** Response message for JobService.List. */
@@ -161,7 +173,11 @@ export interface JobServiceRetryRequest {
   /** The queue's name. */
   queue: string;
   /** Required. */
-  job: JobSelector | undefined;
+  job:
+    | JobSelector
+    | undefined;
+  /** The group whose view of the job counts; `workers` if empty. Another one needs cluster version 15. */
+  group?: string | undefined;
 }
 
 /** Response message for JobService.Retry. */
@@ -180,6 +196,8 @@ export interface JobServiceRemoveRequest {
     | undefined;
   /** Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL). */
   beforeArrival: boolean;
+  /** With a group other than `workers`, it deletes only that group's dead job. That needs cluster version 15. */
+  group?: string | undefined;
 }
 
 /** Response message for JobService.Remove. */
@@ -227,6 +245,13 @@ export interface JobServiceDescribeResponse {
     | undefined;
   /** By their numbers; empty if the queue has none. */
   partitions: QueuePartition[];
+  /** How many dead jobs each further group has. */
+  deadOfGroups: { [key: string]: bigint };
+}
+
+export interface JobServiceDescribeResponse_DeadOfGroupsEntry {
+  key: string;
+  value: bigint;
 }
 
 /** One partition of a queue. */
@@ -643,7 +668,7 @@ export const AddedJob: MessageFns<AddedJob> = {
 };
 
 function createBaseJobServiceGetRequest(): JobServiceGetRequest {
-  return { queue: "", job: undefined };
+  return { queue: "", job: undefined, group: undefined };
 }
 
 export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
@@ -653,6 +678,9 @@ export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
     }
     if (message.job !== undefined) {
       JobSelector.encode(message.job, writer.uint32(18).fork()).join();
+    }
+    if (message.group !== undefined) {
+      writer.uint32(26).string(message.group);
     }
     return writer;
   },
@@ -686,6 +714,14 @@ export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
             message.job = JobSelector.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -702,6 +738,7 @@ export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
     return {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       job: isSet(object.job) ? JobSelector.fromJSON(object.job) : undefined,
+      group: isSet(object.group) ? globalThis.String(object.group) : undefined,
     };
   },
 
@@ -713,6 +750,9 @@ export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
     if (message.job !== undefined) {
       obj.job = JobSelector.toJSON(message.job);
     }
+    if (message.group !== undefined) {
+      obj.group = message.group;
+    }
     return obj;
   },
 
@@ -723,6 +763,7 @@ export const JobServiceGetRequest: MessageFns<JobServiceGetRequest> = {
     const message = createBaseJobServiceGetRequest();
     message.queue = object.queue ?? "";
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
+    message.group = object.group ?? undefined;
     return message;
   },
 };
@@ -965,7 +1006,15 @@ export const JobServiceWaitResponse: MessageFns<JobServiceWaitResponse> = {
 };
 
 function createBaseJobServiceListRequest(): JobServiceListRequest {
-  return { queue: "", which: undefined, pageSize: 0, pageToken: "", allowPartial: undefined };
+  return {
+    queue: "",
+    which: undefined,
+    pageSize: 0,
+    pageToken: "",
+    allowPartial: undefined,
+    group: undefined,
+    newestFirst: undefined,
+  };
 }
 
 export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
@@ -989,6 +1038,12 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.allowPartial !== undefined) {
       writer.uint32(48).bool(message.allowPartial);
+    }
+    if (message.group !== undefined) {
+      writer.uint32(58).string(message.group);
+    }
+    if (message.newestFirst !== undefined) {
+      writer.uint32(64).bool(message.newestFirst);
     }
     return writer;
   },
@@ -1054,6 +1109,22 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
             message.allowPartial = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.newestFirst = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1089,6 +1160,12 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
         : isSet(object.allow_partial)
         ? globalThis.Boolean(object.allow_partial)
         : undefined,
+      group: isSet(object.group) ? globalThis.String(object.group) : undefined,
+      newestFirst: isSet(object.newestFirst)
+        ? globalThis.Boolean(object.newestFirst)
+        : isSet(object.newest_first)
+        ? globalThis.Boolean(object.newest_first)
+        : undefined,
     };
   },
 
@@ -1110,6 +1187,12 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.allowPartial !== undefined) {
       obj.allowPartial = message.allowPartial;
+    }
+    if (message.group !== undefined) {
+      obj.group = message.group;
+    }
+    if (message.newestFirst !== undefined) {
+      obj.newestFirst = message.newestFirst;
     }
     return obj;
   },
@@ -1137,6 +1220,8 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
     message.allowPartial = object.allowPartial ?? undefined;
+    message.group = object.group ?? undefined;
+    message.newestFirst = object.newestFirst ?? undefined;
     return message;
   },
 };
@@ -1334,7 +1419,7 @@ export const MissingPartition: MessageFns<MissingPartition> = {
 };
 
 function createBaseJobServiceRetryRequest(): JobServiceRetryRequest {
-  return { queue: "", job: undefined };
+  return { queue: "", job: undefined, group: undefined };
 }
 
 export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
@@ -1344,6 +1429,9 @@ export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
     }
     if (message.job !== undefined) {
       JobSelector.encode(message.job, writer.uint32(18).fork()).join();
+    }
+    if (message.group !== undefined) {
+      writer.uint32(26).string(message.group);
     }
     return writer;
   },
@@ -1377,6 +1465,14 @@ export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
             message.job = JobSelector.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1393,6 +1489,7 @@ export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
     return {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       job: isSet(object.job) ? JobSelector.fromJSON(object.job) : undefined,
+      group: isSet(object.group) ? globalThis.String(object.group) : undefined,
     };
   },
 
@@ -1404,6 +1501,9 @@ export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
     if (message.job !== undefined) {
       obj.job = JobSelector.toJSON(message.job);
     }
+    if (message.group !== undefined) {
+      obj.group = message.group;
+    }
     return obj;
   },
 
@@ -1414,6 +1514,7 @@ export const JobServiceRetryRequest: MessageFns<JobServiceRetryRequest> = {
     const message = createBaseJobServiceRetryRequest();
     message.queue = object.queue ?? "";
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
+    message.group = object.group ?? undefined;
     return message;
   },
 };
@@ -1486,7 +1587,7 @@ export const JobServiceRetryResponse: MessageFns<JobServiceRetryResponse> = {
 };
 
 function createBaseJobServiceRemoveRequest(): JobServiceRemoveRequest {
-  return { queue: "", job: undefined, beforeArrival: false };
+  return { queue: "", job: undefined, beforeArrival: false, group: undefined };
 }
 
 export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
@@ -1499,6 +1600,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     }
     if (message.beforeArrival !== false) {
       writer.uint32(24).bool(message.beforeArrival);
+    }
+    if (message.group !== undefined) {
+      writer.uint32(34).string(message.group);
     }
     return writer;
   },
@@ -1540,6 +1644,14 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
             message.beforeArrival = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1561,6 +1673,7 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
         : isSet(object.before_arrival)
         ? globalThis.Boolean(object.before_arrival)
         : false,
+      group: isSet(object.group) ? globalThis.String(object.group) : undefined,
     };
   },
 
@@ -1575,6 +1688,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     if (message.beforeArrival !== false) {
       obj.beforeArrival = message.beforeArrival;
     }
+    if (message.group !== undefined) {
+      obj.group = message.group;
+    }
     return obj;
   },
 
@@ -1586,6 +1702,7 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     message.queue = object.queue ?? "";
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
     message.beforeArrival = object.beforeArrival ?? false;
+    message.group = object.group ?? undefined;
     return message;
   },
 };
@@ -1902,7 +2019,7 @@ export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = 
 };
 
 function createBaseJobServiceDescribeResponse(): JobServiceDescribeResponse {
-  return { settings: undefined, counts: undefined, partitions: [] };
+  return { settings: undefined, counts: undefined, partitions: [], deadOfGroups: {} };
 }
 
 export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> = {
@@ -1916,6 +2033,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     for (const v of message.partitions) {
       QueuePartition.encode(v!, writer.uint32(26).fork()).join();
     }
+    globalThis.Object.entries(message.deadOfGroups).forEach(([key, value]: [string, bigint]) => {
+      JobServiceDescribeResponse_DeadOfGroupsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
     return writer;
   },
 
@@ -1956,6 +2076,17 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
             message.partitions.push(QueuePartition.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = JobServiceDescribeResponse_DeadOfGroupsEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.deadOfGroups[entry4.key] = entry4.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1975,6 +2106,33 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
       partitions: globalThis.Array.isArray(object?.partitions)
         ? object.partitions.map((e: any) => QueuePartition.fromJSON(e))
         : [],
+      deadOfGroups: isObject(object.deadOfGroups)
+        ? (globalThis.Object.entries(object.deadOfGroups) as [string, any][]).reduce(
+          (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: BigInt(value as string | number | bigint | boolean),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : isObject(object.dead_of_groups)
+        ? (globalThis.Object.entries(object.dead_of_groups) as [string, any][]).reduce(
+          (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: BigInt(value as string | number | bigint | boolean),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
     };
   },
 
@@ -1988,6 +2146,15 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     }
     if (message.partitions?.length) {
       obj.partitions = message.partitions.map((e) => QueuePartition.toJSON(e));
+    }
+    if (message.deadOfGroups) {
+      const entries = globalThis.Object.entries(message.deadOfGroups) as [string, bigint][];
+      if (entries.length > 0) {
+        obj.deadOfGroups = {};
+        entries.forEach(([k, v]) => {
+          obj.deadOfGroups[k] = v.toString();
+        });
+      }
     }
     return obj;
   },
@@ -2004,6 +2171,110 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
       ? JobCounts.fromPartial(object.counts)
       : undefined;
     message.partitions = object.partitions?.map((e) => QueuePartition.fromPartial(e)) || [];
+    message.deadOfGroups = (globalThis.Object.entries(object.deadOfGroups ?? {}) as [string, bigint][]).reduce(
+      (acc: { [key: string]: bigint }, [key, value]: [string, bigint]) => {
+        if (value !== undefined) {
+          acc[key] = BigInt(value as string | number | bigint | boolean);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseJobServiceDescribeResponse_DeadOfGroupsEntry(): JobServiceDescribeResponse_DeadOfGroupsEntry {
+  return { key: "", value: 0n };
+}
+
+export const JobServiceDescribeResponse_DeadOfGroupsEntry: MessageFns<JobServiceDescribeResponse_DeadOfGroupsEntry> = {
+  encode(
+    message: JobServiceDescribeResponse_DeadOfGroupsEntry,
+    writer: BinaryWriter = new BinaryWriter(),
+  ): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0n) {
+      if (BigInt.asUintN(64, message.value) !== message.value) {
+        throw new globalThis.Error("value provided for field message.value of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceDescribeResponse_DeadOfGroupsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceDescribeResponse_DeadOfGroupsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceDescribeResponse_DeadOfGroupsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? BigInt(object.value) : 0n,
+    };
+  },
+
+  toJSON(message: JobServiceDescribeResponse_DeadOfGroupsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== 0n) {
+      obj.value = message.value.toString();
+    }
+    return obj;
+  },
+
+  create(
+    base?: DeepPartial<JobServiceDescribeResponse_DeadOfGroupsEntry>,
+  ): JobServiceDescribeResponse_DeadOfGroupsEntry {
+    return JobServiceDescribeResponse_DeadOfGroupsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(
+    object: DeepPartial<JobServiceDescribeResponse_DeadOfGroupsEntry>,
+  ): JobServiceDescribeResponse_DeadOfGroupsEntry {
+    const message = createBaseJobServiceDescribeResponse_DeadOfGroupsEntry();
+    message.key = object.key ?? "";
+    message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
     return message;
   },
 };
@@ -3274,6 +3545,10 @@ function fromJsonTimestamp(o: any): Timestamp {
   } else {
     return Timestamp.fromJSON(o);
   }
+}
+
+function isObject(value: any): boolean {
+  return typeof value === "object" && value !== null;
 }
 
 function isSet(value: any): boolean {

@@ -7,7 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Duration } from "../../google/protobuf/duration.ts";
-import { QueueSettings } from "./job.ts";
+import { JobFailure, QueueSettings } from "./job.ts";
 import { Field } from "./stream.ts";
 
 export const protobufPackage = "slotcast.v1";
@@ -117,6 +117,8 @@ export interface JobOutcome {
      */
     { $case: "released"; value: Duration }
     | undefined;
+  /** With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15. */
+  failure?: JobFailure | undefined;
 }
 
 /** A frame from the node. Process its fields in this order. */
@@ -761,7 +763,7 @@ export const JobProgress: MessageFns<JobProgress> = {
 };
 
 function createBaseJobOutcome(): JobOutcome {
-  return { token: "", outcome: undefined };
+  return { token: "", outcome: undefined, failure: undefined };
 }
 
 export const JobOutcome: MessageFns<JobOutcome> = {
@@ -785,6 +787,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
       case "released":
         Duration.encode(message.outcome.value, writer.uint32(50).fork()).join();
         break;
+    }
+    if (message.failure !== undefined) {
+      JobFailure.encode(message.failure, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -850,6 +855,14 @@ export const JobOutcome: MessageFns<JobOutcome> = {
             message.outcome = { $case: "released", value: Duration.decode(reader, reader.uint32()) };
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.failure = JobFailure.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -878,6 +891,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         : isSet(object.released)
         ? { $case: "released", value: Duration.fromJSON(object.released) }
         : undefined,
+      failure: isSet(object.failure) ? JobFailure.fromJSON(object.failure) : undefined,
     };
   },
 
@@ -896,6 +910,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
       obj.rejected = message.outcome.value;
     } else if (message.outcome?.$case === "released") {
       obj.released = Duration.toJSON(message.outcome.value);
+    }
+    if (message.failure !== undefined) {
+      obj.failure = JobFailure.toJSON(message.failure);
     }
     return obj;
   },
@@ -938,6 +955,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         break;
       }
     }
+    message.failure = (object.failure !== undefined && object.failure !== null)
+      ? JobFailure.fromPartial(object.failure)
+      : undefined;
     return message;
   },
 };

@@ -65,6 +65,9 @@ export function jobMessageOf(job: JobInfo): wire.Job {
     dueTime: durationOrNone(job.dueAt),
     startTime: durationOrNone(job.startedAt),
     endTime: durationOrNone(job.endedAt),
+    failure: undefined,
+    attempts: [],
+    group: '',
   }
 }
 
@@ -80,6 +83,7 @@ export function descriptionMessageOf({
 }: QueueDescription): JobServiceDescribeResponse {
   return {
     counts: countsMessageOf(counts),
+    deadOfGroups: {},
     partitions: partitions.map(each => ({ ...each, counts: countsMessageOf(each.counts) })),
     settings:
       settings === null

@@ -26,7 +26,7 @@ JOB_STATE_DONE: JobState
 JOB_STATE_DEAD: JobState
 
 class Job(_message.Message):
-    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule")
+    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule", "failure", "attempts", "group")
     ID_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -43,6 +43,9 @@ class Job(_message.Message):
     END_TIME_FIELD_NUMBER: _ClassVar[int]
     SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     RULE_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     id: str
     entry: str
     state: JobState
@@ -59,7 +62,46 @@ class Job(_message.Message):
     end_time: _timestamp_pb2.Timestamp
     schedule: str
     rule: str
-    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ...) -> None: ...
+    failure: JobFailure
+    attempts: _containers.RepeatedCompositeFieldContainer[JobAttempt]
+    group: str
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ...) -> None: ...
+
+class JobFailure(_message.Message):
+    __slots__ = ("type", "message", "stack", "causes", "truncated")
+    TYPE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    STACK_FIELD_NUMBER: _ClassVar[int]
+    CAUSES_FIELD_NUMBER: _ClassVar[int]
+    TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    type: str
+    message: str
+    stack: str
+    causes: _containers.RepeatedCompositeFieldContainer[JobFailureCause]
+    truncated: bool
+    def __init__(self, type: _Optional[str] = ..., message: _Optional[str] = ..., stack: _Optional[str] = ..., causes: _Optional[_Iterable[_Union[JobFailureCause, _Mapping]]] = ..., truncated: bool = ...) -> None: ...
+
+class JobFailureCause(_message.Message):
+    __slots__ = ("type", "message", "stack")
+    TYPE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    STACK_FIELD_NUMBER: _ClassVar[int]
+    type: str
+    message: str
+    stack: str
+    def __init__(self, type: _Optional[str] = ..., message: _Optional[str] = ..., stack: _Optional[str] = ...) -> None: ...
+
+class JobAttempt(_message.Message):
+    __slots__ = ("worker", "start_time", "end_time", "reason")
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    START_TIME_FIELD_NUMBER: _ClassVar[int]
+    END_TIME_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    worker: str
+    start_time: _timestamp_pb2.Timestamp
+    end_time: _timestamp_pb2.Timestamp
+    reason: str
+    def __init__(self, worker: _Optional[str] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class JobSelector(_message.Message):
     __slots__ = ("id", "entry", "schedule")

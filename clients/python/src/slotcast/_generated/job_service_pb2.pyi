@@ -44,12 +44,14 @@ class AddedJob(_message.Message):
     def __init__(self, entry: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ...) -> None: ...
 
 class JobServiceGetRequest(_message.Message):
-    __slots__ = ("queue", "job")
+    __slots__ = ("queue", "job", "group")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+    group: str
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., group: _Optional[str] = ...) -> None: ...
 
 class JobServiceGetResponse(_message.Message):
     __slots__ = ("job",)
@@ -74,20 +76,24 @@ class JobServiceWaitResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[_job_pb2.Job, _Mapping]] = ...) -> None: ...
 
 class JobServiceListRequest(_message.Message):
-    __slots__ = ("queue", "state", "schedules", "page_size", "page_token", "allow_partial")
+    __slots__ = ("queue", "state", "schedules", "page_size", "page_token", "allow_partial", "group", "newest_first")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     ALLOW_PARTIAL_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    NEWEST_FIRST_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: _job_pb2.JobState
     schedules: bool
     page_size: int
     page_token: str
     allow_partial: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: bool = ...) -> None: ...
+    group: str
+    newest_first: bool
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: bool = ..., group: _Optional[str] = ..., newest_first: bool = ...) -> None: ...
 
 class JobServiceListResponse(_message.Message):
     __slots__ = ("jobs", "next_page_token", "missing")
@@ -108,12 +114,14 @@ class MissingPartition(_message.Message):
     def __init__(self, index: _Optional[int] = ..., shard: _Optional[int] = ...) -> None: ...
 
 class JobServiceRetryRequest(_message.Message):
-    __slots__ = ("queue", "job")
+    __slots__ = ("queue", "job", "group")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ...) -> None: ...
+    group: str
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., group: _Optional[str] = ...) -> None: ...
 
 class JobServiceRetryResponse(_message.Message):
     __slots__ = ("retried",)
@@ -122,14 +130,16 @@ class JobServiceRetryResponse(_message.Message):
     def __init__(self, retried: bool = ...) -> None: ...
 
 class JobServiceRemoveRequest(_message.Message):
-    __slots__ = ("queue", "job", "before_arrival")
+    __slots__ = ("queue", "job", "before_arrival", "group")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
     BEFORE_ARRIVAL_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
     before_arrival: bool
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ...) -> None: ...
+    group: str
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ..., group: _Optional[str] = ...) -> None: ...
 
 class JobServiceRemoveResponse(_message.Message):
     __slots__ = ("removed",)
@@ -160,14 +170,23 @@ class JobServiceDescribeRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., allow_partial: bool = ...) -> None: ...
 
 class JobServiceDescribeResponse(_message.Message):
-    __slots__ = ("settings", "counts", "partitions")
+    __slots__ = ("settings", "counts", "partitions", "dead_of_groups")
+    class DeadOfGroupsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     COUNTS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_OF_GROUPS_FIELD_NUMBER: _ClassVar[int]
     settings: _job_pb2.QueueSettings
     counts: _job_pb2.JobCounts
     partitions: _containers.RepeatedCompositeFieldContainer[QueuePartition]
-    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., partitions: _Optional[_Iterable[_Union[QueuePartition, _Mapping]]] = ...) -> None: ...
+    dead_of_groups: _containers.ScalarMap[str, int]
+    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., partitions: _Optional[_Iterable[_Union[QueuePartition, _Mapping]]] = ..., dead_of_groups: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class QueuePartition(_message.Message):
     __slots__ = ("key", "counts", "error")

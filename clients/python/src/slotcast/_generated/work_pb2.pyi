@@ -67,20 +67,22 @@ class JobProgress(_message.Message):
     def __init__(self, token: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class JobOutcome(_message.Message):
-    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released")
+    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "failure")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     DONE_WITHOUT_RESULT_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
     REJECTED_FIELD_NUMBER: _ClassVar[int]
     RELEASED_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
     token: str
     done: bytes
     done_without_result: str
     failed: str
     rejected: str
     released: _duration_pb2.Duration
-    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    failure: _job_pb2.JobFailure
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
     __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions")
