@@ -231,7 +231,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'slotcast|queues',
-    '`[MATCH pattern] [TYPE stream|list] [SORT name|length|rate|bytes|lag] [COUNT n] [AFTER cursor] [JOB id] [KEYS n key …]`. Scans all keys unless you give KEYS, so do not poll it.',
+    '`[MATCH pattern] [TYPE stream|list|jobs] [SORT name|length|rate|bytes|lag|waiting|running|delayed|dead] [COUNT n] [AFTER cursor] [JOB id] [KEYS n key …]`. TYPE jobs lists the queues of jobs with their counts, by which the last four orders sort. Scans all keys unless you give KEYS, so do not poll it.',
   ],
   ['slotcast|groups', '`key [GROUP name] [COUNT n]`.'],
   ['slotcast|history', '`[SINCE unix-ms] [KEY key [GROUP name]]`.'],

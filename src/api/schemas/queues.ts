@@ -75,6 +75,19 @@ export const GroupSummary = z
   .meta({ id: 'GroupSummary' })
 export type GroupSummary = z.infer<typeof GroupSummary>
 
+const QueueJobs = z
+  .object({
+    waiting: Count,
+    running: Count,
+    delayed: Count,
+    dead: Count,
+    furtherDead: Count.describe('The dead jobs of all further groups together.'),
+    rate: z.number().describe('The attempts that begin per second.'),
+    workers: Count.describe('Those that have a job, wait for one, or were heard in the last 10 s.'),
+    paused: z.boolean(),
+  })
+  .meta({ id: 'QueueJobs' })
+
 export const Queue = z
   .object({
     key: Bytes,
@@ -98,6 +111,8 @@ export const Queue = z
       .boolean()
       .optional()
       .describe('The partitions have lost their list. Another row may have this key too.'),
+    deadLetters: Count.optional().describe('The sum over its groups, if there are any.'),
+    jobs: QueueJobs.optional().describe('Only with `type=jobs`.'),
   })
   .meta({ id: 'Queue' })
 export type Queue = z.infer<typeof Queue>
@@ -112,8 +127,11 @@ export type QueuePage = z.infer<typeof QueuePage>
 
 export const QueuesQuery = z.object({
   match: Bytes.optional().describe('A glob pattern. One with `{of` in it lists single partitions.'),
-  type: z.enum(['stream', 'list']).optional(),
-  sort: z.enum(['name', 'length', 'rate', 'bytes', 'lag']).optional(),
+  type: z.enum(['stream', 'list', 'jobs']).optional().describe('`jobs` lists the queues of jobs.'),
+  sort: z
+    .enum(['name', 'length', 'rate', 'bytes', 'lag', 'waiting', 'running', 'delayed', 'dead'])
+    .optional()
+    .describe('The last four need `type=jobs`.'),
   count: pageSize(50, 500),
   after: z.string().optional(),
   job: Bytes.optional().describe('Only the streams of queues that know a job with this `id`.'),

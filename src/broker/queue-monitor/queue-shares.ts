@@ -2,6 +2,7 @@
 
 import { entryIn } from '../../base/partitions.ts'
 import { byEntry, worse } from './group-summary.ts'
+import { addJobFigures } from './job-figures.ts'
 import type { Member } from './partition-keys.ts'
 import { largest, sumOf } from './report.ts'
 import { type GroupSummary, QUEUE, type Queue } from './reports.ts'
@@ -21,7 +22,7 @@ const QUEUE_SHARE = recordOf({
 export type QueueShare = ShapeValue<typeof QUEUE_SHARE>
 export const QUEUE_SHARES = listOf(QUEUE_SHARE)
 
-const ONLY_SIZE = {
+export const ONLY_SIZE = {
   type: 'stream',
   length: 0,
   writeRate: 0,
@@ -58,6 +59,7 @@ function addRows(a: Queue, b: Queue): Queue {
   return {
     ...{ ...a, firstId, oldestAt },
     ...(b.unlisted && { unlisted: true }),
+    ...(b.jobs && { jobs: a.jobs ? addJobFigures(a.jobs, b.jobs) : b.jobs }),
     lastId: ids.at(-1) ?? null,
     length: a.length + b.length,
     bytes: a.bytes + b.bytes,
@@ -78,6 +80,11 @@ export const QUEUE_KIND: ShareKind<QueueShare> = {
   }),
 }
 
+export function deadLettersOf(counts: readonly number[]): Pick<Queue, 'deadLetters'> {
+  const deadLetters = sumOf(counts, count => count)
+  return deadLetters > 0 ? { deadLetters } : {}
+}
+
 /** Partitions that have lost their list may share their name with another queue. */
 export function wholeQueues(
   shares: readonly QueueShare[],
@@ -87,8 +94,10 @@ export function wholeQueues(
   const wholes = addUp(QUEUE_KIND, shares).filter(({ isMatch }) => isMatch)
   return wholes.map(share => {
     const groups = byQueue.get(QUEUE_KIND.idOf(share)) ?? []
+    const { deadLetters: _, ...row } = share.row
     return {
-      ...share.row,
+      ...row,
+      ...deadLettersOf(groups.map(({ deadLetters }) => deadLetters)),
       partitions: share.count,
       missingPartitions: Math.max(0, share.count - share.seen),
       groupCount: groups.length,

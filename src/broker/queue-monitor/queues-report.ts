@@ -1,4 +1,4 @@
-// SLOTCAST QUEUES: a page of streams and lists.
+// SLOTCAST QUEUES: a page of streams and lists, or of the queues of jobs among them.
 //
 // Each leader walks its keys and keeps the first ones after the cursor. The cursor is the place of the last key in the
 // order, so no node remembers anything between pages.
@@ -6,15 +6,19 @@
 import { isError } from '../../machine/command.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
 import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
+import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { decodeRecord, recordKeyOf } from '../../machine/stream/jobs/record.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
 import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
+import { jobFiguresOf, jobQueueOf, NO_JOBS } from './job-figures.ts'
 import { type KeyVisibility, matchCost } from './key-visibility.ts'
 import { eachMember } from './members.ts'
 import type { Options } from './options.ts'
 import { isFolded, listedCount, memberOf } from './partition-keys.ts'
 import {
+  deadLettersOf,
+  ONLY_SIZE,
   QUEUE_KIND,
   QUEUE_SHARES,
   type QueueShare,
@@ -23,7 +27,7 @@ import {
   wholeQueues,
 } from './queue-shares.ts'
 import { NameRoom, type PartContext, type Report, sumOf } from './report.ts'
-import { GROUP_STATES, QUEUE_PAGE, type Queue } from './reports.ts'
+import { GROUP_STATES, type JobFigures, QUEUE_PAGE, type Queue } from './reports.ts'
 import { rounded, type ShapeValue, withOptional } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import { SHARE_UNITS, Shares } from './shares.ts'
@@ -35,7 +39,9 @@ import { wholeGroups } from './whole-group.ts'
 
 const COUNT_DEFAULT = 100
 const COUNT_MAX = 1_000
-const SORTS = ['name', 'length', 'rate', 'bytes', 'lag'] as const
+const TYPES = ['stream', 'list', 'jobs'] as const
+const JOB_SORTS = ['waiting', 'running', 'delayed', 'dead'] as const
+const SORTS = ['name', 'length', 'rate', 'bytes', 'lag', ...JOB_SORTS] as const
 /** Bytes of a pattern that count as one more pattern. */
 const PATTERN_BYTES = 32
 const ROW_UNITS = 4
@@ -46,15 +52,22 @@ const SHAPE = withOptional(QUEUE_PAGE, { queueShares: QUEUE_SHARES, groupShares:
 
 type QueuePage = ShapeValue<typeof SHAPE>
 type Sort = (typeof SORTS)[number]
+type JobSort = (typeof JOB_SORTS)[number]
+type StreamSort = Exclude<Sort, JobSort>
 
 /** A place in the order: larger values first, then by key. */
 type Place = { readonly key: string; readonly value: number }
-type Candidate = Place & { readonly record: QueueRecord; readonly tracker: ShardTracker }
+type Candidate = Place & {
+  readonly record: QueueRecord
+  readonly tracker: ShardTracker
+  /** The figures that have placed it, if any. */
+  readonly jobs?: JobFigures
+}
 
 type Query = {
   readonly glob: Glob | null
   readonly globWeight: number
-  readonly type: Queue['type'] | null
+  readonly type: (typeof TYPES)[number] | null
   readonly sort: Sort
   readonly count: number
   readonly after: Place | null
@@ -63,6 +76,19 @@ type Query = {
   readonly keys: readonly string[] | undefined
   /** Partitions are asked for by their keys, and get rows of their own. */
   readonly showsPartitions: boolean
+}
+
+function isJobSort(sort: Sort): sort is JobSort {
+  return JOB_SORTS.includes(sort as JobSort)
+}
+
+function jobValueOf(jobs: JobFigures, sort: JobSort): number {
+  return jobs[sort] + (sort === 'dead' ? jobs.furtherDead : 0)
+}
+
+function sortValueOf(queue: Queue, sort: Sort): number {
+  if (isJobSort(sort)) return jobValueOf(queue.jobs ?? NO_JOBS, sort)
+  return sort === 'name' ? 0 : (queue[sort === 'rate' ? 'writeRate' : sort] ?? 0)
 }
 
 function byPlace(a: Place, b: Place): number {
@@ -91,7 +117,7 @@ function lagOf({ key, value }: QueueRecord, tracker: ShardTracker): number {
 
 /** Each value is as in the reply, because the asked node sorts the parts again. */
 const VALUES: Readonly<
-  Record<Sort, (record: QueueRecord, tracker: ShardTracker, now: number) => number>
+  Record<StreamSort, (record: QueueRecord, tracker: ShardTracker, now: number) => number>
 > = {
   name: () => 0,
   length: ({ value }) => value.length,
@@ -117,7 +143,7 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
     -1,
   )
   // The value that has placed the key must not change, or the next page would begin elsewhere.
-  const figure = (of: Sort): number =>
+  const figure = (of: StreamSort): number =>
     of === sort ? candidate.value : VALUES[of](record, tracker, now)
   return {
     ...{ key, node, type: value.type, shard: tracker.id },
@@ -133,7 +159,13 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
     pending: sumOf(groups, ({ pending }) => pending),
     state: GROUP_STATES[worst] ?? null,
     deliveryRate: groups.length === 0 ? null : sumOf(groups, group => group.rate(now)),
+    ...deadLettersOf(groups.map(({ dead }) => dead)),
   }
+}
+
+function jobRowOf(candidate: Candidate, sort: Sort, partContext: PartContext): Queue {
+  const { key, record, tracker, jobs = jobFiguresOf(key, tracker, partContext.now) } = candidate
+  return { ...rowOf(candidate, sort, partContext), ...(key !== record.key && ONLY_SIZE), jobs }
 }
 
 /** A queue that has only delayed jobs has no stream yet, so the stream where they wait stands for it. */
@@ -177,7 +209,9 @@ function* sharesOf(
     const { tracker, key } = member
     const record = tracker.keyspace.recordOf(key)
     if (record === null || !isQueue(tracker.keyspace, record)) return
-    const row = plainRowOf(record, tracker, partContext)
+    const plain = plainRowOf(record, tracker, partContext)
+    const hasJobs = type === 'jobs' && member.rest === ''
+    const row = hasJobs ? { ...plain, jobs: jobFiguresOf(key, tracker, partContext.now) } : plain
     const isUnlisted = holderOfName(member, partContext) !== null
     shares.add(shareOfMember(row, member, knowsJob(tracker, key, job), isUnlisted))
     const cost = SHARE_UNITS + measureCost(record, tracker) + matchCost(job ?? '', ROW_UNITS)
@@ -186,22 +220,44 @@ function* sharesOf(
   return { queueShares: shares.all(), groupShares: yield* groupSharesOf(partContext, selection) }
 }
 
+function candidateOf(
+  key: string,
+  record: QueueRecord,
+  tracker: ShardTracker,
+  sort: Sort,
+  now: number,
+): Candidate {
+  if (isJobSort(sort)) {
+    const jobs = jobFiguresOf(key, tracker, now)
+    return { key, value: jobValueOf(jobs, sort), record, tracker, jobs }
+  }
+  const isOwn = key === record.key || sort === 'bytes'
+  return { key, value: isOwn ? VALUES[sort](record, tracker, now) : 0, record, tracker }
+}
+
 function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   const { glob, type, sort, after, job, keys } = query
   const { visibility, slicer, now } = partContext
   // One more tells whether there is another page.
   const top = new Top<Candidate>(query.count + 1, byPlace)
-  const figureOf = VALUES[sort]
+  const isOfJobs = type === 'jobs'
+  const isMeasured = sort === 'bytes' || sort === 'lag' || isJobSort(sort)
+  const named = new Set(keys)
+  const looked =
+    keys && isOfJobs ? [...new Set(keys.flatMap(key => [key, laterKeyOf(key) ?? key]))] : keys
   const jobCost = job === null ? 0 : matchCost(job, ROW_UNITS)
   const shares = new Shares(QUEUE_KIND, partContext)
   let total = 0
   for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
-      const { key, expiry } = record
-      const cost = visibility.cost(key) + matchCost(key, query.globWeight) + jobCost
+      const { expiry } = record
       const listed = listedCount(record)
       const shownType = listed > 0 ? 'stream' : record.value.type
-      if ((type !== null && shownType !== type) || (expiry !== 0 && expiry <= now)) return 1
+      if (type !== null && shownType !== (isOfJobs ? 'stream' : type)) return 1
+      if (expiry !== 0 && expiry <= now) return 1
+      const key = isOfJobs && listed === 0 ? jobQueueOf(record, tracker) : record.key
+      if (key === null || (keys !== undefined && !named.has(key))) return ROW_UNITS
+      const cost = visibility.cost(key) + matchCost(key, query.globWeight) + jobCost
       if (glob?.matches(key) === false || !visibility.sees(key)) return cost
       if (listed > 0) {
         shares.add(shareOfList(plainRowOf(record, tracker, partContext), listed, job === null))
@@ -210,20 +266,20 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
       if (!query.showsPartitions && isFolded(memberOf(record), visibility)) return cost + ROW_UNITS
       if (!knowsJob(tracker, key, job)) return cost
       total += 1
-      const candidate = { key, value: figureOf(record, tracker, now), record, tracker }
+      const candidate = candidateOf(key, record, tracker, sort, now)
       if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
-      return cost + (sort === 'bytes' || sort === 'lag' ? measureCost(record, tracker) : ROW_UNITS)
+      return cost + (isMeasured ? measureCost(record, tracker) : ROW_UNITS)
     }
-    yield* keys === undefined
+    yield* looked === undefined
       ? eachQueue(tracker.keyspace, slicer, visit)
-      : eachNamed(tracker, keys, partContext, visit)
+      : eachNamed(tracker, looked, partContext, visit)
   }
   const queues: Queue[] = []
   const part = { queues, total, missing: [], ...(yield* sharesOf(query, shares, partContext)) }
   const room = new NameRoom()
   for (const candidate of top.first()) {
     if (!room.take(candidate.key)) return { ...part, next: CUT }
-    queues.push(rowOf(candidate, sort, partContext))
+    queues.push((isOfJobs ? jobRowOf : rowOf)(candidate, sort, partContext))
     if (slicer.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
   }
   return { ...part, next: null }
@@ -237,21 +293,24 @@ function byClaim(a: Queue, b: Queue): number {
 }
 
 function merge(
-  { sort, count, after, keys }: Query,
+  { type, sort, count, after, keys }: Query,
   visibility: KeyVisibility,
   parts: readonly QueuePage[],
   missing: readonly string[],
 ): QueuePage {
   const shares = parts.flatMap(({ queueShares = [] }) => queueShares)
-  const wholes = wholeQueues(shares, wholeGroups(parts, missing, visibility))
+  const wholes = wholeQueues(shares, wholeGroups(parts, missing, visibility)).map(queue =>
+    type === 'jobs' ? { jobs: NO_JOBS, ...queue } : queue,
+  )
   const rows = [...wholes, ...parts.flatMap(({ queues }) => queues)]
   // At the end of a move both shards may have a key. A key that is asked for gets one row, that of its present holder.
   const idOf = ({ key, partitions }: Queue): string => (keys ? key : `${partitions} ${key}`)
   const byKey = new Map(rows.toSorted(byClaim).map(queue => [idOf(queue), queue]))
-  const placed = Array.from(byKey.values(), queue => {
-    const value = sort === 'name' ? 0 : queue[sort === 'rate' ? 'writeRate' : sort]
-    return { key: queue.key, value: value ?? 0, queue }
-  })
+  const placed = Array.from(byKey.values(), queue => ({
+    key: queue.key,
+    value: sortValueOf(queue, sort),
+    queue,
+  }))
     .filter(place => after === null || byPlace(place, after) > 0)
     .sort((a, b) => byPlace(a, b) || byClaim(b.queue, a.queue))
   const cut = placed.findIndex(({ key }) =>
@@ -280,12 +339,13 @@ export const QUEUES_REPORT: Report<QueuePage> = {
     const glob = pattern === '*' ? null : readGlob(pattern)
     if (isError(glob)) options.error ??= glob
     const sort = options.choice('SORT', SORTS) ?? 'name'
+    const type = options.choice('TYPE', TYPES)
+    if (isJobSort(sort) && type !== 'jobs') options.refuse(`SORT ${sort} needs TYPE jobs`)
     const keys = options.keys === null ? undefined : [...new Set(options.keys)]
     const query: Query = {
-      ...{ sort, keys },
+      ...{ type, sort, keys },
       glob: isError(glob) ? null : glob,
       globWeight: glob === null ? 0 : 1 + pattern.length / PATTERN_BYTES,
-      type: options.choice('TYPE', ['stream', 'list'] as const),
       count: options.number('COUNT', keys?.length || COUNT_DEFAULT, 1, COUNT_MAX),
       after: readCursor(options, sort),
       job: options.text('JOB'),

@@ -91,7 +91,26 @@ const PLAIN_QUEUE = recordOf({
   shard: WHOLE,
   node: TEXT,
 })
-export const QUEUE = withOptional(PLAIN_QUEUE, { ...OF_PARTITIONED, unlisted: FLAG })
+/** All but `furtherDead` are about the group `workers`. */
+const JOB_FIGURES = recordOf({
+  waiting: WHOLE,
+  running: WHOLE,
+  delayed: WHOLE,
+  dead: WHOLE,
+  furtherDead: WHOLE,
+  rate: DECIMAL,
+  workers: WHOLE,
+  paused: FLAG,
+})
+export type JobFigures = ShapeValue<typeof JOB_FIGURES>
+export const QUEUE = withOptional(PLAIN_QUEUE, {
+  ...OF_PARTITIONED,
+  unlisted: FLAG,
+  /** The sum over the groups, if there are any dead letters. */
+  deadLetters: WHOLE,
+  /** Only with `TYPE jobs`. */
+  jobs: JOB_FIGURES,
+})
 export type Queue = ShapeValue<typeof QUEUE>
 
 export const QUEUE_PAGE = recordOf({

@@ -24,7 +24,7 @@ const WORD_BYTES_MAX = 1024
 const READER_FACTOR = 10
 
 /** Whether it is as the libraries write it. */
-function isJob(entry: EntryFields): boolean {
+export function isJob(entry: EntryFields): boolean {
   const { bounds } = entry
   const word = (i: number): string | null =>
     (bounds[i + 1] as number) - (bounds[i] as number) > WORD_BYTES_MAX ? null : wordAt(entry, i)

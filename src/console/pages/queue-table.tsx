@@ -3,7 +3,6 @@
 import type { ComponentChildren } from 'preact'
 import { segmentOf } from '../../api/address.ts'
 import { partitionsText } from '../../api/display.ts'
-import type { Query } from '../../api/operations.ts'
 import type { OperationId } from '../../api/routes.ts'
 import type { Queue } from '../../api/schemas/queues.ts'
 import { ActionButton } from '../parts/action.tsx'
@@ -15,7 +14,7 @@ import { listPath, streamPath } from '../state/route.ts'
 import { ago, count, rate, size } from '../text/format.ts'
 import { addEntry } from './stream/actions.tsx'
 
-export type Sort = NonNullable<Query<'listQueues'>['sort']>
+export type Sort = 'name' | 'length' | 'rate' | 'bytes' | 'lag'
 
 /** The column of each order. */
 export const SORTED_COLUMNS: Readonly<Record<Sort, string>> = {

@@ -41,7 +41,8 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       ofGroups(queue.groupCount),
       ofGroups(queue.lag),
       ofGroups(queue.pending),
-      stateText(queue.state, queue.deliveryRate) || '-',
+      (stateText(queue.state, queue.deliveryRate) || '-') +
+        (queue.deadLetters ? `, ${queue.deadLetters} dead` : ''),
       ...(hasPartitions ? [partitionsText(queue) ?? '-'] : []),
     ]
   })

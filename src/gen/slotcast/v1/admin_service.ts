@@ -665,9 +665,15 @@ export interface AdminServiceSetUpgradeResponse {
 export interface AdminServiceListQueuesRequest {
   /** A glob pattern for the keys. Empty means all keys. */
   match: Buffer;
-  /** `stream` or `list`. Empty means both. */
+  /**
+   * `stream` or `list`. Empty means both. `jobs` means the queues of jobs, whose rows then have `jobs`. Nodes of 0.4
+   * refuse it with INVALID_ARGUMENT.
+   */
   type: string;
-  /** One of `name` (the default), `length`, `rate`, `bytes` and `lag`. Numbers are sorted from the largest down. */
+  /**
+   * One of `name` (the default), `length`, `rate`, `bytes` and `lag`, and with the type `jobs` also `waiting`,
+   * `running`, `delayed` and `dead`. Numbers are sorted from the largest down.
+   */
   sort: string;
   /** The size of the page, up to 1,000. The default is 100. */
   count: number;

@@ -65,6 +65,35 @@ export interface Queue {
   missingPartitions: number;
   /** The partitions have lost their list. Another row may then have the same key. */
   unlisted: boolean;
+  /** The dead letters of all its groups. They do not change `state`. */
+  deadLetters?:
+    | bigint
+    | undefined;
+  /** Set only if the request has the type `jobs`. */
+  jobs: QueueJobs | undefined;
+}
+
+/** The jobs of a queue, as JobService.Describe counts them. All but `further_dead` is about the group `workers`. */
+export interface QueueJobs {
+  /** The jobs that wait for a worker. */
+  waiting: bigint;
+  /** The jobs that workers have. */
+  running: bigint;
+  /** The jobs that wait for their time or their next attempt. */
+  delayed: bigint;
+  /** The jobs that have failed for good. */
+  dead: bigint;
+  /** The dead jobs of all further groups together. */
+  furtherDead: bigint;
+  /** The attempts that begin per second. */
+  rate: number;
+  /**
+   * The workers that have a job, wait for one, or were heard in the last 10 s. In a partitioned queue it is the largest
+   * number in any partition.
+   */
+  workers: bigint;
+  /** Whether the queue, or one of its partitions, is paused. */
+  paused: boolean;
 }
 
 /** Something that is wrong with a group. */
@@ -268,6 +297,8 @@ function createBaseQueue(): Queue {
     partitions: 0,
     missingPartitions: 0,
     unlisted: false,
+    deadLetters: undefined,
+    jobs: undefined,
   };
 }
 
@@ -347,6 +378,15 @@ export const Queue: MessageFns<Queue> = {
     }
     if (message.unlisted !== false) {
       writer.uint32(152).bool(message.unlisted);
+    }
+    if (message.deadLetters !== undefined) {
+      if (BigInt.asUintN(64, message.deadLetters) !== message.deadLetters) {
+        throw new globalThis.Error("value provided for field message.deadLetters of type uint64 too large");
+      }
+      writer.uint32(160).uint64(message.deadLetters);
+    }
+    if (message.jobs !== undefined) {
+      QueueJobs.encode(message.jobs, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -516,6 +556,22 @@ export const Queue: MessageFns<Queue> = {
             message.unlisted = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.deadLetters = reader.uint64() as bigint;
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.jobs = QueueJobs.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -581,6 +637,12 @@ export const Queue: MessageFns<Queue> = {
         ? globalThis.Number(object.missing_partitions)
         : 0,
       unlisted: isSet(object.unlisted) ? globalThis.Boolean(object.unlisted) : false,
+      deadLetters: isSet(object.deadLetters)
+        ? BigInt(object.deadLetters)
+        : isSet(object.dead_letters)
+        ? BigInt(object.dead_letters)
+        : undefined,
+      jobs: isSet(object.jobs) ? QueueJobs.fromJSON(object.jobs) : undefined,
     };
   },
 
@@ -643,6 +705,12 @@ export const Queue: MessageFns<Queue> = {
     if (message.unlisted !== false) {
       obj.unlisted = message.unlisted;
     }
+    if (message.deadLetters !== undefined) {
+      obj.deadLetters = message.deadLetters.toString();
+    }
+    if (message.jobs !== undefined) {
+      obj.jobs = QueueJobs.toJSON(message.jobs);
+    }
     return obj;
   },
 
@@ -674,6 +742,215 @@ export const Queue: MessageFns<Queue> = {
     message.partitions = object.partitions ?? 0;
     message.missingPartitions = object.missingPartitions ?? 0;
     message.unlisted = object.unlisted ?? false;
+    message.deadLetters = (object.deadLetters !== undefined && object.deadLetters !== null)
+      ? BigInt(object.deadLetters)
+      : undefined;
+    message.jobs = (object.jobs !== undefined && object.jobs !== null) ? QueueJobs.fromPartial(object.jobs) : undefined;
+    return message;
+  },
+};
+
+function createBaseQueueJobs(): QueueJobs {
+  return { waiting: 0n, running: 0n, delayed: 0n, dead: 0n, furtherDead: 0n, rate: 0, workers: 0n, paused: false };
+}
+
+export const QueueJobs: MessageFns<QueueJobs> = {
+  encode(message: QueueJobs, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.waiting !== 0n) {
+      if (BigInt.asUintN(64, message.waiting) !== message.waiting) {
+        throw new globalThis.Error("value provided for field message.waiting of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.waiting);
+    }
+    if (message.running !== 0n) {
+      if (BigInt.asUintN(64, message.running) !== message.running) {
+        throw new globalThis.Error("value provided for field message.running of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.running);
+    }
+    if (message.delayed !== 0n) {
+      if (BigInt.asUintN(64, message.delayed) !== message.delayed) {
+        throw new globalThis.Error("value provided for field message.delayed of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.delayed);
+    }
+    if (message.dead !== 0n) {
+      if (BigInt.asUintN(64, message.dead) !== message.dead) {
+        throw new globalThis.Error("value provided for field message.dead of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.dead);
+    }
+    if (message.furtherDead !== 0n) {
+      if (BigInt.asUintN(64, message.furtherDead) !== message.furtherDead) {
+        throw new globalThis.Error("value provided for field message.furtherDead of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.furtherDead);
+    }
+    if (message.rate !== 0) {
+      writer.uint32(49).double(message.rate);
+    }
+    if (message.workers !== 0n) {
+      if (BigInt.asUintN(64, message.workers) !== message.workers) {
+        throw new globalThis.Error("value provided for field message.workers of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.workers);
+    }
+    if (message.paused !== false) {
+      writer.uint32(64).bool(message.paused);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QueueJobs {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQueueJobs();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.waiting = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.running = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.delayed = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dead = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.furtherDead = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.rate = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.workers = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): QueueJobs {
+    return {
+      waiting: isSet(object.waiting) ? BigInt(object.waiting) : 0n,
+      running: isSet(object.running) ? BigInt(object.running) : 0n,
+      delayed: isSet(object.delayed) ? BigInt(object.delayed) : 0n,
+      dead: isSet(object.dead) ? BigInt(object.dead) : 0n,
+      furtherDead: isSet(object.furtherDead)
+        ? BigInt(object.furtherDead)
+        : isSet(object.further_dead)
+        ? BigInt(object.further_dead)
+        : 0n,
+      rate: isSet(object.rate) ? globalThis.Number(object.rate) : 0,
+      workers: isSet(object.workers) ? BigInt(object.workers) : 0n,
+      paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : false,
+    };
+  },
+
+  toJSON(message: QueueJobs): unknown {
+    const obj: any = {};
+    if (message.waiting !== 0n) {
+      obj.waiting = message.waiting.toString();
+    }
+    if (message.running !== 0n) {
+      obj.running = message.running.toString();
+    }
+    if (message.delayed !== 0n) {
+      obj.delayed = message.delayed.toString();
+    }
+    if (message.dead !== 0n) {
+      obj.dead = message.dead.toString();
+    }
+    if (message.furtherDead !== 0n) {
+      obj.furtherDead = message.furtherDead.toString();
+    }
+    if (message.rate !== 0) {
+      obj.rate = floatToJson(message.rate);
+    }
+    if (message.workers !== 0n) {
+      obj.workers = message.workers.toString();
+    }
+    if (message.paused !== false) {
+      obj.paused = message.paused;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<QueueJobs>): QueueJobs {
+    return QueueJobs.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<QueueJobs>): QueueJobs {
+    const message = createBaseQueueJobs();
+    message.waiting = (object.waiting !== undefined && object.waiting !== null) ? BigInt(object.waiting) : 0n;
+    message.running = (object.running !== undefined && object.running !== null) ? BigInt(object.running) : 0n;
+    message.delayed = (object.delayed !== undefined && object.delayed !== null) ? BigInt(object.delayed) : 0n;
+    message.dead = (object.dead !== undefined && object.dead !== null) ? BigInt(object.dead) : 0n;
+    message.furtherDead = (object.furtherDead !== undefined && object.furtherDead !== null)
+      ? BigInt(object.furtherDead)
+      : 0n;
+    message.rate = object.rate ?? 0;
+    message.workers = (object.workers !== undefined && object.workers !== null) ? BigInt(object.workers) : 0n;
+    message.paused = object.paused ?? false;
     return message;
   },
 };

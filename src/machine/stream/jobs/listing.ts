@@ -118,8 +118,8 @@ function* pendingOf({ group }: JobQueue, after: StreamId): Generator<JobLocation
   }
 }
 
-/** `done` counts all acks since the queue was made. */
-export function countsOf(queue: JobQueue): Record<Listed, number> {
+/** `done` counts all acks since the queue was made. @param lag that of the group, if the caller knows it */
+export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> {
   const { state, key, group, now } = queue
   const stream = queue.streamAt('queue')
   const later = queue.streamAt('later')
@@ -141,6 +141,7 @@ export function countsOf(queue: JobQueue): Record<Listed, number> {
     now,
     null,
   )
-  const waiting = Number(lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff
+  const waiting =
+    Number(lag ?? lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff
   return { ...counts, delayed: counts.delayed + inBackoff, waiting, running: leased }
 }

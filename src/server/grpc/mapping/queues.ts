@@ -29,13 +29,18 @@ function counts<N extends string>(
   return Object.fromEntries(pairs)
 }
 
-function queueOf(queue: reports.Queue): messages.Queue {
+function queueOf({ jobs, deadLetters, ...queue }: reports.Queue): messages.Queue {
   return {
     ...UNPARTITIONED,
     ...queue,
     ...counts(queue, 'length', 'bytes', 'groupCount', 'lag', 'pending'),
     key: bytesOf(queue.key),
     unlisted: queue.unlisted === true,
+    deadLetters: deadLetters === undefined ? undefined : BigInt(deadLetters),
+    jobs: jobs && {
+      ...jobs,
+      ...counts(jobs, 'waiting', 'running', 'delayed', 'dead', 'furtherDead', 'workers'),
+    },
     diskBytes: BigInt(queue.diskBytes ?? 0),
     writeRate: queue.writeRate ?? undefined,
     oldestAt: timeOf(queue.oldestAt),

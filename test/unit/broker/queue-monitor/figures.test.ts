@@ -133,7 +133,8 @@ test('wrong arguments get a clear error', () => {
   rig.run('SET text 1', 'RPUSH a 1', 'RPUSH b 1')
   for (const [line, error] of Object.entries({
     'QUEUES COUNT 0': 'ERR COUNT must be a whole number from 1 to 1000',
-    'QUEUES SORT age': 'ERR SORT must be one of name, length, rate, bytes, lag',
+    'QUEUES SORT age':
+      'ERR SORT must be one of name, length, rate, bytes, lag, waiting, running, delayed, dead',
     'QUEUES KEYS 2 a': 'ERR syntax error',
     'QUEUES MATCH': 'ERR syntax error',
     'QUEUES AFTER x': 'ERR AFTER needs the cursor of a page with the same SORT',

@@ -1,0 +1,85 @@
+// Tells which streams are queues of jobs, and counts their jobs and workers for SLOTCAST QUEUES TYPE jobs.
+
+import { qualifiedKey } from '../../base/database.ts'
+import type { Ms } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import { readerOf } from '../../machine/stream/commands/xreadgroup.ts'
+import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
+import { readNotes } from '../../machine/stream/delivery/notes.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { JobQueue } from '../../machine/stream/jobs/job-queue.ts'
+import { countsOf } from '../../machine/stream/jobs/listing.ts'
+import type { QueueRecord } from './census.ts'
+import { sumOf } from './report.ts'
+import type { JobFigures } from './reports.ts'
+import { rounded } from './shape.ts'
+import type { ShardTracker } from './shard-tracker.ts'
+import type { TrackedGroup } from './tracked-group.ts'
+import { isJob } from './unworked-queues.ts'
+
+/** A worker that has no job and does not wait for one still counts for so long, since it may be between two reads. */
+const WORKER_SILENCE_MS: Ms = 10_000
+
+export const NO_JOBS: JobFigures = {
+  ...{ waiting: 0, running: 0, delayed: 0, dead: 0, furtherDead: 0 },
+  ...{ rate: 0, workers: 0, paused: false },
+}
+
+/**
+ * A queue that has only delayed jobs has no stream yet, so the stream where they wait stands for it.
+ *
+ * @returns the name of the queue that the record stands for; null: none
+ */
+export function jobQueueOf({ key, value }: QueueRecord, tracker: ShardTracker): string | null {
+  if (value.type !== 'stream') return null
+  const isSetUp = value.queue !== null || (value.groups.get(WORKERS)?.management ?? null) !== null
+  if (isSetUp || tracker.unworked.keys.has(key)) return key
+  const absent = targetKeysOf(key).filter(target => tracker.keyspace.inspect(target) === null)
+  if (absent.length === 0 || value.length === 0) return null
+  const last = value.orElse(() => value.get(value.topId()), null)
+  const noted = last && readNotes(last)
+  if (noted === null || !isJob(noted.own)) return null
+  return absent.find(target => target === noted.notes.get('@key')) ?? null
+}
+
+function workersOf({ key, group }: TrackedGroup, tracker: ShardTracker, now: Ms): number {
+  const { requests } = tracker.shard.replica
+  const names = new Set<string>()
+  for (const argv of requests.blockedOn?.(qualifiedKey(tracker.keyspace.number, key)) ?? []) {
+    const reader = readerOf(argv)
+    if (reader?.group === WORKERS) names.add(reader.consumer)
+  }
+  for (const { name, pendingCount, seenTime } of group.consumers())
+    if (pendingCount > 0 || seenTime + WORKER_SILENCE_MS > now) names.add(name)
+  return names.size
+}
+
+export function jobFiguresOf(key: string, tracker: ShardTracker, now: Ms): JobFigures {
+  const queue = JobQueue.open(tracker.keyspace, key, now)
+  if (isError(queue)) return NO_JOBS
+  const tracked = tracker.streams.get(key)
+  const row = tracked?.find(WORKERS)
+  // The tracker's lag needs no block from the disk.
+  const { waiting, running, delayed, dead } = countsOf(queue, row?.lag ?? 0)
+  return {
+    ...{ waiting, running, delayed, dead },
+    furtherDead: sumOf(tracked?.groups ?? [], each => (each === row ? 0 : each.dead)),
+    rate: rounded(row?.rate(now) ?? 0),
+    workers: row === undefined ? 0 : workersOf(row, tracker, now),
+    paused: (row?.group.management?.pausedUntil ?? 0) > now,
+  }
+}
+
+/** The figures of two partitions together. A worker is a consumer in every partition that it reads. */
+export function addJobFigures(a: JobFigures, b: JobFigures): JobFigures {
+  return {
+    waiting: a.waiting + b.waiting,
+    running: a.running + b.running,
+    delayed: a.delayed + b.delayed,
+    dead: a.dead + b.dead,
+    furtherDead: a.furtherDead + b.furtherDead,
+    rate: rounded(a.rate + b.rate),
+    workers: Math.max(a.workers, b.workers),
+    paused: a.paused || b.paused,
+  }
+}
