@@ -23,7 +23,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'queues have partitions',
   'delayed entries move from memory to disk',
   'a producer can repeat a command that found no memory for its delivery',
-  'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch',
+  'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch, a failure keeps its stack',
 ]
 
 /** The only level of builds that name none. */
@@ -78,6 +78,8 @@ export const OOM_RETRY_LEVEL: Level = 14
 export const SHARED_QUEUES_LEVEL: Level = 15
 /** From this level on one command appends a batch of entries (machine/stream/commands/xaddmany.ts). */
 export const BATCH_LEVEL: Level = 15
+/** From this level on a failure keeps its error, and an attempt its start (machine/stream/delivery/story.ts). */
+export const FAILURES_LEVEL: Level = 15
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -3,7 +3,8 @@
 import { isTextAt } from '../../base/ascii.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
-import { JOB_FIELDS, type JobState } from '../../machine/stream/jobs/format.ts'
+import { decodeFailure, type Failure } from '../../machine/stream/delivery/failure.ts'
+import { JOB_FIELDS, type JobState, WORKERS } from '../../machine/stream/jobs/format.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 
 export const NO_BYTES: Buffer = Buffer.alloc(0)
@@ -21,9 +22,14 @@ type JobFields = Record<keyof typeof JOB_FIELDS, Buffer | undefined> & {
   readonly others: EntryField[]
 }
 
+/** See `JobAttempt` in job.proto. */
+export type AttemptInfo = Readonly<
+  Record<'worker' | 'reason', string> & Record<'startedAt' | 'endedAt', Ms>
+>
+
 /** See `Job` in job.proto. A time that is not known is 0. */
 export type JobInfo = Readonly<
-  Record<'id' | 'entry' | 'order' | 'worker' | 'error' | 'schedule' | 'rule', string> &
+  Record<'id' | 'entry' | 'order' | 'worker' | 'error' | 'schedule' | 'rule' | 'group', string> &
     Record<'addedAt' | 'dueAt' | 'startedAt' | 'endedAt', Ms>
 > & {
   readonly state: JobState
@@ -31,6 +37,8 @@ export type JobInfo = Readonly<
   readonly data: Buffer | undefined
   readonly progress: Buffer
   readonly result: Buffer
+  readonly failure: Failure | null
+  readonly attempts: readonly AttemptInfo[]
 }
 
 export function itemsOf(reply: Reply | undefined): readonly Reply[] {
@@ -95,6 +103,7 @@ export function jobIn(reply: Reply): JobInfo | null {
   const text = (name: string): string => textIn(named.get(name))
   const number = (name: string): number => numberIn(named.get(name))
   const { data, order } = fieldsIn(named.get('fields'))
+  const failure = bytesIn(named.get('failure'))
   return {
     id: text('id'),
     entry: text('entry'),
@@ -112,5 +121,18 @@ export function jobIn(reply: Reply): JobInfo | null {
     endedAt: number('ended-at'),
     schedule: text('schedule'),
     rule: text('rule'),
+    group: named.has('group') ? text('group') : WORKERS,
+    failure: failure.length === 0 ? null : decodeFailure(failure),
+    attempts: itemsOf(named.get('attempts')).map(attemptIn),
+  }
+}
+
+function attemptIn(reply: Reply): AttemptInfo {
+  const named = namedIn(reply)
+  return {
+    worker: textIn(named.get('worker')),
+    startedAt: numberIn(named.get('started-at')),
+    endedAt: numberIn(named.get('ended-at')),
+    reason: textIn(named.get('reason')),
   }
 }

@@ -36,7 +36,13 @@ export type WorkOpen = {
 
 export type Outcome =
   | { readonly kind: 'done'; readonly result: Uint8Array }
-  | { readonly kind: 'doneWithoutResult' | 'failed' | 'rejected'; readonly reason: string }
+  | { readonly kind: 'doneWithoutResult'; readonly reason: string }
+  | {
+      readonly kind: 'failed' | 'rejected'
+      readonly reason: string
+      /** The handler's error, from `encodeFailure`. */
+      readonly failure?: Uint8Array | undefined
+    }
   | { readonly kind: 'released'; readonly delayMs: Ms }
 
 export type WorkerFrame = {

@@ -20,7 +20,12 @@ export function isAck({ kind }: Outcome): boolean {
 
 function bytesOf({ outcome }: Item): number {
   if (outcome.kind === 'released') return 0
-  return outcome.kind === 'done' ? outcome.result.length : outcome.reason.length
+  if (outcome.kind === 'done') return outcome.result.length
+  return outcome.reason.length + (failureOf(outcome)?.length ?? 0)
+}
+
+function failureOf(outcome: Outcome): Uint8Array | undefined {
+  return outcome.kind === 'failed' || outcome.kind === 'rejected' ? outcome.failure : undefined
 }
 
 export class OutcomeSender {
@@ -150,10 +155,12 @@ export class OutcomeSender {
     const { group, worker } = host.open
     const mode =
       outcome.kind === 'released' ? 'SILENT' : outcome.kind === 'failed' ? 'FAIL' : 'FATAL'
-    const words = ['XNACK', key, group, mode, 'IDS', '1', entry, 'OWNER', worker]
+    const words: Word[] = ['XNACK', key, group, mode, 'IDS', '1', entry, 'OWNER', worker]
     if (host.commands.isUpgraded) words.push('DELIVERY', delivery)
     if (outcome.kind === 'released') words.push('DELAY', String(outcome.delayMs))
     else if (reasonTextOf(outcome) !== '') words.push('REASON', reasonTextOf(outcome))
+    const failure = failureOf(outcome)
+    if (failure !== undefined && host.commands.sharesQueues) words.push('FAILURE', failure)
     return words
   }
 }

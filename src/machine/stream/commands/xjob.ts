@@ -1,7 +1,7 @@
 // XJOB: the jobs of a queue, by their `id` or their entry (docs/jobs.md).
 
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { FAILURES_LEVEL, JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { Wait } from '../../../base/wait.ts'
@@ -24,6 +24,7 @@ import {
 } from '../../replies/reply.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
 import { scheduleIn } from '../delivery/delaying.ts'
+import { type Story, storyBytes } from '../delivery/story.ts'
 import { NO_LIMIT } from '../delivery/stream-delivery.ts'
 import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
@@ -112,13 +113,10 @@ function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
   return jobReply(job, at, isFree ? { 'id-free': ONE } : {})
 }
 
-function jobReply(
-  job: FoundJob | null,
-  { room }: ApplyContext,
-  more: Record<string, Reply> = {},
-): Reply {
+function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, Reply> = {}): Reply {
   if (job === null) return NULL
   const { fields, notes } = job
+  const { room } = at
   room.item(JOB_BYTES + job.id.length + job.result.length + job.error.length)
   if (fields !== null) room.entry(fields.bounds)
   return mapOf({
@@ -137,8 +135,28 @@ function jobReply(
     schedule: nameReply(notes?.get('@name') ?? ''),
     rule: nameReply(notes?.get('@rule') ?? ''),
     fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
+    ...storyReply(job.story, at),
     ...more,
   })
+}
+
+/** A job that has not failed has neither part. */
+function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | null {
+  const bytes = storyBytes(story)
+  if (bytes === 0 || (at.clusterLevel ?? at.level) < FAILURES_LEVEL) return null
+  at.room.item(bytes)
+  const attempts = story.attempts.map(attempt =>
+    mapOf({
+      worker: nameReply(attempt.consumer),
+      'started-at': integer(attempt.startedAt),
+      'ended-at': integer(attempt.at),
+      reason: nameReply(attempt.reason),
+    }),
+  )
+  return {
+    attempts: array(attempts),
+    failure: story.failure === '' ? NULL : nameReply(story.failure),
+  }
 }
 
 function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Reply {
@@ -229,6 +247,12 @@ function wait(queue: JobQueue, args: WaitArgs, at: ApplyContext): Reply | Wait {
   const { key, id, timeout, hasWaited } = args
   const record = readRecord(queue.state, key, id)
   const ended = record && endedJobOf(id, record)
+  if (ended?.state === 'dead') {
+    // The story is in the dead letter. A woken read cannot wait for the disk, but its letter is new.
+    const find = (): FoundJob | null => queue.find(id)
+    const found = hasWaited ? queue.streamAt('dead')?.orElse(find, null) : find()
+    return jobReply({ ...ended, story: (found ?? ended).story }, at)
+  }
   if (record === null || ended !== null) return jobReply(ended, at)
   // A read that was woken cannot wait for the disk, so only the first one looks for the entry.
   if (!hasWaited && queue.find(id) === null) return NULL

@@ -1,10 +1,16 @@
 // XNACK: releases pending entries, so that any consumer can claim them. In a managed group their delivery has failed
-// (delivery/failing.ts), and the options DELAY, REASON, OWNER and DELIVERY are allowed.
+// (delivery/failing.ts), and the options DELAY, REASON, FAILURE, OWNER and DELIVERY are allowed.
 //
 // The arguments are parsed in `apply`, because a missing group comes first.
 
 import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
+import {
+  DELIVERY_LEVEL,
+  FAILURES_LEVEL,
+  FIRST_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
@@ -31,6 +37,7 @@ import {
   type Managed,
   managedOf,
 } from '../delivery/failing.ts'
+import { storedFailure } from '../delivery/failure.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
@@ -52,6 +59,7 @@ const countMismatch = fail("ERR number of IDs doesn't match numids")
 const negativeRetries = fail('ERR Invalid RETRYCOUNT value, must be >= 0')
 const idsRequired = fail('ERR syntax error, expected IDS keyword')
 const needsSettings = fail('ERR DELAY and REASON need a group with settings')
+const failureNeedsSettings = fail('ERR FAILURE needs a group with settings')
 const ownerNeedsSettings = fail('ERR OWNER needs a group with settings')
 
 /** Each may become a dead letter, which takes some 10 µs. */
@@ -73,7 +81,13 @@ type XnackArgs = {
 }
 
 /** The options for managed groups; null: not given. */
-type More = { delay: Ms | null; reason: string | null; owner: string | null; delivery: Half | null }
+type More = {
+  delay: Ms | null
+  reason: string | null
+  owner: string | null
+  delivery: Half | null
+  failure: Buffer | null
+}
 
 /** Parses the option at word i, which has a value. @returns false: it is another word */
 function parseMore(argv: Argv, i: number, more: More, level: Level): boolean | ErrorReply {
@@ -86,7 +100,8 @@ function parseMore(argv: Argv, i: number, more: More, level: Level): boolean | E
   } else if (level >= JOBS_LEVEL && argv.is(i, 'DELIVERY')) {
     more.delivery = parseInteger(argv, i + 1)
     if (more.delivery === null) return notInteger
-  } else return false
+  } else if (level >= FAILURES_LEVEL && argv.is(i, 'FAILURE')) more.failure = argv.bytes(i + 1)
+  else return false
   return true
 }
 
@@ -98,7 +113,7 @@ function parseXnack(argv: Argv, level: Level): XnackArgs | ErrorReply {
   let count = 0
   let retryCount: Half | null = null
   let force = false
-  const options: More = { delay: null, reason: null, owner: null, delivery: null }
+  const options: More = { delay: null, reason: null, owner: null, delivery: null, failure: null }
   for (let i = 4; i < argv.count; i += 1) {
     const more = i + 1 < argv.count
     if (argv.is(i, 'IDS') && more && first === 0) {
@@ -200,7 +215,7 @@ function failuresBytes(
     const deliveries = deliveriesOf(step, managed.group, args, id)
     const entry = deliveries === null ? null : step.stream.get(id)
     if (deliveries === null || entry === null) continue
-    const attempt = attemptAt(managed, id, failure)
+    const attempt = attemptAt(step, managed, id, failure)
     // It may become pending, and be noted among the failing and the finished entries.
     bytes += PENDING_BYTES + 2 * attemptBytes(attempt)
     if (isFinal(managed.management, cause, deliveries))
@@ -212,10 +227,11 @@ function failuresBytes(
 function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
   const { group } = managed
   const { now } = step.at
-  const { delay, reason } = args.more
+  const { delay, reason, failure } = args.more
   const cause = args.mode === 'FATAL' ? 'rejected' : 'nack'
   const refusal = args.mode === 'SILENT' ? null : refusalOf(step, managed, args, cause)
   if (refusal !== null) return refusal
+  const error = failure === null || args.mode === 'SILENT' ? '' : storedFailure(failure)
   let count = 0
   for (const id of args.ids) {
     const deliveries = deliveriesOf(step, group, args, id)
@@ -226,7 +242,9 @@ function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
     }
     if (hasJobs(step, group) && !step.stream.has(id)) settle(step, group, id)
     else if (args.mode === 'SILENT') giveBack(step, group, id, deliveries, now, delay ?? 0)
-    else if (failEntry(step, managed, id, { cause, at: now, deliveries, reason, delay }) !== null)
+    else if (
+      failEntry(step, managed, id, { cause, at: now, deliveries, reason, delay, error }) !== null
+    )
       continue
     count += 1
   }
@@ -251,7 +269,8 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const managed = managedOf(argv.latin1(2), group)
   if (managed !== null)
     return nackManaged(stepOn(state, key, stream, at), managed, nackOf(group, args))
-  const { delay, reason } = args.more
+  const { delay, reason, failure } = args.more
+  if (failure !== null) return failureNeedsSettings
   if (hasMore(args.more))
     return delay === null && reason === null ? ownerNeedsSettings : needsSettings
   growth.take(forced)
@@ -273,8 +292,10 @@ export const xnack = command('xnack', {
   parse: asIs,
   forecast: forecastIds,
   level(argv) {
-    const args = parseXnack(argv, JOBS_LEVEL)
-    if (isError(args) || !hasMore(args.more)) return FIRST_LEVEL
+    const args = parseXnack(argv, FAILURES_LEVEL)
+    if (isError(args)) return FIRST_LEVEL
+    if (args.more.failure !== null) return FAILURES_LEVEL
+    if (!hasMore(args.more)) return FIRST_LEVEL
     return args.more.delivery === null ? DELIVERY_LEVEL : JOBS_LEVEL
   },
   apply: applyXnack,

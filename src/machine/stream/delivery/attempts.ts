@@ -7,12 +7,15 @@ import type { Ms } from '../../../base/types.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
 import { DELIVERIES_MAX } from '../groups/pending.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
+import { FAILURE_BYTES_MAX } from './failure.ts'
 
 /** A consumer's name and a reason are cut at this length. */
 export const ATTEMPT_TEXT_MAX = 256
-const FAILURES_MAX = 8
+export const FAILURES_MAX = 8
 /** Bytes of each of the two lists. Beyond it no failures are recorded, and the oldest finished entries are dropped. */
 const BYTES_MAX = 16 * 1024 * 1024
+/** The errors of a group's pending entries have a bound of their own, so that they never displace attempts. */
+const ERRORS_BYTES_MAX = 16 * 1024 * 1024
 /** Approximate memory besides the texts. */
 const ATTEMPT_BYTES = 64
 const HISTORY_BYTES = 192
@@ -20,6 +23,8 @@ const HISTORY_BYTES = 192
 /** The end of one delivery. Texts are latin1. */
 export type DeliveryAttempt = {
   readonly consumer: string
+  /** 0: unknown. */
+  readonly startedAt: Ms
   readonly at: Ms
   readonly reason: string
 }
@@ -30,6 +35,8 @@ export type AttemptHistory = {
   readonly attempts: readonly DeliveryAttempt[]
   /** The deliveries that counted. */
   readonly deliveries: Half
+  /** The error of the last attempt (failure.ts), as latin1 text; empty: none is kept. */
+  readonly failure: string
 }
 
 /** A copy, because a slice of a string keeps the whole string in memory. */
@@ -38,8 +45,13 @@ function shortened(text: string): string {
   return Buffer.from(text.slice(0, ATTEMPT_TEXT_MAX), 'latin1').latin1Slice()
 }
 
-export function attemptOf(consumer: string, at: Ms, reason: string): DeliveryAttempt {
-  return { consumer: shortened(consumer), at, reason: shortened(reason) }
+export function attemptOf(
+  consumer: string,
+  at: Ms,
+  reason: string,
+  startedAt: Ms = 0,
+): DeliveryAttempt {
+  return { consumer: shortened(consumer), startedAt, at, reason: shortened(reason) }
 }
 
 /** The most memory that recording `attempt` adds. */
@@ -57,7 +69,9 @@ function bytesOf({ attempts }: Pick<AttemptHistory, 'attempts'>): number {
 /** Histories by ID, in the order of their last change. */
 export class AttemptHistories {
   readonly #byId = new LinkedMap<string, AttemptHistory>()
+  /** Without the errors. */
   bytes = 0
+  errorBytes = 0
 
   get size(): number {
     return this.#byId.size
@@ -75,6 +89,7 @@ export class AttemptHistories {
     this.delete(history.id)
     this.#byId.setLast(formatId(history.id), history)
     this.bytes += bytesOf(history)
+    this.errorBytes += history.failure.length
   }
 
   delete(id: StreamId): void {
@@ -82,6 +97,7 @@ export class AttemptHistories {
     if (history === undefined) return
     this.#byId.delete(formatId(id))
     this.bytes -= bytesOf(history)
+    this.errorBytes -= history.failure.length
   }
 
   /** Drops the oldest histories beyond `count`. */
@@ -103,28 +119,45 @@ export class Attempts {
   readonly failing = new AttemptHistories()
   readonly finished = new AttemptHistories()
 
+  /** Without the errors. */
   get bytes(): number {
     return this.failing.bytes + this.finished.bytes
   }
 
-  /** Records a failure, if there is room. @returns the last failures of the entry, with this one */
+  /** Records a failure, if there is room, and forgets the error before. @returns the last failures of the entry, with this one */
   fail(
     id: StreamId,
     deliveries: Half,
     attempt: DeliveryAttempt,
     hasRoom: boolean,
   ): readonly DeliveryAttempt[] {
-    const before = this.failing.of(id)
-    const attempts = [...before, attempt].slice(-FAILURES_MAX)
-    if (hasRoom && this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts, deliveries })
+    const before = this.failing.get(id)
+    const attempts = [...(before?.attempts ?? NONE), attempt].slice(-FAILURES_MAX)
+    if (hasRoom && this.failing.bytes < BYTES_MAX)
+      this.failing.set({ id, attempts, deliveries, failure: '' })
+    else if (before?.failure) this.failing.set({ ...before, failure: '' })
     return attempts
+  }
+
+  /** Whether `attempt` was recorded, and the group has room for its error. */
+  canExplain(id: StreamId, attempt: DeliveryAttempt, failure: string): boolean {
+    const { failing } = this
+    const fits = failing.errorBytes + failure.length <= ERRORS_BYTES_MAX
+    return fits && failing.of(id).at(-1) === attempt
+  }
+
+  /** Keeps the error of the entry's last attempt. */
+  explain(id: StreamId, failure: string): void {
+    const history = this.failing.get(id)
+    if (history !== undefined) this.failing.set({ ...history, failure })
   }
 
   /** Records how the entry left the group. @param kept how many finished entries are remembered */
   finish(id: StreamId, deliveries: Half, attempt: DeliveryAttempt, kept: number): void {
     // A client's dump may have one failure more.
-    const attempts = [...this.failing.of(id).slice(-FAILURES_MAX), attempt]
-    this.finished.set({ id, attempts, deliveries })
+    const failures = this.failing.of(id).slice(-FAILURES_MAX)
+    const attempts = [...failures.map(each => ({ ...each, startedAt: 0 })), attempt]
+    this.finished.set({ id, attempts, deliveries, failure: '' })
     this.finished.keep(kept)
   }
 
@@ -147,16 +180,38 @@ export function writeHistory(writer: Writer, { id, attempts, deliveries }: Attem
   }
 }
 
+/** Whether a history has what only FAILURES_LEVEL knows. */
+export function hasDetails({ attempts, failure }: AttemptHistory): boolean {
+  return failure !== '' || attempts.some(({ startedAt }) => startedAt > 0)
+}
+
+export function writeDetailedHistory(writer: Writer, history: AttemptHistory): void {
+  writeHistory(writer, history)
+  for (const { startedAt } of history.attempts) writer.varint(startedAt)
+  writer.latin1(history.failure)
+}
+
 /** Reads a history into `histories`. @returns what is wrong with it, or null */
-export function readHistory(reader: Reader, histories: AttemptHistories): string | null {
+export function readHistory(
+  reader: Reader,
+  histories: AttemptHistories,
+  isDetailed: boolean,
+): string | null {
   const id = readId(reader)
   const deliveries = reader.varint()
   if (deliveries > DELIVERIES_MAX) return 'a delivery count is within its limit'
   const count = reader.count()
   if (count < 1 || count > FAILURES_MAX + 1) return 'an entry has a few attempts'
-  const attempts = Array.from({ length: count }, () =>
+  const ends = Array.from({ length: count }, () =>
     attemptOf(reader.latin1(), reader.count(), reader.latin1()),
   )
-  histories.set({ id, attempts, deliveries })
+  const attempts = isDetailed ? ends.map(end => ({ ...end, startedAt: reader.count() })) : ends
+  const failure = isDetailed ? reader.latin1() : ''
+  if (
+    failure.length > FAILURE_BYTES_MAX ||
+    histories.errorBytes + failure.length > ERRORS_BYTES_MAX
+  )
+    return 'the errors of attempts are within their limits'
+  histories.set({ id, attempts, deliveries, failure })
   return null
 }

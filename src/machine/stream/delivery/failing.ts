@@ -1,6 +1,7 @@
 // What happens to an entry of a managed group whose delivery has failed: it waits for a retry, or becomes a dead
 // letter. XNACK and the end of a lease both come here.
 
+import { FAILURES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
@@ -19,6 +20,7 @@ import { trimAndReschedule } from './reschedule.ts'
 import { isSuperseded } from './seeking.ts'
 import { settle } from './settle.ts'
 import type { DeliveryStep } from './step.ts'
+import { historyNote, timesNote } from './story.ts'
 import { append, targetBytes, targetOf } from './target.ts'
 
 /** An entry that its target has refused is tried again after this time. */
@@ -49,6 +51,8 @@ export type DeliveryFailure = {
   readonly reason: string | null
   /** null: the backoff. */
   readonly delay: Ms | null
+  /** The consumer's error in its stored form (failure.ts). */
+  readonly error?: string
 }
 
 export function isFinal({ settings }: Management, cause: FailureCause, deliveries: Half): boolean {
@@ -76,13 +80,16 @@ export function deadLettersBytes(step: DeliveryStep, { name, group }: Managed): 
 
 /** How the present delivery of `id` ends. */
 export function attemptAt(
+  step: DeliveryStep,
   { group, management }: Managed,
   id: StreamId,
   { cause, at, reason }: Pick<DeliveryFailure, 'cause' | 'at' | 'reason'>,
 ): DeliveryAttempt {
   const owner = group.pending.seek(id) ? group.ownerHere() : null
   const consumer = owner?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
-  return attemptOf(consumer ?? '', at, reason ?? cause)
+  const knowsStart = owner !== null && step.at.level >= FAILURES_LEVEL
+  const startedAt = knowsStart ? (step.stream.queue?.startedAt(group, id) ?? group.timeHere()) : 0
+  return attemptOf(consumer ?? '', at, reason ?? cause, Math.min(startedAt, at))
 }
 
 /** The memory of the dead letter that `entry` becomes after `attempt`. */
@@ -131,10 +138,10 @@ export function failEntry(
   failure: DeliveryFailure,
 ): ErrorReply | null {
   const { group, management } = managed
-  const { cause, deliveries } = failure
+  const { cause, deliveries, error = '' } = failure
   const entry = step.stream.get(id)
   const ends = entry !== null && isFinal(management, cause, deliveries)
-  const attempt = attemptAt(managed, id, failure)
+  const attempt = attemptAt(step, managed, id, failure)
   const { growth } = step.state.shared
   const bytes = ends
     ? letterBytes(step, managed, entry, attempt) + deadLettersBytes(step, managed)
@@ -153,6 +160,12 @@ export function failEntry(
   const attempts = management.attempts.fail(id, deliveries, attempt, hasRoom)
   growth.take(bytes + management.attempts.bytes - storiesBytes)
   if (target === null) {
+    if (
+      error !== '' &&
+      management.attempts.canExplain(id, attempt, error) &&
+      growth.takesExtra(error.length)
+    )
+      management.attempts.explain(id, error)
     const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
     giveBack(step, group, id, deliveries, failure.at, delay)
     return null
@@ -165,20 +178,22 @@ export function failEntry(
     ['@deliveries', String(deliveries)],
     ['@at', String(step.at.now)],
     ['@reason', attempt.reason],
-    ['@history', attempts.map(lineOf).join('\n')],
+    ['@history', historyNote(attempts)],
   ])
-  const letter = withNotes(entry, notes)
+  let letter = withNotes(entry, notes)
   // The entry stays in its stream, so a transaction could copy it again and again.
   step.at.taking.entry(letter.bounds)
+  if (step.at.level >= FAILURES_LEVEL) {
+    const extras = { '@times': timesNote(attempts), '@failure': error }
+    for (const [name, text] of Object.entries(extras))
+      if (text !== '' && growth.takesExtra(text.length)) notes.set(name, text)
+    letter = withNotes(entry, notes)
+  }
   noteDeath(step, group, entry, append(target, letter), attempt)
   trimAndReschedule(target)
   settle(step, group, id, 'dead-letter')
   if (counters !== null) counters.deadLetters += 1
   return null
-}
-
-function lineOf({ consumer, at, reason }: DeliveryAttempt): string {
-  return `${consumer} ${at} ${reason}`.replace(/[\r\n]/g, ' ')
 }
 
 /** Lets the lease of `id` begin at `time`. */

@@ -18,6 +18,11 @@ export const HOLDER_BYTES = 2048
 /** A row in the index of a group. */
 export const INDEXED_BYTES = 40
 
+/** The part of a grant that extras may take beside it. */
+const EXTRAS_SHARE = 1 / 4
+/** One XNACK can copy its error into thousands of dead letters. */
+const EXTRAS_BYTES_MAX = 8 * 1024 * 1024
+
 /** The memory of the index that a group builds when its pending entries grow from `before` to `after`. */
 export function indexBytes(before: number, after: number): number {
   return before < INDEXED_MIN && after >= INDEXED_MIN ? before * INDEXED_BYTES : 0
@@ -41,12 +46,15 @@ export class Growth implements Grant {
   /** What is left. */
   bytes = Number.POSITIVE_INFINITY
   isShort = false
+  /** What is left for extras. */
+  #extraBytes = EXTRAS_BYTES_MAX
   /** Not part of the state. */
   tally = newGrowthTally()
 
   begin({ bytes, isShort }: Grant): void {
     this.bytes = bytes
     this.isShort = isShort
+    this.#extraBytes = isShort ? 0 : Math.min(bytes * EXTRAS_SHARE, EXTRAS_BYTES_MAX)
   }
 
   /** Whether `bytes` fit. */
@@ -57,6 +65,14 @@ export class Growth implements Grant {
   /** Whether `bytes` fit for what no consumer needs to drain a queue: copies, and the history of entries. */
   spares(bytes: number): boolean {
     return !this.isShort && bytes <= this.bytes
+  }
+
+  /** Takes `bytes` for an extra, such as a stack, if they fit. Extras leave the grant whole, so they displace nothing. */
+  takesExtra(bytes: number): boolean {
+    if (bytes > this.#extraBytes) return false
+    this.#extraBytes -= bytes
+    this.tally.bytes += bytes
+    return true
   }
 
   /** @param bytes negative: they were freed, which later grants will show */

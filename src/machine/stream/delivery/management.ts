@@ -4,6 +4,7 @@
 //   lanes    := 1, rows
 //   failing  := 2, histories
 //   finished := 3, histories
+//   detailed := 4, histories, each followed by its starts and its error     (replaces `failing` from level 15 on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -20,7 +21,13 @@ import { Glob } from '../../glob.ts'
 import type { MatchBudget } from '../../glob-piece.ts'
 import type { Rows } from '../rows.ts'
 import { MIN_ID, type StreamId } from '../stream-id.ts'
-import { Attempts, readHistory, writeHistory } from './attempts.ts'
+import {
+  Attempts,
+  hasDetails,
+  readHistory,
+  writeDetailedHistory,
+  writeHistory,
+} from './attempts.ts'
 import { NO_DEBT, type TokenDebt } from './delivery-rate.ts'
 import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
 import { LANE_WORDS, Lanes } from './lanes.ts'
@@ -33,6 +40,7 @@ const HEAD = 0
 const LANES = 1
 const FAILING = 2
 const FINISHED = 3
+const DETAILED = 4
 
 export class Management {
   settings: GroupSettings
@@ -76,7 +84,8 @@ export class Management {
   }
 
   memoryBytes(): number {
-    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + this.attempts.bytes
+    const { bytes, failing } = this.attempts
+    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + bytes + failing.errorBytes
   }
 
   copy(): Management {
@@ -105,7 +114,8 @@ export class Management {
     writeId(writer, searchedTo)
     for (const word of lanes?.secret ?? []) writer.u32(word)
     if (rows !== undefined) yield* partsOfRows(LANES, rows)
-    yield* partsOfList(FAILING, failing, writeHistory)
+    if (failing.some(hasDetails)) yield* partsOfList(DETAILED, failing, writeDetailedHistory)
+    else yield* partsOfList(FAILING, failing, writeHistory)
     yield* partsOfList(FINISHED, finished, writeHistory)
   }
 }
@@ -144,7 +154,9 @@ export function readManagement(
       lanes.adopt(id, words, pending.seek(id), mayRepeat)
     return readRows(reader, LANE_WORDS, adopt) ?? before
   }
-  if (tag !== FAILING && tag !== FINISHED) return `part ${tag} of a group is unknown here`
-  const histories = tag === FAILING ? attempts.failing : attempts.finished
-  return readList(reader, () => readHistory(reader, histories)) ?? before
+  const isDetailed = tag === DETAILED && mayRepeat
+  if (tag !== FAILING && tag !== FINISHED && !isDetailed)
+    return `part ${tag} of a group is unknown here`
+  const histories = tag === FINISHED ? attempts.finished : attempts.failing
+  return readList(reader, () => readHistory(reader, histories, isDetailed)) ?? before
 }

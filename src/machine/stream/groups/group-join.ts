@@ -72,6 +72,9 @@ function copyPendingHere(group: Group, old: Group, id: StreamId): void {
   const history = old.management?.attempts.failing.get(id)
   for (const attempt of history?.attempts ?? [])
     management?.attempts.fail(id, history?.deliveries ?? count, attempt, true)
+  const last = history?.attempts.at(-1)
+  if (last && history?.failure && management?.attempts.canExplain(id, last, history.failure))
+    management.attempts.explain(id, history.failure)
 }
 
 function consumerLike(group: Group, { name, seenTime, activeTime }: Consumer): Consumer {

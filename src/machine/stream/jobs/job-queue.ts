@@ -8,6 +8,7 @@ import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
 import { type EntryFields, type Notes, numberOf, readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
+import { NO_STORY, type Story, storyIn } from '../delivery/story.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { isSkipped } from '../lineage.ts'
@@ -27,6 +28,7 @@ export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
   /** Null: its entry is gone. */
   readonly fields: EntryFields | null
   readonly dueAt: Ms
+  readonly story: Story
   /** The notes of an entry in a companion stream. */
   readonly notes?: Notes
 }
@@ -42,7 +44,15 @@ export function locationText({ location, entryId }: JobLocation): string {
 export function endedJobOf(id: string, record: JobRecord): FoundJob | null {
   const { location } = record
   if (location !== 'done' && location !== 'dead') return null
-  return { ...record, id, state: location, hasRecord: true, fields: null, dueAt: 0 }
+  return {
+    ...record,
+    id,
+    state: location,
+    hasRecord: true,
+    fields: null,
+    dueAt: 0,
+    story: NO_STORY,
+  }
 }
 
 export class JobQueue {
@@ -101,6 +111,7 @@ export class JobQueue {
       hasRecord: record !== null,
       fields,
       dueAt: 0,
+      story: NO_STORY,
       ...standing,
     }
   }
@@ -119,8 +130,9 @@ export class JobQueue {
 
   #pendingHere({ queue }: Stream, group: Group, id: StreamId): Standing {
     const deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
-    const failure = group.management?.attempts.failing.of(id).at(-1)
-    const past = { deliveries, error: failure?.reason ?? '', worker: failure?.consumer ?? '' }
+    const story = group.management?.attempts.failing.get(id) ?? NO_STORY
+    const last = story.attempts.at(-1)
+    const past = { deliveries, story, error: last?.reason ?? '', worker: last?.consumer ?? '' }
     const owner = group.ownerHere()
     if (owner !== null) {
       const startedAt = queue?.startedAt(group, id) ?? group.timeHere()
@@ -151,6 +163,7 @@ export class JobQueue {
       endedAt: numberOf(notes, '@at', TIME_MAX) ?? 0,
       worker: notes.get('@consumer') ?? '',
       error: notes.get('@reason') ?? '',
+      story: storyIn(notes),
     }
   }
 }

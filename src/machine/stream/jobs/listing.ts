@@ -2,6 +2,7 @@
 
 import { figuresOf, lagCounter } from '../delivery/figures.ts'
 import { bytesOfWords } from '../delivery/notes.ts'
+import { storyBytes } from '../delivery/story.ts'
 import { finishedTo } from '../join-plan.ts'
 import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { type JobState, WORKERS } from './format.ts'
@@ -53,6 +54,7 @@ export class JobPage {
     if (job === null) return
     this.#bytes += job.id.length + job.result.length + job.error.length + job.worker.length
     this.#bytes += job.progress.length + (job.fields === null ? 0 : bytesOfWords(job.fields))
+    this.#bytes += storyBytes(job.story)
     const recurs = job.location === 'later' && job.notes?.has('@name') === true
     if ((recurs ? 'recurring' : job.state) === this.#listed) this.jobs.push(job)
   }

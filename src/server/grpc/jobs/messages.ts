@@ -65,9 +65,13 @@ export function jobMessageOf(job: JobInfo): wire.Job {
     dueTime: durationOrNone(job.dueAt),
     startTime: durationOrNone(job.startedAt),
     endTime: durationOrNone(job.endedAt),
-    failure: undefined,
-    attempts: [],
-    group: '',
+    failure: job.failure === null ? undefined : { ...job.failure, causes: [...job.failure.causes] },
+    attempts: job.attempts.map(({ worker, startedAt, endedAt, reason }) => ({
+      worker,
+      startTime: durationOrNone(startedAt),
+      endTime: durationOrNone(endedAt),
+      reason,
+    })),
   }
 }
 

@@ -9,6 +9,7 @@ import type { JobOutcome, JobServiceWorkRequest } from '../../../gen/slotcast/v1
 import { prefixed } from '../../../grpc/grpc-message.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
+import { encodeFailure } from '../../../machine/stream/delivery/failure.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import type { ServerCall } from '../call.ts'
 import type { ClientStream } from '../client-stream.ts'
@@ -72,9 +73,9 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
       this.#work = work
     }
     const outcomes = []
-    for (const { token, outcome } of frame.outcomes) {
+    for (const { token, outcome, failure } of frame.outcomes) {
       if (outcome === undefined) return fail('ERR an outcome must say how the job has ended')
-      outcomes.push({ token, outcome: outcomeOf(outcome) })
+      outcomes.push({ token, outcome: outcomeOf(outcome, failure) })
     }
     const started = frame.started.map(({ token, elapsed }) => ({
       token,
@@ -148,8 +149,12 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
   }
 }
 
-function outcomeOf(given: NonNullable<JobOutcome['outcome']>): Outcome {
+function outcomeOf(
+  given: NonNullable<JobOutcome['outcome']>,
+  failure: JobOutcome['failure'],
+): Outcome {
   if (given.$case === 'done') return { kind: 'done', result: given.value }
   if (given.$case === 'released') return { kind: 'released', delayMs: msOf(given.value) ?? 0 }
-  return { kind: given.$case, reason: given.value }
+  if (given.$case === 'doneWithoutResult') return { kind: given.$case, reason: given.value }
+  return { kind: given.$case, reason: given.value, failure: failure && encodeFailure(failure) }
 }
