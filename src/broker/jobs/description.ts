@@ -15,6 +15,8 @@ export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
 
 export type QueueDescription = {
   readonly counts: JobCounts
+  /** How many dead jobs each further group has. */
+  readonly deadOfGroups: ReadonlyMap<string, number>
   /** Null: nobody has set the queue up. */
   readonly settings:
     | { readonly [Name in keyof QueueSettings]-?: NonNullable<QueueSettings[Name]> }
@@ -46,7 +48,9 @@ export function describe(
     }))
     const failure = isPartial && !replies.every(isError) ? null : failureAmong(layout, replies)
     const settings = managed === undefined ? null : settingsIn(managed)
-    done(failure ?? { counts: countsIn(all), settings, partitions })
+    done(
+      failure ?? { counts: countsIn(all), deadOfGroups: deadOfGroupsIn(all), settings, partitions },
+    )
   })
 }
 
@@ -54,6 +58,17 @@ function countsIn(all: readonly Figures[]): JobCounts {
   const sum = (name: string): number => all.reduce((n, each) => n + numberIn(each.get(name)), 0)
   const byState = Object.fromEntries(JOB_STATES.map(state => [state, sum(state)]))
   return { ...(byState as Record<JobState, number>), schedules: sum('recurring') }
+}
+
+/** Nodes below cluster version 15 may not tell. */
+function deadOfGroupsIn(all: readonly Figures[]): Map<string, number> {
+  const dead = new Map<string, number>()
+  for (const figures of all)
+    for (const [i, count] of itemsOf(figures.get('dead-of-groups')).entries()) {
+      const group = textIn(itemsOf(figures.get('groups'))[i])
+      dead.set(group, (dead.get(group) ?? 0) + numberIn(count))
+    }
+  return dead
 }
 
 function settingsIn(figures: Figures): QueueDescription['settings'] {

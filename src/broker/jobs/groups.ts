@@ -2,13 +2,13 @@
 
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
+import { type ErrorReply, fail, type Reply, text } from '../../machine/replies/reply.ts'
 import { MAX_ID } from '../../machine/stream/stream-id.ts'
 import { type Done, isQueueMissing, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { store } from './configuring.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
-import { numberIn } from './replies.ts'
+import { itemsOf, numberIn, textIn } from './replies.ts'
 import { manageStep } from './stepwise-set-up.ts'
 
 const noQueue = fail('ERR no such key: the queue or one of its partitions does not exist')
@@ -21,30 +21,46 @@ function countIn(reply: Reply): number | ErrorReply {
   return isError(reply) && !isQueueMissing(reply) ? reply : numberIn(reply)
 }
 
+export type RedriveRequest = {
+  readonly group: string
+  readonly most: number
+  /** Undefined: the oldest letters. Otherwise a page of those that are dead when their stream's turn comes. */
+  readonly pageToken: string | undefined
+}
+export type Redriven = { readonly count: number; readonly nextPageToken: string }
+
 export function redrive(
   commands: JobCommands,
-  { keys }: Layout,
-  group: string,
-  most: number,
-  done: Done<number>,
+  layout: Layout,
+  { group, most, pageToken }: RedriveRequest,
+  done: Done<Redriven>,
 ): void {
-  const from = (index: number, moved: number): void => {
-    const key = keys[index]
-    if (key === undefined || moved >= most) done(moved)
-    else
-      commands.run(['XGROUP', 'REDRIVE', key, group, 'COUNT', String(most - moved)], reply => {
-        const count = countIn(reply)
-        if (!isError(count)) from(index + 1, moved + count)
-        // Callers repeat a call that is refused, as if it had done nothing.
-        else
-          done(
-            moved === 0
-              ? count
-              : fail(`ERR the redrive stopped after ${moved} jobs: ${count.text}`),
-          )
-      })
+  const isPaged = pageToken !== undefined
+  const from = (index: number, cursor: string, moved: number): void => {
+    const key = layout.keys[index]
+    // A stream that has stopped at one of its bounds ends the page too.
+    if (key === undefined || moved >= most || (cursor !== '0' && isBegun)) {
+      const hasMore = isPaged && key !== undefined
+      done({ count: moved, nextPageToken: hasMore ? layout.qualify(index, cursor) : '' })
+      return
+    }
+    isBegun = true
+    const words = ['XGROUP', 'REDRIVE', key, group, 'COUNT', String(most - moved)]
+    commands.run(isPaged ? [...words, 'CURSOR', cursor] : words, reply => {
+      const [next = text('0'), counted = reply] = itemsOf(reply)
+      const count = countIn(counted)
+      if (!isError(count)) from(index + Number(textIn(next) === '0'), textIn(next), moved + count)
+      // Callers repeat a call that is refused, as if it had done nothing.
+      else
+        done(
+          moved === 0 ? count : fail(`ERR the redrive stopped after ${moved} jobs: ${count.text}`),
+        )
+    })
   }
-  from(0, 0)
+  let isBegun = false
+  const start = pageToken ? layout.resolve(pageToken) : { index: 0, entry: '0' }
+  if (isError(start)) done(start)
+  else from(start.index, start.entry, 0)
 }
 
 export function seek(

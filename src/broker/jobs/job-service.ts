@@ -1,13 +1,14 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { BATCH_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { BATCH_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, wrongType } from '../../machine/replies/reply.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { PAGE_JOBS_MAX } from '../../machine/stream/jobs/listing.ts'
 import { otherCount } from '../../machine/stream/jobs/partition-list.ts'
 import { groupFault, rangeFault, settingsFault } from '../../machine/stream/jobs/queue-settings.ts'
 import type { Cancel } from '../forwarding/port.ts'
@@ -16,7 +17,7 @@ import { type Done, type JobCaller, JobCommands, type JobPorts } from './command
 import { type ConfigureRequest, configure, type LocateRequest, locate } from './configuring.ts'
 import { deleteQueue } from './deletion.ts'
 import { describe, type QueueDescription } from './description.ts'
-import { deleteGroup, redrive, seek } from './groups.ts'
+import { deleteGroup, type Redriven, redrive, seek } from './groups.ts'
 import type { Layout } from './layout.ts'
 import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
@@ -28,19 +29,27 @@ import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
 import { type LastAttemptWait, type Overrun, WorkSession } from './work/work-session.ts'
 
-export type { Done, JobList, QueueDescription }
+export type { Done, JobList, QueueDescription, Redriven }
 
 const REDRIVE_JOBS_DEFAULT = 100
 
 const tooLong = fail(`ERR an id, a name or a page token has at most ${limits.keyBytesMax} bytes`)
 const keepsWorkers = fail(`ERR the group ${WORKERS} is deleted only with its queue`)
+const cancelsForAll = fail(
+  'ERR a job that has not arrived is cancelled for all groups, so name none',
+)
 
 export type OfQueue = { readonly queue: string }
-export type OfJob = OfQueue & JobName
+export type OfJob = OfGroup & JobName
 type OfGroup = OfQueue & { readonly group?: string | undefined }
 type DeleteRequest = OfGroup & { readonly partitions?: number | undefined }
 export type WaitRequest = OfQueue & { readonly id: string; readonly timeoutMs?: Ms | undefined }
-export type ListRequest = OfQueue & PageRequest
+export type ListRequest = OfGroup & PageRequest
+/** With a `pageToken`, which is empty at first, the calls come to an end although jobs die again. */
+type RedriveRequest = OfGroup & {
+  readonly count?: number | undefined
+  readonly pageToken?: string | undefined
+}
 
 export class JobService {
   readonly #ports: JobPorts
@@ -108,8 +117,8 @@ export class JobService {
 
   /** Null: its state is unknown. */
   get(caller: JobCaller, job: OfJob, done: Done<JobInfo | null>): Cancel {
-    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
-      new Lookups(commands, layout).get(job, end),
+    return this.#onLayout(caller, job, this.#jobFault(job), done, (commands, layout, end) =>
+      new Lookups(commands, layout, job.group).get(job, end),
     )
   }
 
@@ -124,30 +133,37 @@ export class JobService {
   }
 
   list(caller: JobCaller, request: ListRequest, done: Done<JobList>): Cancel {
-    const fault = lengthFault(request.pageToken ?? '')
+    const fault =
+      lengthFault(request.pageToken ?? '') ??
+      this.#viewFault(request) ??
+      (request.newestFirst === true
+        ? (levelFault(this.#level, SHARED_QUEUES_LEVEL) ??
+          rangeFault('the size of a page', request.pageSize, 0, PAGE_JOBS_MAX))
+        : null)
     return this.#onLayout(caller, request, fault, done, (commands, layout, end) => {
       const outage = new Outage(commands)
       const attempt = (tried: Layout, then: Done<JobList>): void =>
-        new Lookups(commands, tried).list(request, then, outage)
+        new Lookups(commands, tried, request.group).list(request, then, outage)
       if (request.allowPartial === true) outage.onPartitions(layout, attempt, end)
       else attempt(layout, end)
     })
   }
 
   retry(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
-      new Lookups(commands, layout).change('RETRY', job, end),
+    return this.#onLayout(caller, job, this.#jobFault(job), done, (commands, layout, end) =>
+      new Lookups(commands, layout, job.group).change('RETRY', job, end),
     )
   }
 
   remove(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
-      new Lookups(commands, layout).change('REMOVE', job, end),
+    return this.#onLayout(caller, job, this.#jobFault(job), done, (commands, layout, end) =>
+      new Lookups(commands, layout, job.group).change('REMOVE', job, end),
     )
   }
 
   cancel(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    return this.#onLayout(caller, job, lengthFault(job.name), done, (commands, layout, end) =>
+    const fault = isFurther(job.group) ? cancelsForAll : lengthFault(job.name)
+    return this.#onLayout(caller, job, fault, done, (commands, layout, end) =>
       new Lookups(commands, layout).cancel(job, end),
     )
   }
@@ -192,15 +208,17 @@ export class JobService {
     )
   }
 
-  redrive(
-    caller: JobCaller,
-    request: OfGroup & { readonly count?: number | undefined },
-    done: Done<number>,
-  ): Cancel {
-    const [group, count] = [request.group || WORKERS, request.count || REDRIVE_JOBS_DEFAULT]
-    const fault = groupFault(group) ?? rangeFault('the count', count, 1, limits.deliveryTasksMax)
+  redrive(caller: JobCaller, request: RedriveRequest, done: Done<Redriven>): Cancel {
+    const { pageToken } = request
+    const [group, most] = [request.group || WORKERS, request.count || REDRIVE_JOBS_DEFAULT]
+    const fault =
+      groupFault(group) ??
+      rangeFault('the count', most, 1, limits.deliveryTasksMax) ??
+      (pageToken === undefined
+        ? null
+        : (lengthFault(pageToken) ?? levelFault(this.#level, SHARED_QUEUES_LEVEL)))
     return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
-      redrive(commands, layout, group, count, end),
+      redrive(commands, layout, { group, most, pageToken }, end),
     )
   }
 
@@ -233,6 +251,16 @@ export class JobService {
         else end(otherCount(found.partitions, partitions))
       }),
     )
+  }
+
+  #jobFault(job: OfJob): ErrorReply | null {
+    return lengthFault(job.name) ?? this.#viewFault(job)
+  }
+
+  #viewFault({ group = '' }: OfGroup): ErrorReply | null {
+    return isFurther(group)
+      ? (groupFault(group) ?? levelFault(this.#level, SHARED_QUEUES_LEVEL))
+      : null
   }
 
   #onLayout<T>(
@@ -287,6 +315,10 @@ export class JobService {
 }
 
 type Begin<T> = (commands: JobCommands, end: Done<T>) => void
+
+function isFurther(group = ''): boolean {
+  return group !== '' && group !== WORKERS
+}
 
 function lengthFault(text: string): ErrorReply | null {
   return text.length > limits.keyBytesMax ? tooLong : null

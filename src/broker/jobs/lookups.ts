@@ -10,22 +10,20 @@ import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
+import { mergeNewestFirst } from './newest-first.ts'
 import type { MissingPartition, Outage } from './outage.ts'
+import { PAGE_BYTES_MIN, PAGE_JOBS_DEFAULT, PAGE_READS_MAX } from './paging.ts'
 import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
 import { search } from './search.ts'
 
 /** A trim touches no record, so a wait looks again this often. */
 const RECHECK_MS: Ms = 3_000
-const PAGE_JOBS_DEFAULT = 100
-/** A page that is smaller goes on in the next partition. */
-const PAGE_BYTES_MIN = 512 * 1024
-/** Commands of one call of `list`. */
-const PAGE_READS_MAX = 128
 /** An entry without its partition. Longer numbers would not fit an ID. */
 const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}$/
 
@@ -45,6 +43,7 @@ export type PageRequest = {
   readonly pageSize?: number | undefined
   readonly pageToken?: string | undefined
   readonly allowPartial?: boolean | undefined
+  readonly newestFirst?: boolean | undefined
 }
 export type JobList = {
   readonly jobs: readonly JobInfo[]
@@ -67,8 +66,14 @@ function needsId(outcome: unknown): boolean {
 export class Lookups {
   readonly #commands: JobCommands
   readonly #layout: Layout
+  readonly #group: string
+  /** The last words of a command. Older nodes know none, so `workers` is not named. */
+  readonly #ofGroup: readonly string[]
 
-  constructor(commands: JobCommands, layout: Layout) {
+  /** @param group whose view of the jobs counts; '': `workers` */
+  constructor(commands: JobCommands, layout: Layout, group = '') {
+    this.#group = group || WORKERS
+    this.#ofGroup = this.#group === WORKERS ? [] : ['GROUP', group]
     this.#commands = commands
     this.#layout = layout
   }
@@ -110,7 +115,7 @@ export class Lookups {
         (_, end, index) => this.#changeIn(index, action, job, end),
         onSuccess(done, all => orAsEntry(all.includes(true))),
       )
-    if (job.by === 'entry')
+    if (this.#isEntry(job))
       this.#atEntry(job, done, (index, own) => this.#changeIn(index, action, own, done))
     else if (layout.partitions === 0) this.#changeIn(0, action, job, orAsEntry)
     else
@@ -139,7 +144,46 @@ export class Lookups {
   }
 
   list(request: PageRequest, done: Done<JobList>, outage: Outage): void {
-    const { listed, pageSize, pageToken, allowPartial = false } = request
+    if (request.newestFirst === true) this.#listNewestFirst(request, done, outage)
+    else this.#listByStream(request, done, outage)
+  }
+
+  #listNewestFirst(request: PageRequest, done: Done<JobList>, outage: Outage): void {
+    const { pageSize, pageToken: token = '', allowPartial = false } = request
+    const layout = this.#layout
+    const read = (index: number, cursor: string, count: number, end: Done<Reply>): void =>
+      this.#readPage(request, outage, index, [cursor, String(count), 'NEWEST'], end)
+    mergeNewestFirst(
+      { layout, size: pageSize || PAGE_JOBS_DEFAULT, token, allowPartial, read },
+      onSuccess(done, ({ jobs, nextPageToken, missing }) =>
+        done({
+          jobs: jobs.map(({ index, job }) => this.#jobIn(index, job) as JobInfo),
+          nextPageToken,
+          missing: missing.map(index => ({
+            index,
+            shard: outage.shardOf(layout.keys[index] as string),
+          })),
+        }),
+      ),
+    )
+  }
+
+  /** @param page the words of XJOB LIST from its cursor on */
+  #readPage(
+    { listed, allowPartial }: PageRequest,
+    outage: Outage,
+    index: number,
+    page: readonly string[],
+    done: Done<Reply>,
+  ): void {
+    const key = this.#layout.keys[index] as string
+    const words = ['XJOB', 'LIST', key, listed, ...page, ...this.#ofGroup]
+    if (allowPartial) outage.read(key, words, done)
+    else this.#commands.persist(words, reply => done(outage.named(key, reply)))
+  }
+
+  #listByStream(request: PageRequest, done: Done<JobList>, outage: Outage): void {
+    const { pageSize, pageToken, allowPartial = false } = request
     const layout = this.#layout
     const size = pageSize || PAGE_JOBS_DEFAULT
     const jobs: JobInfo[] = []
@@ -153,11 +197,10 @@ export class Lookups {
       if (key === undefined) done({ jobs, nextPageToken: '', missing })
       else if (isFull || (jobs.length > 0 && cursor !== '0'))
         done({ jobs, nextPageToken: layout.qualify(index, cursor), missing })
-      else {
-        const words = ['XJOB', 'LIST', key, listed, cursor, String(size - jobs.length)]
-        if (allowPartial) outage.read(key, words, reply => take(index, key, reply))
-        else this.#commands.persist(words, reply => take(index, key, outage.named(key, reply)))
-      }
+      else
+        this.#readPage(request, outage, index, [cursor, String(size - jobs.length)], reply =>
+          take(index, key, reply),
+        )
     }
     const take = (index: number, key: string, reply: Reply): void => {
       if (!isError(reply)) {
@@ -175,11 +218,18 @@ export class Lookups {
   }
 
   #find(job: JobName, done: Done<Found | null>): void {
-    if (job.by === 'entry') this.#atEntry(job, done, (index, own) => this.#ask(index, own, done))
+    if (this.#isEntry(job)) this.#atEntry(job, done, (index, own) => this.#ask(index, own, done))
     else
       this.#search(job, found =>
         found === null && this.#mayBeEntry(job) ? this.#findAsEntry(job.name, done) : done(found),
       )
+  }
+
+  /** A search by `id` in a further group may fail at its bound, so the entry of a dead letter is not tried as one. */
+  #isEntry(job: JobName): boolean {
+    const isLetter =
+      this.#group !== WORKERS && job.name.startsWith('dead:') && isIssuedEntry(job.name)
+    return job.by === 'entry' || (isLetter && this.#mayBeEntry(job))
   }
 
   /** Whether an `id` has the form of an entry of this queue. */
@@ -217,7 +267,7 @@ export class Lookups {
 
   #changeIn(index: number, action: Action, { by, name }: JobName, done: Done<boolean>): void {
     this.#commands.run(
-      ['XJOB', action, this.#layout.keys[index] as string, by, name],
+      ['XJOB', action, this.#layout.keys[index] as string, by, name, ...this.#ofGroup],
       onSuccess(done, reply => done(numberIn(reply) === 1)),
     )
   }
@@ -270,7 +320,7 @@ export class Lookups {
 
   #ask(index: number, { by, name }: JobName, done: Done<Found | null>): void {
     this.#commands.persist(
-      ['XJOB', 'GET', this.#layout.keys[index] as string, by, name],
+      ['XJOB', 'GET', this.#layout.keys[index] as string, by, name, ...this.#ofGroup],
       onSuccess(done, reply => {
         const job = this.#jobIn(index, reply)
         done(job && { index, job, isIdFree: namedIn(reply).has('id-free') })
@@ -332,6 +382,6 @@ export class Lookups {
 
   #jobIn(index: number, reply: Reply): JobInfo | null {
     const job = jobIn(reply)
-    return job && { ...job, entry: this.#layout.qualify(index, job.entry) }
+    return job && { ...job, group: this.#group, entry: this.#layout.qualify(index, job.entry) }
   }
 }

@@ -207,6 +207,17 @@ export class KeyOrder {
     return 0
   }
 
+  /** Visits the living keys whose number is less than `below`, newest first, until `visit` returns false. */
+  scanBack(below: number, visit: (location: Location, number: number) => boolean): void {
+    for (let at = Math.min(this.#find(below), this.#pages.length - 1); at >= 0; at -= 1) {
+      const page = this.#pages[at] as KeyPage
+      for (let place = page.length - 1; place >= 0; place -= 1) {
+        const number = page.number(place)
+        if (number < below && !page.isDead(place) && !visit(page.base + place, number)) return
+      }
+    }
+  }
+
   /**
    * A random key that `fits`, or NOWHERE if none was found.
    *

@@ -483,6 +483,14 @@ export class Keyspace {
     })
   }
 
+  /** See `KeyOrder.scanBack`. A key that has expired or is hidden is null. */
+  scanBack(below: number, visit: (number: number, key: string | null) => boolean): void {
+    const { store } = this
+    store.order.scanBack(below, (location, number) =>
+      visit(number, this.#isSeen(location) ? store.keyAt(location) : null),
+    )
+  }
+
   readonly #isSeen = (location: Location): boolean => {
     const { store } = this
     const now = this.shared.expiryNow

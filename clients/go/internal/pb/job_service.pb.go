@@ -1351,7 +1351,10 @@ type JobServiceRedriveRequest struct {
 	// `workers` if empty.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	// At most 1,000; 100 if unset.
-	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// Set it to retry all dead jobs: empty at first, and then `next_page_token` until that is empty. No job returns
+	// twice, so this ends although jobs die again. It needs cluster version 15.
+	PageToken     *string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3,oneof" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1407,11 +1410,20 @@ func (x *JobServiceRedriveRequest) GetCount() uint32 {
 	return 0
 }
 
+func (x *JobServiceRedriveRequest) GetPageToken() string {
+	if x != nil && x.PageToken != nil {
+		return *x.PageToken
+	}
+	return ""
+}
+
 // Response message for JobService.Redrive.
 type JobServiceRedriveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many have returned.
-	Count         uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// Empty after the last page, and if the request had no `page_token`. A page may have a `count` of 0.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1451,6 +1463,13 @@ func (x *JobServiceRedriveResponse) GetCount() uint32 {
 		return x.Count
 	}
 	return 0
+}
+
+func (x *JobServiceRedriveResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
 }
 
 // Request message for JobService.Seek.
@@ -1767,13 +1786,17 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\amissing\x18\x03 \x01(\tR\amissingB\r\n" +
 	"\v_partitions\".\n" +
 	"\x18JobServiceLocateResponse\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\tR\x04keys\"\\\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"\x8f\x01\n" +
 	"\x18JobServiceRedriveRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\rR\x05count\"1\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x12\"\n" +
+	"\n" +
+	"page_token\x18\x04 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n" +
+	"\v_page_token\"Y\n" +
 	"\x19JobServiceRedriveResponse\x12\x14\n" +
-	"\x05count\x18\x01 \x01(\rR\x05count\"s\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"s\n" +
 	"\x15JobServiceSeekRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12.\n" +
@@ -1937,6 +1960,7 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_job_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

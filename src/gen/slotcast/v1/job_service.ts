@@ -295,12 +295,19 @@ export interface JobServiceRedriveRequest {
   group: string;
   /** At most 1,000; 100 if unset. */
   count: number;
+  /**
+   * Set it to retry all dead jobs: empty at first, and then `next_page_token` until that is empty. No job returns
+   * twice, so this ends although jobs die again. It needs cluster version 15.
+   */
+  pageToken?: string | undefined;
 }
 
 /** Response message for JobService.Redrive. */
 export interface JobServiceRedriveResponse {
   /** How many have returned. */
   count: number;
+  /** Empty after the last page, and if the request had no `page_token`. A page may have a `count` of 0. */
+  nextPageToken: string;
 }
 
 /** Request message for JobService.Seek. */
@@ -2551,7 +2558,7 @@ export const JobServiceLocateResponse: MessageFns<JobServiceLocateResponse> = {
 };
 
 function createBaseJobServiceRedriveRequest(): JobServiceRedriveRequest {
-  return { queue: "", group: "", count: 0 };
+  return { queue: "", group: "", count: 0, pageToken: undefined };
 }
 
 export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
@@ -2564,6 +2571,9 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
     }
     if (message.count !== 0) {
       writer.uint32(24).uint32(message.count);
+    }
+    if (message.pageToken !== undefined) {
+      writer.uint32(34).string(message.pageToken);
     }
     return writer;
   },
@@ -2605,6 +2615,14 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
             message.count = reader.uint32();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2622,6 +2640,11 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       group: isSet(object.group) ? globalThis.String(object.group) : "",
       count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : undefined,
     };
   },
 
@@ -2636,6 +2659,9 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
     if (message.count !== 0) {
       obj.count = Math.round(message.count);
     }
+    if (message.pageToken !== undefined) {
+      obj.pageToken = message.pageToken;
+    }
     return obj;
   },
 
@@ -2647,18 +2673,22 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
     message.queue = object.queue ?? "";
     message.group = object.group ?? "";
     message.count = object.count ?? 0;
+    message.pageToken = object.pageToken ?? undefined;
     return message;
   },
 };
 
 function createBaseJobServiceRedriveResponse(): JobServiceRedriveResponse {
-  return { count: 0 };
+  return { count: 0, nextPageToken: "" };
 }
 
 export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = {
   encode(message: JobServiceRedriveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.count !== 0) {
       writer.uint32(8).uint32(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
     }
     return writer;
   },
@@ -2684,6 +2714,14 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
             message.count = reader.uint32();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2697,13 +2735,23 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
   },
 
   fromJSON(object: any): JobServiceRedriveResponse {
-    return { count: isSet(object.count) ? globalThis.Number(object.count) : 0 };
+    return {
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
   },
 
   toJSON(message: JobServiceRedriveResponse): unknown {
     const obj: any = {};
     if (message.count !== 0) {
       obj.count = Math.round(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
     }
     return obj;
   },
@@ -2714,6 +2762,7 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
   fromPartial(object: DeepPartial<JobServiceRedriveResponse>): JobServiceRedriveResponse {
     const message = createBaseJobServiceRedriveResponse();
     message.count = object.count ?? 0;
+    message.nextPageToken = object.nextPageToken ?? "";
     return message;
   },
 };

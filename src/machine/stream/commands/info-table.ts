@@ -84,7 +84,7 @@ xjob|discard 3 1.0.0 write noscript no_multi, key 2 RW DELETE
   Deletes a partition that has never had a job.
 xjob|drop 4 1.0.0 write noscript no_multi, key 2 RW DELETE
   Begins or ends the deletion of a partitioned queue.
-xjob|get 5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
+xjob|get -5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns the state, progress and result of a job.
 xjob|help 2 1.0.0 loading stale
   Returns helpful text about the different subcommands.
@@ -93,14 +93,14 @@ xjob|join -6 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE, traits does
 xjob|keys 4 1.0.0 readonly noscript no_multi, key 2 RO, tips nondeterministic_output
   Returns a page of the keys of a queue or a partition.
   O(N) where N is the number of keys that it looks at, at most 20000.
-xjob|list 6 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+xjob|list -6 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
   Returns a page of the jobs with a state.
   O(N) where N is the number of jobs that it looks at, at most 2000.
 xjob|partitions 3 1.0.0 readonly noscript no_multi, key 2 RO
   Returns the number of a queue's partitions, and its stored settings.
-xjob|remove 5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
+xjob|remove -5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
   Deletes a job or a schedule, and frees the job's id.
-xjob|retry 5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
+xjob|retry -5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
   Lets a dead or delayed job run now.
 xjob|running 7 1.0.0 readonly noscript no_multi, key 2 RO, traits givesUp announcesWorkers
   Tells the leader whether the workers that gave some options are still running.

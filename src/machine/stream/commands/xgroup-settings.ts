@@ -1,13 +1,29 @@
 // XGROUP CFGSET and XGROUP REDRIVE (docs/delivery.md).
 
-import type { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, JOBS_LEVEL, type Level, PARTITIONS_LEVEL } from '../../../base/level.ts'
+import { Argv } from '../../../base/argv.ts'
+import {
+  DELIVERY_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+  PARTITIONS_LEVEL,
+  SHARED_QUEUES_LEVEL,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { type ErrorReply, fail, integer, OK, type Reply, syntaxError } from '../../replies/reply.ts'
+import {
+  array,
+  type ErrorReply,
+  fail,
+  integer,
+  OK,
+  type Reply,
+  syntaxError,
+  text,
+} from '../../replies/reply.ts'
+import { deadLetterKeyOf } from '../delivery/companions.ts'
 import {
   conflictOf,
   DEFAULT_SETTINGS,
@@ -18,11 +34,13 @@ import {
   type TextSetting,
 } from '../delivery/group-settings.ts'
 import { addedBytes, manageGroup, refusalOf } from '../delivery/managing.ts'
-import { redrive } from '../delivery/redrive.ts'
+import { type LetterRange, redrive } from '../delivery/redrive.ts'
 import { stepOn } from '../delivery/step.ts'
 import { forecastOrderOf, forecastRedrive } from '../extents/forecasts.ts'
+import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
+import { compareIds, formatId, MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
 import { type FoundGroup, locatedGroup, shown } from './group-lookup.ts'
 
@@ -175,11 +193,67 @@ function applyTo(state: Keyspace, found: FoundGroup, change: Change, at: ApplyCo
   return OK
 }
 
-function parseRedrive(argv: Argv): { readonly argv: Argv; readonly count: number } | ErrorReply {
-  if (argv.count === FIRST_OPTION) return { argv, count: REDRIVE_COUNT_DEFAULT }
-  if (argv.count !== FIRST_OPTION + 2 || !argv.is(FIRST_OPTION, 'COUNT')) return syntaxError
+type RedriveArgs = {
+  readonly argv: Argv
+  readonly count: number
+  /** `first`: the cursor 0. Null: there is no cursor. */
+  readonly cursor: Readonly<LetterRange> | 'first' | null
+}
+
+const REDRIVE_CURSOR_BYTES_MAX = 96
+
+/** The word of the cursor, which is the last option; 0: there is none. */
+function cursorWordOf(argv: Argv): number {
+  return argv.count >= FIRST_OPTION + 2 && argv.is(argv.count - 2, 'CURSOR') ? argv.count - 1 : 0
+}
+
+function parseRedriveCursor(argv: Argv, i: number): RedriveArgs['cursor'] | ErrorReply {
+  if (argv.is(i, '0')) return 'first'
+  const halves = argv.length(i) > REDRIVE_CURSOR_BYTES_MAX ? [] : argv.latin1(i).split('.')
+  const [after, last] = halves.map(half => parseId(Argv.of(half), 0))
+  return halves.length === 2 && after && last ? { after, last } : syntaxError
+}
+
+/** To builds below SHARED_QUEUES_LEVEL any cursor is a syntax error. Scripts must get the same on every replica. */
+function parseRedrive(argv: Argv): RedriveArgs | ErrorReply {
+  const at = cursorWordOf(argv)
+  const cursor = at === 0 ? null : parseRedriveCursor(argv, at)
+  const words = at === 0 ? argv.count : at - 1
+  if (isError(cursor)) return cursor
+  if (words === FIRST_OPTION) return { argv, count: REDRIVE_COUNT_DEFAULT, cursor }
+  if (words !== FIRST_OPTION + 2 || !argv.is(FIRST_OPTION, 'COUNT')) return syntaxError
   const count = parseBetween(argv, FIRST_OPTION + 1, 'COUNT', 1, limits.deliveryTasksMax)
-  return isError(count) ? count : { argv, count }
+  if (isError(count)) return cursor === null ? count : syntaxError
+  return { argv, count, cursor }
+}
+
+/** The first cursor notes the last dead letter, so a caller comes to an end although entries die again. */
+function applyRedrive(
+  state: Keyspace,
+  { argv, count, cursor }: RedriveArgs,
+  at: ApplyContext,
+): Reply {
+  if (cursor !== null && at.level < SHARED_QUEUES_LEVEL) return syntaxError
+  if (!isUpgraded(at)) return notUpgraded
+  const found = locatedGroup(state, argv)
+  if (isError(found)) return found
+  const [key, name] = [argv.latin1(2), argv.latin1(3)]
+  const step = stepOn(state, key, found.stream, at)
+  if (cursor === null) {
+    const moved = redrive(step, name, found.group, { count, range: null })
+    return isError(moved) ? moved : integer(moved)
+  }
+  const dead = state.stream(deadLetterKeyOf(key, name, found.group) ?? key)
+  if (isError(dead)) return dead
+  if (dead === null || dead === found.stream) return array([text('0'), integer(0)])
+  const range = cursor === 'first' ? { after: MIN_ID, last: dead.topId() } : { ...cursor }
+  const moved = redrive(step, name, found.group, { count, range })
+  if (isError(moved)) return moved
+  const isOver = compareIds(range.after, range.last) >= 0
+  return array([
+    text(isOver ? '0' : `${formatId(range.after)}.${formatId(range.last)}`),
+    integer(moved),
+  ])
 }
 
 export const groupSettingsCommands: readonly CommandSpec[] = [
@@ -201,15 +275,9 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
   }),
   command('xgroup|redrive', {
     parse: parseRedrive,
-    forecast: forecastRedrive,
-    level: () => DELIVERY_LEVEL,
-    apply(state, { argv, count }, at) {
-      if (!isUpgraded(at)) return notUpgraded
-      const found = locatedGroup(state, argv)
-      if (isError(found)) return found
-      const step = stepOn(state, argv.latin1(2), found.stream, at)
-      const moved = redrive(step, argv.latin1(3), found.group, count)
-      return isError(moved) ? moved : integer(moved)
-    },
+    forecast: (state, argv, _at, { cursor }) =>
+      forecastRedrive(state, argv, cursor === 'first' ? MIN_ID : cursor?.after),
+    level: argv => (cursorWordOf(argv) === 0 ? DELIVERY_LEVEL : SHARED_QUEUES_LEVEL),
+    apply: applyRedrive,
   }),
 ]

@@ -19,6 +19,7 @@ import {
   NULL,
   ONE,
   type Reply,
+  syntaxError,
   text,
   wrongType,
 } from '../../replies/reply.ts'
@@ -31,6 +32,7 @@ import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
 import { follow } from '../jobs/following.ts'
 import { GROUPS_MAX, JOB_STATES, WORKERS } from '../jobs/format.ts'
+import { locateInGroup } from '../jobs/further-groups.ts'
 import {
   endedJobOf,
   type FoundJob,
@@ -39,12 +41,18 @@ import {
   locationText,
 } from '../jobs/job-queue.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
+import {
+  CURSOR_BYTES_MAX,
+  type NewestCursor,
+  newestPage,
+  parseNewestCursor,
+} from '../jobs/newest-first.ts'
 import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
 import { keyAt, readRecord } from '../jobs/queue-keys.ts'
 import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../jobs/record.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { helpReply, nameReply } from './group-lookup.ts'
+import { helpReply, nameReply, shown } from './group-lookup.ts'
 import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 
@@ -58,8 +66,31 @@ const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytes
 const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
 const badCursor = fail('ERR invalid cursor')
 const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
+const badOrder = fail('ERR only dead and done jobs can be listed newest first')
 
-type Named = { readonly key: string; readonly job: JobSelector | { readonly schedule: string } }
+/** `group` is the one whose view of the jobs counts. */
+type OnQueue = { readonly key: string; readonly group?: string }
+type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string } }
+type ListArgs = OnQueue & { readonly count: number } & (
+    | { readonly listed: Listed; readonly after: JobLocation }
+    | { readonly newest: NewestCursor }
+  )
+
+/** The words of a subcommand before its options, which need SHARED_QUEUES_LEVEL. */
+const NAMED_WORDS = 5
+const LIST_WORDS = 6
+
+function levelOfOptions(words: number): (argv: Argv) => Level {
+  return argv => (argv.count > words ? SHARED_QUEUES_LEVEL : JOBS_LEVEL)
+}
+
+/** Reads the key, and `GROUP name` if those are the words from `i` on. */
+function parseOnQueue(argv: Argv, i: number): OnQueue | ErrorReply {
+  const key = argv.latin1(2)
+  if (argv.count === i) return { key }
+  if (argv.count !== i + 2 || !argv.is(i, 'GROUP')) return syntaxError
+  return argv.length(i + 1) > limits.keyBytesMax ? syntaxError : { key, group: argv.latin1(i + 1) }
+}
 
 function parseLocation(argv: Argv, i: number): JobLocation | null {
   if (argv.length(i) > LOCATION_BYTES_MAX) return null
@@ -73,15 +104,16 @@ function parseName(argv: Argv, i: number): string | ErrorReply {
 }
 
 function parseNamed(argv: Argv): Named | ErrorReply {
-  const key = argv.latin1(2)
+  const on = parseOnQueue(argv, NAMED_WORDS)
+  if (isError(on)) return on
   if (argv.is(3, 'ENTRY')) {
     const job = parseLocation(argv, 4)
-    return job === null ? badLocation : { key, job }
+    return job === null ? badLocation : { ...on, job }
   }
   const name = parseName(argv, 4)
   if (isError(name)) return name
-  if (argv.is(3, 'SCHEDULE')) return { key, job: { schedule: name } }
-  return argv.is(3, 'ID') ? { key, job: name } : badSelector
+  if (argv.is(3, 'SCHEDULE')) return { ...on, job: { schedule: name } }
+  return argv.is(3, 'ID') ? { ...on, job: name } : badSelector
 }
 
 /** A schedule that does not exist becomes an entry that cannot. */
@@ -94,7 +126,8 @@ function selectorOf(state: Keyspace, { key, job }: Named): JobSelector {
 
 /** Like `selectorOf`, but an entry stands for the one that its job has now. */
 function currentOf(state: Keyspace, named: Named, level: Level): JobSelector | ErrorReply {
-  const { key, job } = named
+  const { key, job, group = WORKERS } = named
+  if (group !== WORKERS) return locateInGroup(state, key, group, selectorOf(state, named))
   const isEntry = typeof job !== 'string' && 'location' in job
   return isEntry && level >= SHARED_QUEUES_LEVEL
     ? follow(state, key, job)
@@ -160,6 +193,7 @@ function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | nul
 }
 
 function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Reply {
+  const { state, key, now } = queue
   const stream = queue.streamAt('queue')
   const management = queue.group?.management
   const settings = management?.settings
@@ -181,41 +215,52 @@ function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Repl
     .flatMap(([name]) => (name === WORKERS ? [] : name))
     .slice(0, GROUPS_MAX)
   for (const name of groups) room.item(name.length)
+  const deadOf = (name: string): Reply =>
+    integer((JobQueue.open(state, key, now, name) as JobQueue).streamAt('dead')?.length ?? 0)
   return mapOf({
     ...Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
     groups: array(groups.map(name => nameReply(name))),
+    'dead-of-groups': array(groups.map(deadOf)),
   })
 }
 
-function open(state: Keyspace, key: string, at: ApplyContext): JobQueue | ErrorReply {
-  return hasUnlistedPartitions(state, key, at) ? wrongType : JobQueue.open(state, key, at.now)
+function open(
+  state: Keyspace,
+  { key, group = WORKERS }: OnQueue,
+  at: ApplyContext,
+): JobQueue | ErrorReply {
+  if (hasUnlistedPartitions(state, key, at)) return wrongType
+  const queue = JobQueue.open(state, key, at.now, group)
+  if (isError(queue) || group === WORKERS || queue.group !== null) return queue
+  return fail(`NOGROUP the queue has no group '${shown(group)}'`)
 }
 
-function reading<A extends { readonly key: string }>(
+function reading<A extends OnQueue>(
   name: string,
   parse: (argv: Argv) => A | ErrorReply,
   read: (queue: JobQueue, args: A, at: ApplyContext) => Reply | Wait,
+  level: (argv: Argv) => Level = () => JOBS_LEVEL,
 ): CommandSpec {
   return command(name, {
     parse,
-    level: () => JOBS_LEVEL,
+    level,
     query(state, args, at) {
-      const queue = open(state, args.key, at)
+      const queue = open(state, args, at)
       return isError(queue) ? queue : read(queue, args, at)
     },
   })
 }
 
 function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): void {
-  const { key } = named
+  const { key, group: name = WORKERS } = named
   const job = currentOf(state, named, state.shared.level)
   if (isError(job)) return
   const found =
     typeof job === 'string' ? decodeRecord(key, state.inspect(recordKeyOf(key, job) ?? '')) : job
   if (found === null) return
   const value = state.inspect(key)
-  const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined
-  const own = keyAt(key, group ?? null, found.location) ?? ''
+  const group = value?.type === 'stream' ? value.groups.get(name) : undefined
+  const own = keyAt(key, group ?? null, found.location, name) ?? ''
   if (found.location === 'later') foreseeCancel(state, own, found.entryId, at)
   else foreseeDeletion(state, own, found.entryId, at.now)
   foreseeDeletion(state, key, null, at.now)
@@ -224,10 +269,11 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
 function writing(name: string, act: typeof retryJob): CommandSpec {
   return command(name, {
     parse: parseNamed,
-    level: () => JOBS_LEVEL,
+    level: levelOfOptions(NAMED_WORDS),
     forecast,
     apply(state, args, at) {
-      const queue = at.level < JOBS_LEVEL ? notUpgraded : open(state, args.key, at)
+      const needed = args.group === undefined ? JOBS_LEVEL : SHARED_QUEUES_LEVEL
+      const queue = at.level < needed ? notUpgraded : open(state, args, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector) ? selector : act(queue, selector, at)
@@ -266,15 +312,32 @@ function parseWait(argv: Argv): WaitArgs | ErrorReply {
   return isError(timeout) ? timeout : { key: argv.latin1(2), id, timeout }
 }
 
-function parseList(
-  argv: Argv,
-): { key: string; listed: Listed; after: JobLocation; count: number } | ErrorReply {
+function parseList(argv: Argv): ListArgs | ErrorReply {
   const listed = LISTED.find(state => argv.is(3, state.toUpperCase()))
-  const after = parseLocation(argv, 4)
+  const isNewest = argv.count > LIST_WORDS && argv.is(LIST_WORDS, 'NEWEST')
+  const on = parseOnQueue(argv, LIST_WORDS + Number(isNewest))
   const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
   if (listed === undefined) return badState
-  if (after === null) return badCursor
-  return isError(count) ? count : { key: argv.latin1(2), listed, after, count }
+  if (isError(on)) return on
+  if (isError(count)) return count
+  if (!isNewest) {
+    const after = parseLocation(argv, 4)
+    return after === null ? badCursor : { ...on, count, listed, after }
+  }
+  if (listed !== 'dead' && listed !== 'done') return badOrder
+  const newest =
+    argv.length(4) > CURSOR_BYTES_MAX ? null : parseNewestCursor(listed, argv.latin1(4))
+  return newest === null ? badCursor : { ...on, count, newest }
+}
+
+function list(queue: JobQueue, args: ListArgs, at: ApplyContext): Reply {
+  if ('listed' in args) {
+    const { jobs, next } = new JobPage(queue, args.listed, args.after, args.count)
+    return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])
+  }
+  const { start, jobs, next, restEndedBy } = newestPage(queue, args.newest, args.count)
+  const replies = jobs.map(({ job, cursor }) => jobReply(job, at, { cursor: text(cursor) }))
+  return array([text(next ?? '0'), array(replies), text(start), integer(restEndedBy)])
 }
 
 const HELP = [
@@ -308,6 +371,10 @@ const DEFINITION_HELP = [
   '    Set a queue up for a worker that starts.',
   'RUNNING <key> <group> <announcer> <settings> <RUNS | LOST | ENDED>',
   '    Tell the leader whether workers with these options still run.',
+  'GET, LIST, REMOVE or RETRY ... GROUP <group>',
+  '    Act on the jobs as a further group sees them. REMOVE deletes only a dead job.',
+  'LIST <key> <DEAD | DONE> <cursor> <count> NEWEST [GROUP <group>]',
+  '    List the jobs that ended last first.',
 ]
 
 /** Scripts can ask for help, and must get the same on every replica. */
@@ -318,12 +385,9 @@ function helpAt(level: Level): Reply {
 export const xjob = container(
   'xjob',
   [
-    reading('xjob|get', parseNamed, get),
+    reading('xjob|get', parseNamed, get, levelOfOptions(NAMED_WORDS)),
     reading('xjob|wait', parseWait, wait),
-    reading('xjob|list', parseList, (queue, { listed, after, count }, at) => {
-      const { jobs, next } = new JobPage(queue, listed, after, count)
-      return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])
-    }),
+    reading('xjob|list', parseList, list, levelOfOptions(LIST_WORDS)),
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),

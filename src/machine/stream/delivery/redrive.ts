@@ -27,30 +27,52 @@ const tooManyRedrives = fail(
 
 type Letter = { readonly id: StreamId; readonly own: EntryFields }
 
-/** The oldest letters of the group `name`. A search that finds none goes on at the next call. */
+/** The letters above `after` and up to `last`. A search moves `after` past those that it has looked at. */
+export type LetterRange = { after: StreamId; readonly last: StreamId }
+/** So many of the oldest letters, perhaps only in a range. */
+type Oldest = { readonly count: number; readonly range: LetterRange | null }
+
+function lettersIn(
+  dead: Stream,
+  key: string,
+  name: string,
+  count: number,
+  range: LetterRange,
+): Letter[] {
+  const letters: Letter[] = []
+  let searched = 0
+  let bytes = 0
+  let isCut = false
+  dead.after(range.after, entry => {
+    const id = { ms: entry.ms, seq: entry.seq }
+    if (compareIds(id, range.last) > 0) return false
+    range.after = id
+    const noted = readNotes({ bytes: entry.bytes, bounds: entry.bounds() })
+    if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name)
+      letters.push({ id, own: noted.own })
+    searched += 1
+    bytes += entry.wordBytes + entry.wordCount
+    isCut = letters.length >= count || searched >= SEARCHED_MAX || bytes >= MOVED_BYTES_MAX
+    return !isCut
+  })
+  if (!isCut) range.after = range.last
+  return letters
+}
+
+/** The oldest letters of the group `name`. Without a range, a search that finds none goes on at the next call. */
 function findLetters(
   dead: Stream,
   key: string,
   name: string,
-  group: Group,
-  count: number,
+  { management }: Group,
+  { count, range }: Oldest,
 ): Letter[] {
-  const { management } = group
+  if (range !== null) return lettersIn(dead, key, name, count, range)
   const searchedTo = management?.searchedTo ?? MIN_ID
-  const letters: Letter[] = []
-  let last = MIN_ID
-  let searched = 0
-  let bytes = 0
-  dead.after(compareIds(searchedTo, dead.topId()) < 0 ? searchedTo : MIN_ID, entry => {
-    last = { ms: entry.ms, seq: entry.seq }
-    const noted = readNotes({ bytes: entry.bytes, bounds: entry.bounds() })
-    if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name)
-      letters.push({ id: last, own: noted.own })
-    searched += 1
-    bytes += entry.wordBytes + entry.wordCount
-    return letters.length < count && searched < SEARCHED_MAX && bytes < MOVED_BYTES_MAX
-  })
-  if (management !== null) management.searchedTo = equalIds(last, dead.topId()) ? MIN_ID : last
+  const last = dead.topId()
+  const rest = { after: compareIds(searchedTo, last) < 0 ? searchedTo : MIN_ID, last }
+  const letters = lettersIn(dead, key, name, count, rest)
+  if (management !== null) management.searchedTo = equalIds(rest.after, last) ? MIN_ID : rest.after
   return letters
 }
 
@@ -84,7 +106,7 @@ export function redrive(
   step: DeliveryStep,
   name: string,
   group: Group,
-  wanted: number | Letter,
+  wanted: Oldest | Letter,
 ): number | ErrorReply {
   const { state, key, stream, at } = step
   const deadKey = deadLetterKeyOf(key, name, group)
@@ -100,8 +122,7 @@ export function redrive(
   // A run of redriven entries keeps the name of its group.
   const refusal = state.shared.growth.tryTake(PENDING_BYTES + name.length)
   if (refusal !== null) return refusal
-  const letters =
-    typeof wanted === 'number' ? findLetters(dead, key, name, group, wanted) : [wanted]
+  const letters = 'count' in wanted ? findLetters(dead, key, name, group, wanted) : [wanted]
   for (const { id, own } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break

@@ -206,12 +206,13 @@ export function forecastOrderOf(state: Keyspace, key: string, name: string): voi
     foreseeRows(stream, group.pending, MIN_ID, limits.deliveryTasksMax)
 }
 
-export function forecastRedrive(state: Keyspace, argv: Argv): void {
+/** @param after where its cursor goes on, if it has one */
+export function forecastRedrive(state: Keyspace, argv: Argv, after?: StreamId): void {
   const [key, name] = [argv.key(2), argv.key(3)]
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(name) : undefined
   const deadKey = group === undefined ? null : deadLetterKeyOf(key, name, group)
-  const from = group?.management?.searchedTo ?? MIN_ID
+  const from = after ?? group?.management?.searchedTo ?? MIN_ID
   if (deadKey !== null) storedAt(state, deadKey)?.foresee({ from, count: IDS_MAX })
 }
 

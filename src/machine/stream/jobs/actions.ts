@@ -97,11 +97,11 @@ function locationIn(value: Text): Reply {
 
 /** @param location its stream must exist */
 function stepAt(
-  { state, key, group }: JobQueue,
+  { state, key, group, groupName }: JobQueue,
   location: JobLocation['location'],
   at: ApplyContext,
 ): DeliveryStep {
-  const own = keyAt(key, group, location) as string
+  const own = keyAt(key, group, location, groupName) as string
   return stepOn(state, own, state.stream(own) as Stream, at)
 }
 
@@ -115,6 +115,8 @@ export function retryJob(
   if (!job?.fields || (job.state !== 'dead' && job.state !== 'delayed')) return false
   const { entryId, fields } = job
   if (job.location === 'later') {
+    // Its arrival would be one for all groups.
+    if (queue.groupName !== WORKERS) return false
     if (job.hasRecord && at.level >= SHARED_QUEUES_LEVEL) rememberFromNow(queue, job.id)
     return arriveNow(stepAt(queue, 'later', at), entryId)
   }
@@ -122,7 +124,7 @@ export function retryJob(
   if (group === null) return noWorkers
   const step = stepAt(queue, 'queue', at)
   if (job.location === 'dead') {
-    const moved = redrive(step, WORKERS, group, { id: entryId, own: fields })
+    const moved = redrive(step, queue.groupName, group, { id: entryId, own: fields })
     return isError(moved) ? moved : moved > 0
   }
   giveBack(step, group, entryId, job.deliveries, at.now, 0)
@@ -137,10 +139,18 @@ function rememberFromNow({ state, key, now }: JobQueue, id: string): void {
   if (state.expiry(idKey) > until) state.setExpiry(idKey, until)
 }
 
-/** Deletes a job, and frees its `id`. @returns false: there was neither an entry nor a record */
+/**
+ * Deletes a job, and frees its `id`. For a further group it deletes only a dead letter.
+ *
+ * @returns false: there was neither an entry nor a record
+ */
 export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyContext): boolean {
   const { state, key } = queue
   const job = queue.find(selector)
+  if (queue.groupName !== WORKERS) {
+    if (job?.location === 'dead') removeEntry(queue, job, at)
+    return job?.location === 'dead'
+  }
   // Other groups may still need the entry of a finished job.
   if (job?.fields && job.state !== 'done') removeEntry(queue, job, at)
   const ownsId = job !== null && (job.hasRecord || isReplayed(queue, job, at))

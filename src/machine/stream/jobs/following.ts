@@ -16,8 +16,8 @@ import type { Origin } from './trail.ts'
 /** A job that has died and was retried more often than half of this is not followed. */
 const STEPS_MAX = 64
 /** Bounds of a search of the dead letters. */
-const LETTERS_MAX = 2_000
-const LETTER_BYTES_MAX = 1024 * 1024
+export const LETTERS_MAX = 2_000
+export const LETTER_BYTES_MAX = 1024 * 1024
 
 export const lostTrack = fail(
   'ERR the job needs an id: it has left this entry, and the queue cannot tell where it is now. Name it by its id, or by the entry that a list of the jobs shows',
@@ -60,18 +60,19 @@ function stepFrom(
   return { location: location === 'queue' ? 'dead' : 'queue', entryId: next }
 }
 
-/** Whether `workers` is past the entry `id`, in whichever way it ended. This moves the group's cursor. */
-export function hasPassed({ groups }: Stream, id: StreamId): boolean {
-  const group = groups.get(WORKERS)
+/** Whether the group is past the entry `id`, in whichever way it ended. This moves the group's cursor. */
+export function hasPassed({ groups }: Stream, id: StreamId, name = WORKERS): boolean {
+  const group = groups.get(name)
   return group !== undefined && compareIds(id, group.lastId) <= 0 && !group.refersTo(id)
 }
 
 /** Searches the dead letters below `end` for that of `entryId`. A letter is never older than its entry. */
-function searchLetters(
+export function searchLetters(
   dead: Stream,
   key: string,
   entryId: StreamId,
   end: StreamId,
+  name = WORKERS,
 ): StreamId | ErrorReply | null {
   const from = { ms: entryId.ms, seq: 0 }
   const to = previousId(end) ?? MIN_ID
@@ -82,7 +83,7 @@ function searchLetters(
   dead.foresee({ from, to, count: LETTERS_MAX + 1, bytesMax: LETTER_BYTES_MAX })
   dead.range(from, to, LETTERS_MAX + 1, false, (id, bytes, bounds) => {
     const notes = readNotes({ bytes, bounds })?.notes
-    const isOurs = notes?.get('@key') === key && notes.get('@group') === WORKERS
+    const isOurs = notes?.get('@key') === key && notes.get('@group') === name
     const origin = isOurs ? parseId(Argv.of(notes.get('@id') ?? ''), 0) : null
     if (origin !== null && equalIds(origin, entryId)) found = id
     else if (lettersSeen >= LETTERS_MAX || bytesSeen >= LETTER_BYTES_MAX) found = lostTrack

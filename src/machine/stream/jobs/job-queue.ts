@@ -59,22 +59,25 @@ export class JobQueue {
   readonly state: Keyspace
   readonly key: string
   readonly now: Ms
+  /** The group whose view this is. Only `workers` has records, so no other finds a job by its `id` here. */
+  readonly groupName: string
   readonly group: Group | null
 
-  static open(state: Keyspace, key: string, now: Ms): JobQueue | ErrorReply {
+  static open(state: Keyspace, key: string, now: Ms, groupName = WORKERS): JobQueue | ErrorReply {
     if (isError(state.stream(key))) return wrongType
-    return laterKeyOf(key) === null ? noCompanion : new JobQueue(state, key, now)
+    return laterKeyOf(key) === null ? noCompanion : new JobQueue(state, key, now, groupName)
   }
 
-  private constructor(state: Keyspace, key: string, now: Ms) {
+  private constructor(state: Keyspace, key: string, now: Ms, groupName: string) {
     this.state = state
     this.key = key
     this.now = now
-    this.group = this.streamAt('queue')?.groups.get(WORKERS) ?? null
+    this.groupName = groupName
+    this.group = this.streamAt('queue')?.groups.get(groupName) ?? null
   }
 
   streamAt(location: JobLocation['location']): Stream | null {
-    const key = keyAt(this.key, this.group, location)
+    const key = keyAt(this.key, this.group, location, this.groupName)
     const value = key === null ? null : this.state.peek(key)
     return value?.type === 'stream' ? value : null
   }
@@ -98,7 +101,7 @@ export class JobQueue {
         : this.#inCompanion(stream, entry, location === 'dead')
     const fields = standing?.fields ?? entry
     const id = jobIdOf(fields)
-    const named = readRecord(this.state, this.key, id)
+    const named = this.groupName === WORKERS ? readRecord(this.state, this.key, id) : null
     const wanted = standing === null && location === 'queue' ? 'done' : location
     const record = named?.location === wanted && equalIds(named.entryId, entryId) ? named : null
     if (standing === null && record?.location !== 'done') return null
@@ -123,8 +126,8 @@ export class JobQueue {
     if (group.pending.seek(id)) return this.#pendingHere(stream, group, id)
     const isNew =
       compareIds(id, group.lastId) > 0 &&
-      !isSkipped(stream.lineage, WORKERS, id) &&
-      stream.delivery?.redrives.isForOther(id, WORKERS) !== true
+      !isSkipped(stream.lineage, this.groupName, id) &&
+      stream.delivery?.redrives.isForOther(id, this.groupName) !== true
     return isNew || group.refersTo(id) ? { state: 'waiting' } : null
   }
 
@@ -156,7 +159,7 @@ export class JobQueue {
       if (end?.kind !== 'arrives') return null
       return { state: 'delayed', fields, notes, dueAt: end.at === UNPLANNED ? 0 : end.at }
     }
-    if (notes.get('@group') !== WORKERS) return null
+    if (notes.get('@group') !== this.groupName) return null
     return {
       ...{ state: 'dead', fields, notes },
       deliveries: numberOf(notes, '@deliveries', Number.MAX_SAFE_INTEGER) ?? 0,

@@ -11,12 +11,37 @@ import { type JobLocation, recordKeyOf } from './record.ts'
 
 export const PAGE_JOBS_MAX = 1_000
 /** Entries or records that one page looks at. */
-const VISITS_MAX = 2_000
-const KEYS_SCANNED_MAX = 20_000
+export const VISITS_MAX = 2_000
+export const KEYS_SCANNED_MAX = 20_000
 /** Of the jobs that a page looks at. The last one may exceed it. */
-const PAGE_BYTES_MAX = 1024 * 1024
+export const PAGE_BYTES_MAX = 1024 * 1024
 
 export type Listed = JobState | 'recurring'
+
+/** What a page may still take. */
+export class PageBudget {
+  jobsLeft: number
+  visits = 0
+  #bytes = 0
+
+  constructor(count: number) {
+    this.jobsLeft = count
+  }
+
+  get isSpent(): boolean {
+    return this.jobsLeft <= 0 || this.visits >= VISITS_MAX || this.#bytes >= PAGE_BYTES_MAX
+  }
+
+  /** Counts a visit. @param job null: there was none */
+  spend(job: FoundJob | null, isListed: boolean): void {
+    this.visits += 1
+    if (isListed) this.jobsLeft -= 1
+    if (job === null) return
+    this.#bytes += job.id.length + job.result.length + job.error.length + job.worker.length
+    this.#bytes += job.progress.length + (job.fields === null ? 0 : bytesOfWords(job.fields))
+    this.#bytes += storyBytes(job.story)
+  }
+}
 
 export class JobPage {
   readonly jobs: FoundJob[] = []
@@ -24,51 +49,41 @@ export class JobPage {
   next: string | null = null
   readonly #queue: JobQueue
   readonly #listed: Listed
-  readonly #count: number
-  #visits = 0
-  #bytes = 0
+  readonly #budget: PageBudget
 
   /** @param after the last entry that was looked at. For finished jobs, its time is a cursor of SCAN */
   constructor(queue: JobQueue, listed: Listed, after: JobLocation, count: number) {
     this.#queue = queue
     this.#listed = listed
-    this.#count = count
+    this.#budget = new PageBudget(count)
     if (listed === 'done') this.#scanRecords(Number(after.entryId.ms))
     else
       for (const location of candidatesOf(queue, listed, after)) {
         this.#visit(queue.find(location))
-        if (!this.#isFull) continue
+        if (!this.#budget.isSpent) continue
         this.next = locationText(location)
         break
       }
   }
 
-  get #isFull(): boolean {
-    return (
-      this.jobs.length >= this.#count || this.#visits >= VISITS_MAX || this.#bytes >= PAGE_BYTES_MAX
-    )
-  }
-
   #visit(job: FoundJob | null): void {
-    this.#visits += 1
-    if (job === null) return
-    this.#bytes += job.id.length + job.result.length + job.error.length + job.worker.length
-    this.#bytes += job.progress.length + (job.fields === null ? 0 : bytesOfWords(job.fields))
-    this.#bytes += storyBytes(job.story)
-    const recurs = job.location === 'later' && job.notes?.has('@name') === true
-    if ((recurs ? 'recurring' : job.state) === this.#listed) this.jobs.push(job)
+    const recurs = job?.location === 'later' && job.notes?.has('@name') === true
+    const isListed = job !== null && (recurs ? 'recurring' : job.state) === this.#listed
+    this.#budget.spend(job, isListed)
+    if (isListed) this.jobs.push(job)
   }
 
-  /** Only records tell of finished jobs. */
+  /** Only records tell of finished jobs, and only for `workers`. */
   #scanRecords(from: number): void {
     const queue = this.#queue
+    if (queue.groupName !== WORKERS) return
     const prefix = recordKeyOf(queue.key, '') as string
     const keys: string[] = []
     const end = queue.state.scan(from, KEYS_SCANNED_MAX, key => {
       if (key.startsWith(prefix)) keys.push(key)
     })
     for (const key of keys) {
-      if (this.#isFull) {
+      if (this.#budget.isSpent) {
         this.next = String(queue.state.recordOf(key)?.number)
         return
       }

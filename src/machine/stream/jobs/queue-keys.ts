@@ -16,15 +16,16 @@ import {
   recordKeyOf,
 } from './record.ts'
 
-/** The key of the stream that has the queue's entries of `location`. */
+/** The key of the stream that has the queue's entries of `location`. @param name of `group` */
 export function keyAt(
   key: string,
   group: Group | null,
   location: JobLocation['location'],
+  name = WORKERS,
 ): string | null {
   if (location === 'later') return laterKeyOf(key)
   if (location !== 'dead') return key
-  return group === null ? companionOf(key, `dead:${WORKERS}`) : deadLetterKeyOf(key, WORKERS, group)
+  return group === null ? companionOf(key, `dead:${name}`) : deadLetterKeyOf(key, name, group)
 }
 
 /** The stream of `location`, also if its key has expired. Unlike a lookup, this never changes the state. */
@@ -32,10 +33,11 @@ export function inspectStreamAt(
   state: Keyspace,
   key: string,
   location: JobLocation['location'],
+  name = WORKERS,
 ): Stream | null {
   const queue = state.inspect(key)
-  const group = queue?.type === 'stream' ? queue.groups.get(WORKERS) : undefined
-  const own = keyAt(key, group ?? null, location)
+  const group = queue?.type === 'stream' ? queue.groups.get(name) : undefined
+  const own = keyAt(key, group ?? null, location, name)
   const value = own === null ? null : state.inspect(own)
   return value?.type === 'stream' ? value : null
 }

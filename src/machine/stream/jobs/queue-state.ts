@@ -4,6 +4,7 @@
 //   renewals := 1, rows
 //   groups   := 2, list of: name, given options, time limit + 1      (from SHARED_QUEUES_LEVEL on)
 //   removed  := 3, rows                                              (from SHARED_QUEUES_LEVEL on)
+//   done     := 4, list of the jobs of latest-done.ts                (from SHARED_QUEUES_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { LEVELS, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
@@ -17,6 +18,7 @@ import type { Groups } from '../groups/groups.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
 import { ALL_OPTIONS, WORKERS } from './format.ts'
+import { LatestDone } from './latest-done.ts'
 
 /** The settings of the group for which workers have defaults. */
 export const WORKER_SETTINGS = [
@@ -48,6 +50,7 @@ const HEAD = 0
 const RENEWALS = 1
 const GROUPS = 2
 const REMOVED = 3
+const DONE = 4
 const GROUP_BYTES = 128
 
 /** What the workers of one group have given. */
@@ -66,6 +69,7 @@ export class QueueState {
   doneCount = 0
   /** The jobs that were removed while a further group ran them (removal.ts). */
   removed = new Rows(ID_WORDS)
+  latestDone = new LatestDone()
   #pinned = 0
   /** A renewal overwrites the time of a delivery, which is kept here. A row holds while `RENEWED_AT` is that time. */
   #renewals = new Rows(WORDS)
@@ -170,13 +174,14 @@ export class QueueState {
 
   memoryBytes(): number {
     const rows = rowsBytes(this.#renewals.size, WORDS) + rowsBytes(this.removed.size, ID_WORDS)
-    return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES
+    return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES + this.latestDone.memoryBytes()
   }
 
   copy(): QueueState {
     const copy = new QueueState()
     copy.timeout = this.timeout
     copy.doneCount = this.doneCount
+    copy.latestDone = this.latestDone.copy()
     copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
     copy.#renewals = this.#renewals.copy()
@@ -194,6 +199,7 @@ export class QueueState {
     const head = [this.timeout, this.#pinned, this.doneCount]
     const rows = this.#renewals.cut()
     const groups = [...this.#groups]
+    const done = this.latestDone.items()
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
@@ -205,6 +211,7 @@ export class QueueState {
       out.varint(timeout === null ? 0 : timeout + 1)
     })
     yield* partsOfRows(REMOVED, removed)
+    yield* partsOfList(DONE, done, LatestDone.write)
   }
 
   /**
@@ -219,6 +226,8 @@ export class QueueState {
     if (isShared && before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
     if (isShared && before !== null && tag === REMOVED)
       return readRows(reader, ID_WORDS, id => before.#adoptRemoved(id)) ?? before
+    if (isShared && before !== null && tag === DONE)
+      return readList(reader, () => before.latestDone.read(reader)) ?? before
     if (tag !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
     if (before !== null)
       return readRows(reader, WORDS, (id, words) => before.#adopt(id, words)) ?? before

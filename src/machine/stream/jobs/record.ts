@@ -82,6 +82,15 @@ export function idKeyOf(queue: string, id: string): string | null {
 
 /** @returns null: `value` is no record of `queue` */
 export function decodeRecord(queue: string, value: Value | null): JobRecord | null {
+  return decode(queue, value, true)
+}
+
+/** Like `decodeRecord`, but it leaves the texts empty, since a result may be large. */
+export function decodeRecordHead(queue: string, value: Value | null): JobRecord | null {
+  return decode(queue, value, false)
+}
+
+function decode(queue: string, value: Value | null, hasTexts: boolean): JobRecord | null {
   if (!(value instanceof Text) || value.length > RECORD_BYTES_MAX) return null
   const bytes = value.view()
   const reader = new Reader(bytes, 0, bytes.length, true)
@@ -97,10 +106,10 @@ export function decodeRecord(queue: string, value: Value | null): JobRecord | nu
     addedAt: readTime(reader, entryId),
     startedAt: readTime(reader, entryId),
     endedAt: readTime(reader, entryId),
-    worker: reader.latin1(),
-    progress: reader.latin1(),
-    result: reader.latin1(),
-    error: reader.latin1(),
+    worker: hasTexts ? reader.latin1() : '',
+    progress: hasTexts ? reader.latin1() : '',
+    result: hasTexts ? reader.latin1() : '',
+    error: hasTexts ? reader.latin1() : '',
   }
   const fits = record.rememberMs > 0 && record.rememberMs <= limits.durationMsMax
   return reader.flaw === null && fits ? record : null

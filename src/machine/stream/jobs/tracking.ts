@@ -10,6 +10,7 @@ import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
+import { doneJobBytes } from './latest-done.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, type JobLocation, type JobRecord, newRecord, recordKeyOf } from './record.ts'
@@ -34,7 +35,7 @@ function update(
   { state, key, at }: DeliveryStep,
   entry: EntryFields,
   { location, entryId }: JobLocation,
-  change: (record: JobRecord) => void,
+  change: (record: JobRecord, id: string) => void,
   from: Ms = at.now,
 ): void {
   const id = jobIdOf(entry)
@@ -42,7 +43,7 @@ function update(
   if (recordKey === null) return
   const record = decodeRecord(key, state.peek(recordKey))
   if (record?.location !== location || !equalIds(record.entryId, entryId)) return
-  change(record)
+  change(record, id)
   writeRecord(state, key, recordKey, record, Math.max(from, at.now))
 }
 
@@ -119,13 +120,17 @@ export function noteDone(
   sent: JobResult | null,
 ): void {
   if (entry !== null)
-    update(step, entry, { location: 'queue', entryId }, record => {
+    update(step, entry, { location: 'queue', entryId }, (record, id) => {
       const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
       const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
       const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, error)
       noteEnd(step, group, record, attempt)
       record.location = 'done'
       record.result = result
+      if (step.at.level < SHARED_QUEUES_LEVEL) return
+      const { latestDone } = queueStateOf(step.stream)
+      const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
+      latestDone.add({ endedAt: record.endedAt, entryId: record.entryId, id }, mayGrow)
     })
   queueStateOf(step.stream).noteDone(entryId)
 }

@@ -83,11 +83,12 @@ function countsMessageOf(counts: QueueDescription['counts']): wire.JobCounts {
 export function descriptionMessageOf({
   partitions,
   counts,
+  deadOfGroups,
   settings,
 }: QueueDescription): JobServiceDescribeResponse {
   return {
     counts: countsMessageOf(counts),
-    deadOfGroups: {},
+    deadOfGroups: Object.fromEntries([...deadOfGroups].map(([name, n]) => [name, BigInt(n)])),
     partitions: partitions.map(each => ({ ...each, counts: countsMessageOf(each.counts) })),
     settings:
       settings === null

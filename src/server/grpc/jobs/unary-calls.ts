@@ -3,7 +3,7 @@
 import type { Cancel } from '../../../broker/forwarding/port.ts'
 import { type AddedJob, BATCH_JOBS_MAX } from '../../../broker/jobs/adding.ts'
 import type { JobCaller } from '../../../broker/jobs/commands.ts'
-import type { Done, JobList, OfJob } from '../../../broker/jobs/job-service.ts'
+import type { Done, JobList, OfJob, Redriven } from '../../../broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import type * as wire from '../../../gen/slotcast/v1/job_service.ts'
 import { isError } from '../../../machine/command.ts'
@@ -30,10 +30,10 @@ function unary<Q, T, A>(begin: Begin<Q, T>, answer: (outcome: T) => A): Handler<
 }
 
 function onJob<T>(begin: Begin<OfJob, T>): Begin<wire.JobServiceGetRequest, T> {
-  return (caller, { queue, job }, done) =>
+  return (caller, { queue, job, group }, done) =>
     job?.by === undefined
       ? 'job needs an id, an entry or a schedule'
-      : begin(caller, { queue, by: job.by.$case, name: job.by.value }, done)
+      : begin(caller, { queue, group, by: job.by.$case, name: job.by.value }, done)
 }
 
 function addedMessageOf(added: AddedJob): wire.AddedJob {
@@ -103,7 +103,7 @@ function queueHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
     ),
     redrive: unary(
       (caller, request: wire.JobServiceRedriveRequest, done) => jobs.redrive(caller, request, done),
-      (count: number) => ({ count }),
+      (page: Redriven) => page,
     ),
     seek: unary(
       (caller, { time, ...request }: wire.JobServiceSeekRequest, done: Done<null>) =>

@@ -215,20 +215,24 @@ class JobServiceLocateResponse(_message.Message):
     def __init__(self, keys: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobServiceRedriveRequest(_message.Message):
-    __slots__ = ("queue", "group", "count")
+    __slots__ = ("queue", "group", "count", "page_token")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     queue: str
     group: str
     count: int
-    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., count: _Optional[int] = ...) -> None: ...
+    page_token: str
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., count: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
 
 class JobServiceRedriveResponse(_message.Message):
-    __slots__ = ("count",)
+    __slots__ = ("count", "next_page_token")
     COUNT_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     count: int
-    def __init__(self, count: _Optional[int] = ...) -> None: ...
+    next_page_token: str
+    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
 
 class JobServiceSeekRequest(_message.Message):
     __slots__ = ("queue", "group", "time")

@@ -1,0 +1,182 @@
+// Lists dead or done jobs in the reverse order of their end. Each job has a cursor, so that a node can merge the pages
+// of several partitions and go on after any job.
+//
+// Dead letters are in that order already. Done jobs come first from those that the queue remembers (latest-done.ts).
+// Earlier ones come from a backward scan of the shard's keys, which sorts one *batch* of records at a time.
+//
+//   cursor of dead jobs := dead:ID
+//   cursor of done jobs := end [. lowest key number . highest key number . end]      end := time.ID
+
+import { Argv } from '../../../base/argv.ts'
+import type { Ms } from '../../../base/types.ts'
+import { bytesOfWords } from '../delivery/notes.ts'
+import { parseId } from '../id-text.ts'
+import { formatId, MAX_ID, MIN_ID, nextId, previousId, type StreamId } from '../stream-id.ts'
+import { WORKERS } from './format.ts'
+import { type FoundJob, type JobQueue, locationText } from './job-queue.ts'
+import { compareEnds, type DoneJob, type JobEnd } from './latest-done.ts'
+import { KEYS_SCANNED_MAX, PAGE_BYTES_MAX, PageBudget, VISITS_MAX } from './listing.ts'
+import { decodeRecordHead, recordKeyOf } from './record.ts'
+
+/** Records that one batch sorts. Each page decodes all of them. */
+export const BATCH_RECORDS_MAX = 5_000
+export const CURSOR_BYTES_MAX = 192
+const NUMBER_MAX = Number.MAX_SAFE_INTEGER
+
+/** The keys with numbers from `low` up to but without `high`. Their jobs from `below` on were listed. */
+type Batch = { readonly low: number; readonly high: number; readonly below: JobEnd }
+/** The jobs from `below` on were listed, or have ended since the first page. */
+type DoneCursor = { readonly below: JobEnd; readonly batch: Batch | null }
+export type NewestCursor =
+  | { readonly listed: 'dead'; readonly from: StreamId | null }
+  | { readonly listed: 'done'; readonly from: DoneCursor | null }
+
+export type NewestPage = {
+  /** The cursor of this very page. Unlike 0, it leaves out the jobs that end later. */
+  readonly start: string
+  readonly jobs: readonly { readonly job: FoundJob; readonly cursor: string }[]
+  /** Null: this is the last page. */
+  readonly next: string | null
+  /** No job of a later page is known to have ended after this. */
+  readonly restEndedBy: Ms
+}
+
+const DONE_CURSOR = /^(\d{1,15})\.(\d+-\d+)(?:\.(\d{1,16})\.(\d{1,16})\.(\d{1,15})\.(\d+-\d+))?$/
+
+function endOf(time = '', id = ''): JobEnd | null {
+  const entryId = parseId(Argv.of(id), 0)
+  return entryId && { endedAt: Number(time), entryId }
+}
+
+/** @returns null: `text` is no cursor of such jobs */
+export function parseNewestCursor(listed: 'dead' | 'done', text: string): NewestCursor | null {
+  if (text === '0') return { listed, from: null }
+  if (listed === 'dead') {
+    const from = text.startsWith('dead:') ? parseId(Argv.of(text.slice('dead:'.length)), 0) : null
+    return from && { listed, from }
+  }
+  const [, time, id, low, high, batchTime, batchId] = DONE_CURSOR.exec(text) ?? []
+  const [below, inBatch] = [endOf(time, id), endOf(batchTime, batchId)]
+  if (below === null || (low !== undefined && inBatch === null)) return null
+  const batch = inBatch && { low: Number(low), high: Number(high), below: inBatch }
+  return { listed, from: { below, batch } }
+}
+
+function doneCursorText(below: JobEnd, batch: Batch | null = null): string {
+  const endText = ({ endedAt, entryId }: JobEnd): string => `${endedAt}.${formatId(entryId)}`
+  const rest = batch === null ? [] : [batch.low, batch.high, endText(batch.below)]
+  return [endText(below), ...rest].join('.')
+}
+
+export function newestPage(queue: JobQueue, cursor: NewestCursor, count: number): NewestPage {
+  const budget = new PageBudget(count)
+  if (cursor.listed === 'dead') return deadPage(queue, cursor.from, budget)
+  const now = { endedAt: queue.now, entryId: MAX_ID }
+  return donePage(queue, cursor.from ?? { below: now, batch: null }, budget)
+}
+
+function deadPage(queue: JobQueue, from: StreamId | null, budget: PageBudget): NewestPage {
+  const stream = queue.streamAt('dead')
+  const cursorOf = (entryId: StreamId): string => locationText({ location: 'dead', entryId })
+  let below = from ?? nextId(stream?.lastId ?? MIN_ID) ?? MAX_ID
+  const jobs: NewestPage['jobs'][number][] = []
+  const page = { start: cursorOf(below), jobs, next: null, restEndedBy: 0 }
+  while (stream !== null) {
+    const to = previousId(below) ?? MIN_ID
+    // Letters of other groups may be among them, so one round need not fill the page.
+    const count = Math.min(VISITS_MAX, Math.max(budget.jobsLeft, budget.visits)) + 1
+    const ids: StreamId[] = []
+    let bytes = 0
+    stream.foresee({ from: MIN_ID, to, count, bytesMax: PAGE_BYTES_MAX, isReverse: true })
+    stream.range(MIN_ID, to, count, true, (id, buffer, bounds) => {
+      ids.push(id)
+      bytes += bytesOfWords({ bytes: buffer, bounds })
+      return bytes < PAGE_BYTES_MAX
+    })
+    if (ids.length === 0) break
+    for (const entryId of ids) {
+      if (budget.isSpent)
+        return {
+          ...page,
+          next: cursorOf(below),
+          restEndedBy: Math.min(Number(entryId.ms), NUMBER_MAX),
+        }
+      const job = queue.find({ location: 'dead', entryId })
+      budget.spend(job, job !== null)
+      if (job !== null) jobs.push({ job, cursor: cursorOf(entryId) })
+      below = entryId
+    }
+  }
+  return page
+}
+
+function donePage(queue: JobQueue, from: DoneCursor, budget: PageBudget): NewestPage {
+  const jobs: NewestPage['jobs'][number][] = []
+  const start = doneCursorText(from.below, from.batch)
+  const page = { start, jobs, next: null, restEndedBy: 0 }
+  if (queue.groupName !== WORKERS) return page
+  let next = start
+  /** @returns the first job that has found no room */
+  const take = (sorted: DoneJob[], cursorOf: (end: JobEnd) => string): DoneJob | null => {
+    for (const done of sorted) {
+      if (budget.isSpent) return done
+      const job = queue.find(done.id)
+      // The record may have expired, or belong to a newer job with this `id`.
+      const isIt = job?.state === 'done' && compareEnds(job, done) === 0
+      next = cursorOf(done)
+      budget.spend(job, isIt)
+      if (isIt) jobs.push({ job, cursor: next })
+    }
+    return null
+  }
+  const latest = queue.streamAt('queue')?.queue?.latestDone
+  const dropped = latest?.dropped ?? null
+  const remembered = below(from.below, from.batch === null ? (latest?.jobs ?? []) : []).filter(
+    done => dropped === null || compareEnds(done, dropped) > 0,
+  )
+  const unlisted = take(remembered, doneCursorText)
+  if (unlisted !== null) return { ...page, next, restEndedBy: unlisted.endedAt }
+  const bound = remembered.at(-1) ?? from.below
+  const restEndedBy = Math.min(dropped?.endedAt ?? 0, bound.endedAt)
+  if (budget.isSpent) return { ...page, next, restEndedBy }
+  const wanted = from.batch ?? { low: 0, high: NUMBER_MAX, below: bound }
+  const { low, high, found } = scanBatch(queue, wanted)
+  const left = take(below(wanted.below, found), end =>
+    doneCursorText(bound, { low, high, below: end }),
+  )
+  if (left !== null) return { ...page, next, restEndedBy: left.endedAt }
+  if (low === 0) return page
+  return { ...page, next: doneCursorText(bound, { low: 0, high: low, below: bound }), restEndedBy }
+}
+
+/** The jobs that have ended before `end`, newest first. */
+function below(end: JobEnd, jobs: readonly DoneJob[]): DoneJob[] {
+  return jobs.filter(job => compareEnds(job, end) < 0).sort((a, b) => compareEnds(b, a))
+}
+
+/** The done jobs of as much of `batch` as the bounds allow, from its top, and the key numbers that this has covered. */
+function scanBatch(
+  { state, key }: JobQueue,
+  batch: Batch,
+): { low: number; high: number; found: DoneJob[] } {
+  const prefix = recordKeyOf(key, '') as string
+  const found: DoneJob[] = []
+  let [low, high, keys, records] = [batch.low, 0, 0, 0]
+  state.scanBack(batch.high, (number, each) => {
+    if (number < batch.low) return false
+    if (keys >= KEYS_SCANNED_MAX || records >= BATCH_RECORDS_MAX) {
+      low = number + 1
+      return false
+    }
+    high ||= number + 1
+    keys += 1
+    if (!each?.startsWith(prefix)) return true
+    const id = each.slice(prefix.length)
+    const record = decodeRecordHead(key, state.peek(each))
+    records += 1
+    if (record?.location === 'done')
+      found.push({ id, endedAt: record.endedAt, entryId: record.entryId })
+    return true
+  })
+  return { low, high, found }
+}
