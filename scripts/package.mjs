@@ -61,18 +61,29 @@ function makeClientPackage(folder) {
   const imported = filesUnder(folder)
     .flatMap(path => [...readFileSync(path, 'utf8').matchAll(IMPORTED)].map(([, name]) => name))
     .filter(name => !name.startsWith('node:'))
-  const used = [...new Set(imported)].sort()
-  const { version, license, type, engines, dependencies } = manifestOf(root)
+  const { version, license, type, engines, dependencies, peerDependencies } = manifestOf(root)
+  const names = [...new Set(imported)].sort()
+  const peers = names.filter(name => peerDependencies[name] !== undefined)
+  const used = names.filter(name => !peers.includes(name))
   const missing = used.filter(name => dependencies[name] === undefined)
   if (missing.length > 0) throw new Error(`not among the dependencies: ${missing.join(', ')}`)
   const entry = { types: './client/index.d.ts', default: './client/index.js' }
+  const tracing = { types: './client/tracing.d.ts', default: './client/tracing.js' }
   writeJson(join(folder, 'package.json'), {
     name: 'slotcast-client',
     description: 'The client of Slotcast, a distributed message broker.',
     ...{ version, license, type, engines, types: entry.types },
     // `./client` is for projects that install this package under the name `slotcast`.
-    exports: { '.': entry, './client': entry, './package.json': './package.json' },
+    exports: {
+      '.': entry,
+      './client': entry,
+      './tracing': tracing,
+      './package.json': './package.json',
+    },
+    typesVersions: { '*': { tracing: [tracing.types] } },
     dependencies: Object.fromEntries(used.map(name => [name, dependencies[name]])),
+    peerDependencies: Object.fromEntries(peers.map(name => [name, peerDependencies[name]])),
+    peerDependenciesMeta: Object.fromEntries(peers.map(name => [name, { optional: true }])),
   })
   cpSync(join(root, 'src/client/README.md'), join(folder, 'README.md'))
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))

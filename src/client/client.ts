@@ -7,6 +7,7 @@ import type { Entry, Fields, FieldsOf } from './entry.ts'
 import { ClosedError, DeadlineError, UsageError } from './errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from './executor.ts'
 import { Adder } from './jobs/adder.ts'
+import { ClusterVersion } from './jobs/cluster-version.ts'
 import type { JobHandler } from './jobs/job.ts'
 import { JobCalls } from './jobs/job-calls.ts'
 import { Locator } from './jobs/locator.ts'
@@ -97,7 +98,9 @@ export class Client implements Executor {
     const calls = new JobCalls(this.#clusterMap, settings, name => locator.keysOf(name).length > 0)
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
     const adder = new Adder(lanes, locator, settings, () => this.#dispatcher.open)
-    this.#jobs = { client: this, propagator, adder, calls, locator }
+    const version = new ClusterVersion(this, lanes)
+    const hasMiddleware = settings.middleware.add !== null
+    this.#jobs = { client: this, propagator, hasMiddleware, adder, calls, locator, version }
   }
 
   /** Waits for the first slot map: from the node that is asked first or, soon after, from any seed. */

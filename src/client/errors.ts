@@ -4,6 +4,7 @@
 // and budget allowed.
 
 import { clientErrorOf } from '../base/errors.ts'
+import type { JobFailure } from './jobs/failure.ts'
 
 /** Base class of all errors of the client. */
 export class SlotcastError extends Error {
@@ -61,13 +62,13 @@ export class DeadlineError extends SlotcastError {
 
 /**
  * The signal was aborted before the command was sent, or the command only reads. A write that was sent is in doubt
- * instead.
+ * instead. It is also the reason of a job's `signal`.
  */
 export class AbortedError extends SlotcastError {
   override readonly name = 'AbortedError'
 
-  constructor(cause?: unknown) {
-    super('ABORTED', 'the call was aborted', false, cause)
+  constructor(cause?: unknown, message = 'the call was aborted') {
+    super('ABORTED', message, false, cause)
   }
 }
 
@@ -135,11 +136,20 @@ export class JobError extends SlotcastError {
   override readonly name = 'JobError'
   readonly id: string
   readonly why: 'dead' | 'unknown' | 'dropped' | 'timeout'
+  /** The last error of a dead job, if the queue has it. */
+  readonly failure: JobFailure | undefined
 
-  constructor(id: string, why: JobError['why'], what: string, cause?: unknown) {
+  constructor(
+    id: string,
+    why: JobError['why'],
+    what: string,
+    cause?: unknown,
+    failure?: JobFailure,
+  ) {
     super('JOB', `job ${id} ${what}`, false, cause)
     this.id = id
     this.why = why
+    this.failure = failure
   }
 }
 

@@ -23,11 +23,20 @@ export {
 } from './errors.ts'
 export type { CallOptions, ExecuteOptions } from './executor.ts'
 export { AddManyError } from './jobs/adder.ts'
+export type { GroupOptions } from './jobs/dead-jobs.ts'
+export { type JobAttempt, JobFailure, type JobFailureCause, type JobStory } from './jobs/failure.ts'
 export { Job, type JobHandler, RetryLater } from './jobs/job.ts'
 export type { JobName } from './jobs/job-name.ts'
-export type { AddedJob, AddOptions, NewJob } from './jobs/new-job.ts'
+export type { Middleware } from './jobs/middleware.ts'
+export type { AddedJob, AddOptions, NewJob, OutgoingJob } from './jobs/new-job.ts'
 export type { Schema } from './jobs/payload.ts'
-export { type DeadJob, Queue, type QueueOptions, type RunOptions } from './jobs/queue.ts'
+export {
+  type DeadJob,
+  type ListOptions,
+  Queue,
+  type QueueOptions,
+  type RunOptions,
+} from './jobs/queue.ts'
 export type { QueueSettings } from './jobs/queue-settings.ts'
 export type { JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
 export type { WaitOptions } from './jobs/waiting.ts'

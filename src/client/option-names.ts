@@ -28,12 +28,14 @@ export class OptionNames<Options> {
     this.#known = Object.keys(known)
   }
 
-  /** @throws UsageError */
-  check(options: Options): void {
+  /** @param advice a sentence on another mistake that the caller may have made @throws UsageError */
+  check(options: Options, advice?: string): void {
     if (typeof options !== 'object' || options === null || Array.isArray(options))
-      throw new UsageError(`the options of ${this.#owner} must be an object`)
+      throw new UsageError(
+        `the options of ${this.#owner} must be an object${advice ? `. ${advice}` : ''}`,
+      )
     for (const name in options)
-      if (!this.#known.includes(name)) throw new UsageError(this.#complaint(name))
+      if (!this.#known.includes(name)) throw new UsageError(this.#complaint(name, advice))
   }
 
   /** For functions that programs may already call with unknown options. Each name is reported once. */
@@ -48,9 +50,10 @@ export class OptionNames<Options> {
     }
   }
 
-  #complaint(name: string): string {
+  #complaint(name: string, advice?: string): string {
     const shown = name.slice(0, NAME_LENGTH_MAX)
-    return `${this.#owner} has no option ${shown}${this.#hint(shown)} It has ${this.#known.join(', ')}`
+    const text = `${this.#owner} has no option ${shown}${this.#hint(shown)} It has ${this.#known.join(', ')}`
+    return advice ? `${text}. ${advice}` : text
   }
 
   /** A name that is merely the nearest may mean something else. */

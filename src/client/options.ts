@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { DATABASE_COUNT, DATABASE_METADATA, isDatabase } from '../base/database.ts'
 import { type AccessOptions, type Credentials, credentialsOf } from './credentials.ts'
 import { UsageError } from './errors.ts'
+import { type Chains, chainsOf, type Middleware } from './jobs/middleware.ts'
 import { OptionNames } from './option-names.ts'
 import type { Propagator } from './propagator.ts'
 import { DEFAULT_PORT } from './url.ts'
@@ -34,14 +35,17 @@ export type ClientOptions = AccessOptions & {
   readonly replyPrefix?: string
   /** Passes the trace context on with entries. */
   readonly propagator?: Propagator
+  /** Wraps the adding and the handling of jobs. The first is the outermost. */
+  readonly middleware?: readonly Middleware[]
 }
 
 /** The options with their defaults. */
 export type ClientSettings = Required<
-  Omit<ClientOptions, 'producer' | 'propagator' | 'database' | keyof AccessOptions>
+  Omit<ClientOptions, 'producer' | 'propagator' | 'middleware' | 'database' | keyof AccessOptions>
 > & {
   readonly credentials: Credentials
   readonly propagator: Propagator | null
+  readonly middleware: Chains
   readonly producerId: string
   readonly producerEpoch: number
   /** The id outlives the client. */
@@ -57,7 +61,7 @@ const NAMES = new OptionNames<ClientOptions>('connect', {
   ...{ seeds: true, tls: true, credentials: true, username: true, password: true },
   ...{ producer: true, database: true, connectMs: true, deadlineMs: true, maxQueued: true },
   ...{ maxInFlight: true, silenceMs: true, retriesPerSecond: true },
-  ...{ replyPrefix: true, propagator: true, proxy: true },
+  ...{ replyPrefix: true, propagator: true, middleware: true, proxy: true },
 })
 
 export function settingsOf(options: ClientOptions): ClientSettings {
@@ -86,6 +90,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     retriesPerSecond: positive('retriesPerSecond', options.retriesPerSecond ?? 200),
     replyPrefix: options.replyPrefix ?? 'replies:',
     propagator: options.propagator ?? null,
+    middleware: chainsOf(options.middleware ?? []),
   }
 }
 

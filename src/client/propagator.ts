@@ -20,9 +20,14 @@ export type Propagator = {
 /** Adds the active context to the fields that end `args`. */
 export function addContextWords(args: Word[], propagator: Propagator | null): void {
   if (propagator === null) return
+  for (const [name, value] of Object.entries(carrierOf(propagator))) args.push(name, value)
+}
+
+/** The active context; empty without a propagator. */
+export function carrierOf(propagator: Propagator | null): Carrier {
   const carrier: Carrier = {}
-  propagator.inject(carrier)
-  for (const [name, value] of Object.entries(carrier)) args.push(name, value)
+  propagator?.inject(carrier)
+  return carrier
 }
 
 /** The context in an entry; undefined without a propagator. */

@@ -7,10 +7,12 @@ import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
 import { Fifo } from '../session/fifo.ts'
 import { WINDOW_WEIGHT } from '../session/window.ts'
+import { AddLine } from './add-line.ts'
 import type { Locator } from './locator.ts'
 import type { AddedJob, PreparedJob } from './new-job.ts'
 import { type Add, type JobCaller, Partitioner } from './partitioner.ts'
 import { reasonOf } from './payload.ts'
+import { isThrown } from './thrown.ts'
 
 /** The most data that one `addMany` has on its way. One job may exceed it. */
 const OPEN_LENGTH_MAX = 4 * 1024 * 1024
@@ -35,16 +37,28 @@ export class Adder {
   readonly #locator: Locator
   readonly #partitioner: Partitioner
   readonly #hasRoom: () => boolean
+  /** null: no middleware wraps adding. */
+  readonly #line: AddLine | null
 
   /** @param open how many calls of the client have no result */
   constructor(appender: Appender, locator: Locator, settings: ClientSettings, open: () => number) {
     this.#locator = locator
     this.#partitioner = new Partitioner(locator, settings, appender)
+    const chain = settings.middleware.add
+    this.#line = chain && new AddLine(chain, settings.deadlineMs)
     // The other half is left to the application's other calls.
     this.#hasRoom = () => open() + this.#partitioner.held < settings.maxQueued / 2
   }
 
-  add(job: PreparedJob, { deadlineMs, signal }: CallOptions): Promise<AddedJob> {
+  add(job: PreparedJob, options: CallOptions): Promise<AddedJob> {
+    const { deadlineMs, signal } = options
+    if (this.#line === null) return this.#send(job, deadlineMs, signal)
+    return this.#line.add(job, options, (full, waitedMs) =>
+      this.#send(full, deadlineMs && Math.max(1, Math.ceil(deadlineMs - waitedMs)), signal),
+    )
+  }
+
+  #send(job: PreparedJob, deadlineMs?: number, signal?: AbortSignal): Promise<AddedJob> {
     // A long line of one `order` fails only if it stands still, since a failure would leave a gap in it.
     const progress = job.order !== undefined && deadlineMs === undefined ? { at: 0 } : undefined
     return new Promise((resolve, reject) => {
@@ -57,22 +71,24 @@ export class Adder {
   /** The signal only stops further jobs, so that it leaves none in doubt. */
   async addMany<T>(
     jobs: Iterable<T> | AsyncIterable<T>,
-    { signal, deadlineMs }: CallOptions,
+    options: CallOptions,
     prepare: (job: T) => PreparedJob | Promise<PreparedJob>,
   ): Promise<AddedJob[]> {
-    const run = new Run(this.#partitioner, deadlineMs, signal)
+    const run = new Run(this.#partitioner, options.deadlineMs, options.signal)
+    const line = this.#line
     const mustWait = ({ to }: PreparedJob): boolean =>
       run.takesMore() && (run.isFull(this.#locator.keysOf(to.name).length) || !this.#hasRoom())
     const addLater = async (prepared: PreparedJob | Promise<PreparedJob>): Promise<void> => {
       const job = await prepared
       if (run.endsSlice) await afterSending()
       while (mustWait(job)) await run.change()
-      run.add(job)
+      if (line === null) run.add(job)
+      else if (run.takesMore()) await run.addThrough(line, job, options)
     }
     /** @returns a promise only if the job has to wait, since an `await` costs as much as the rest */
     const add = (each: T): Promise<void> | null => {
       const job = isPromise<T>(each) ? each.then(prepare) : prepare(each)
-      if ('then' in job || run.endsSlice || mustWait(job)) return addLater(job)
+      if (line !== null || 'then' in job || run.endsSlice || mustWait(job)) return addLater(job)
       run.add(job)
       return null
     }
@@ -138,11 +154,41 @@ class Run implements JobCaller {
     return this.#open.length >= most || this.#openLength >= OPEN_LENGTH_MAX
   }
 
-  add(job: PreparedJob): void {
-    if (!this.takesMore()) return
+  /** @returns null: the run has stopped */
+  add(job: PreparedJob, caller: JobCaller = this): Add | null {
+    if (!this.takesMore()) return null
     const position = this.#outcomes.push(null) - 1
-    this.#open.push(this.#partitioner.add(job, this.#limits, this, position))
+    const add = this.#partitioner.add(job, this.#limits, caller, position)
+    this.#open.push(add)
     this.#openLength += job.dataLength
+    return add
+  }
+
+  /** Resolves once the job is sent. It stays open until its middleware has ended, so the bounds cover that too. */
+  addThrough(line: AddLine, job: PreparedJob, options: CallOptions): Promise<void> {
+    return new Promise((taken, refused) => {
+      let add: Add | null = null
+      const send = (full: PreparedJob): Promise<AddedJob> =>
+        new Promise((resolve, reject) => {
+          const settle = (outcome: AddedJob | Error, { position }: Add): void => {
+            if ('entryId' in outcome) resolve(outcome)
+            else {
+              this.stop(outcome, position + 1)
+              reject(outcome)
+            }
+          }
+          add = this.add(full, { settle })
+          if (add === null) reject(new AbortedError(this.#causes[0]))
+          else taken()
+        })
+      line.add(job, options, send).then(
+        added => this.settle(added, add as Add),
+        error => {
+          if (add === null) refused(error)
+          else this.settle(isThrown(error, Error) ? error : new Error(reasonOf(error)), add)
+        },
+      )
+    })
   }
 
   settle(outcome: AddedJob | Error, { position }: Add): void {

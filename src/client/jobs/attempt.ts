@@ -3,14 +3,24 @@
 import type { JobOutcome, LeasedJob } from '../../gen/slotcast/v1/work.ts'
 import { durationOf } from '../consume/duration.ts'
 import { AbortedError } from '../errors.ts'
+import type { JobFailure } from './failure.ts'
 
 export type Outcome = NonNullable<JobOutcome['outcome']>
 
 export const RELEASED: Outcome = { $case: 'released', value: durationOf(0) }
 
+/** What a handler's signal says, by the reason of the cancellation. */
+const CANCELLATIONS: Readonly<Record<string, string>> = {
+  timeout: 'has exceeded its time limit; raise timeoutMs if it needs longer',
+  removed: 'was removed',
+  lost: 'has lost its lease, and may run at another worker; look for a blocked event loop or a broken network',
+  'the worker has closed': 'goes to another worker, because this one has closed',
+}
+
 export class Attempt {
   readonly leased: LeasedJob
   outcome: Outcome | null = null
+  failure: JobFailure | undefined = undefined
   progress: Buffer | null = null
   isCancelled = false
   /** The present call has not been told that the handler has begun. */
@@ -55,7 +65,8 @@ export class Attempt {
   cancel(reason: string): void {
     this.isCancelled = true
     this.#controller ??= new AbortController()
-    this.#controller.abort(new AbortedError(new Error(reason)))
+    const what = CANCELLATIONS[reason] ?? `is cancelled: ${reason}`
+    this.#controller.abort(new AbortedError(new Error(reason), `${this.title} ${what}`))
   }
 
   report(progress: Buffer): void {
@@ -65,10 +76,11 @@ export class Attempt {
   }
 
   /** Only the first outcome counts. A handler may return early because of its signal, with the work undone. */
-  end(outcome: Outcome): void {
+  end(outcome: Outcome, failure?: JobFailure): void {
     if (this.outcome !== null) return
     if (this.#startedAt !== null) this.#endedAt = performance.now()
     this.outcome = this.isCancelled ? RELEASED : outcome
+    if (!this.isCancelled) this.failure = failure
     this.#changed(this)
   }
 }

@@ -3,7 +3,8 @@
 import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import { checkText } from '../arguments.ts'
-import { ReplyError } from '../errors.ts'
+import { ReplyError, UsageError } from '../errors.ts'
+import { GROUP } from './job.ts'
 import { type JobStatus, statusOf } from './status.ts'
 
 /** An `id`, what `add` has returned, or a job from `addMany`, `list`, `get` or a handler. */
@@ -36,6 +37,22 @@ export async function selectorOf(
     if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
   })
   return holder && canBeSame(job, statusOf(holder)) ? byId : byEntry
+}
+
+/**
+ * The group that a call is about: the given one, or else the one from which the job was listed.
+ *
+ * @throws UsageError
+ */
+export function groupOf(job: JobName, given: string | undefined): string {
+  checkText('group', given)
+  // A handler's job has a group too, but it names the job for all groups.
+  if (typeof job !== 'object' || job?.state === undefined || job.group === undefined)
+    return given ?? GROUP
+  // In another group, the entry of a dead job may be that of another job.
+  if (job.state === 'dead' && given !== undefined && given !== job.group)
+    throw new UsageError(`the job is dead in the group ${job.group}, not in ${given}; give its id`)
+  return given ?? job.group
 }
 
 /** A job never changes its partition, and none of its entries is older than its add. */

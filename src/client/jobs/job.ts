@@ -23,9 +23,10 @@ export class Job<Data> {
   /** The trace context that the client's propagator found. */
   readonly context: unknown
   readonly #attempt: Attempt
+  readonly #group: string
 
   /** Made by a worker. */
-  constructor(attempt: Attempt, data: Data, context: unknown) {
+  constructor(attempt: Attempt, data: Data, context: unknown, group = GROUP) {
     const { queue, id, entry, delivery } = attempt.leased
     this.data = data
     this.queue = queue
@@ -34,11 +35,25 @@ export class Job<Data> {
     this.delivery = delivery
     this.context = context
     this.#attempt = attempt
+    this.#group = group
+  }
+
+  /** The group of its worker. */
+  get group(): string {
+    return this.#group
+  }
+
+  /** The further fields of its entry as text: those that middleware has set, a trace context, and `order`. */
+  get fields(): Readonly<Record<string, string>> {
+    const fields: Record<string, string> = Object.create(null)
+    for (const { name, value } of this.#attempt.leased.fields)
+      fields[String(name)] ??= String(value)
+    return { ...fields }
   }
 
   /**
    * Fires when the job's time is over, it is removed, its lease is lost, or `close` has run out of time. The handler's
-   * result then does not count.
+   * result then does not count. Its `reason` says what has happened.
    */
   get signal(): AbortSignal {
     return this.#attempt.signal

@@ -126,7 +126,16 @@ export function watchLookUp(
   signal: AbortSignal | undefined,
   fail: (error: Error) => void,
 ): () => void {
-  const why = `no node has told the partitions of ${queue}`
+  return watchWait(`no node has told the partitions of ${queue}`, endsAt, signal, fail)
+}
+
+/** @param why explains a deadline that has passed @returns ends the watch */
+export function watchWait(
+  why: string,
+  endsAt: number,
+  signal: AbortSignal | undefined,
+  fail: (error: Error) => void,
+): () => void {
   const abort = (): void => fail(new AbortedError(signal?.reason))
   const expire = (): void => fail(new DeadlineError(`the deadline passed: ${why}`))
   const timer = setTimeout(expire, Math.max(0, Math.min(endsAt - performance.now(), TIMER_MS_MAX)))

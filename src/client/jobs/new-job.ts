@@ -4,7 +4,7 @@ import { checkFlag, checkText, checkWhole } from '../arguments.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
-import { addContextWords, type Propagator } from '../propagator.ts'
+import { addContextWords, carrierOf, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import { type AppendOptions, addDeliveryWords, PLAIN_HEAD } from '../typed/append-options.ts'
 import { encode, type Schema } from './payload.ts'
@@ -15,6 +15,11 @@ export const LATER = 'later:'
 
 /** The value of `XADD JOB` that asks for one day from when the job is due. Older clusters take it as a time. */
 const REMEMBER_DEFAULT = 86_400_001
+
+/** Workers get no more. A job's `order` counts as one. */
+const FIELDS_MAX = 64
+const OWN_FIELDS = ['data', 'id', 'order', 'timeout-ms', 'keep-result']
+const TRACE_FIELDS = ['traceparent', 'tracestate', 'baggage']
 
 type JobOptions = Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
   /** A job with an `id` that the queue remembers is not added again. Not with `every`. */
@@ -41,6 +46,15 @@ export type AddedJob = {
   readonly duplicate: boolean
 }
 
+/** A job that is being added, as middleware sees it. */
+export type OutgoingJob = {
+  readonly queue: string
+  readonly data: unknown
+  readonly options: JobOptions
+  /** Further fields of its entry, which workers get as `job.fields`. A recurring job stores none. */
+  readonly fields: Record<string, string>
+}
+
 export type Destination = {
   readonly name: string
   /** The count that the handle has declared. */
@@ -49,6 +63,7 @@ export type Destination = {
   /** Undefined: the broker's default applies. */
   readonly rememberIdsMs: number | undefined
   readonly propagator: Propagator | null
+  readonly hasMiddleware: boolean
 }
 
 export type PreparedJob = {
@@ -63,6 +78,8 @@ export type PreparedJob = {
   readonly head: readonly Word[]
   readonly fields: readonly Word[]
   readonly dataLength: number
+  /** null: no middleware wraps adding. */
+  readonly outgoing: OutgoingJob | null
 }
 
 const ofQueue = (setting: string): string => `give ${setting} to configure or work`
@@ -76,6 +93,7 @@ export const JOB_HINTS = {
   removeOnComplete: ofQueue('keepFinished'),
   jobId: 'use id',
   repeat: 'use every',
+  name: 'a job has no name, so put it into the data',
 } as const
 const EVERY_NAMES = new OptionNames<Required<JobOptions>['every']>('every', {
   name: true,
@@ -90,11 +108,11 @@ export function prepare(
 ): PreparedJob | Promise<PreparedJob> {
   check(options)
   const json = encode(data, to.schema)
-  if (typeof json === 'string') return withJson(to, json, options)
-  return json.then(text => withJson(to, text, options))
+  if (typeof json === 'string') return withJson(to, data, json, options)
+  return json.then(text => withJson(to, data, text, options))
 }
 
-function withJson(to: Destination, json: string, options: JobOptions): PreparedJob {
+function withJson(to: Destination, data: unknown, json: string, options: JobOptions): PreparedJob {
   const { id, order, delayMs, at, every, timeoutMs, keepResult } = options
   const isLater = (delayMs ?? at ?? every) !== undefined
   const head = isLater ? laterHeadOf(to, options) : id === undefined ? PLAIN_HEAD : onceHeadOf(to)
@@ -102,11 +120,43 @@ function withJson(to: Destination, json: string, options: JobOptions): PreparedJ
   if (order !== undefined) fields.push('order', order)
   if (timeoutMs !== undefined) fields.push('timeout-ms', timeoutMs)
   if (keepResult) fields.push('keep-result', 1)
+  const outgoing = to.hasMiddleware ? outgoingOf(to, data, options) : null
   // Another context would be other fields, which replace the schedule.
-  if (every === undefined) addContextWords(fields, to.propagator)
+  if (every === undefined && outgoing === null) addContextWords(fields, to.propagator)
   const partitionBy = order ?? id ?? every?.name
   const prefix = isLater ? LATER : ''
-  return { to, id, order, partitionBy, prefix, head, fields, dataLength: json.length }
+  return { to, id, order, partitionBy, prefix, head, fields, dataLength: json.length, outgoing }
+}
+
+/** It is frozen, since a change to its data or options would have no effect. */
+function outgoingOf(to: Destination, data: unknown, given: JobOptions): OutgoingJob {
+  const { data: _, ...options } = given as NewJob
+  const fields = carrierOf(to.propagator)
+  return Object.freeze({ queue: to.name, data, options: Object.freeze(options), fields })
+}
+
+/** The job with the fields that its middleware has set. @throws UsageError */
+export function withFields(job: PreparedJob, given: OutgoingJob['fields']): PreparedJob {
+  const names = Object.keys(given)
+  if (names.length + Number(job.order !== undefined) > FIELDS_MAX)
+    throw new UsageError(`a job has at most ${FIELDS_MAX} further fields, including its order`)
+  // Nodes look for the trace context among the last fields.
+  names.sort((a, b) => TRACE_FIELDS.indexOf(a) - TRACE_FIELDS.indexOf(b))
+  const fields = [...job.fields]
+  let { dataLength } = job
+  for (const name of names) {
+    const value = given[name]
+    checkText('the name of a field', name)
+    if (OWN_FIELDS.includes(name))
+      throw new UsageError(`a middleware cannot set the field ${name}, which belongs to the job`)
+    if (typeof value !== 'string')
+      throw new UsageError(`the field ${name} must be a string, not ${typeof value}`)
+    fields.push(name, value)
+    dataLength += name.length + value.length
+  }
+  // Other fields would replace the schedule.
+  const isRecurring = job.outgoing?.options.every !== undefined
+  return isRecurring ? job : { ...job, fields, dataLength }
 }
 
 function onceHeadOf(to: Destination): Word[] {

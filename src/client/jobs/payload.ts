@@ -119,9 +119,13 @@ export function decode(bytes: Buffer, schema: Schema<unknown> | null): unknown {
 /** The text of anything that can be thrown. */
 export function reasonOf(error: unknown): string {
   if (typeof error === 'string') return error
-  const { message, name } = (error ?? {}) as Partial<Error>
-  if (typeof message !== 'string') return inspect(error, { breakLength: Infinity })
-  return message || String(name)
+  try {
+    const { message, name } = (error ?? {}) as Partial<Error>
+    if (typeof message !== 'string') return inspect(error, { breakLength: Infinity })
+    return message || String(name)
+  } catch {
+    return 'a value that cannot be printed'
+  }
 }
 
 function complaintOf(issues: readonly Issue[]): string {

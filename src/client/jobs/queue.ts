@@ -5,9 +5,10 @@ import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceListRequest,
+  type JobServiceRemoveRequest,
   JobServiceService as service,
 } from '../../gen/slotcast/v1/job_service.ts'
-import { checkText, checkWhole } from '../arguments.ts'
+import { checkFlag, checkText, checkWhole } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
@@ -18,10 +19,18 @@ import type { DeadLetter } from '../typed/dead-letter.ts'
 import type { Groups } from '../typed/groups.ts'
 import type { Streams } from '../typed/streams.ts'
 import type { Adder } from './adder.ts'
-import { type DeadLetterOptions, deadLettersOf, type RedriveOptions, redrive } from './dead-jobs.ts'
-import type { JobHandler } from './job.ts'
+import type { ClusterVersion } from './cluster-version.ts'
+import {
+  type DeadLetterOptions,
+  deadLettersOf,
+  type GroupOptions,
+  type RedriveOptions,
+  redrive,
+} from './dead-jobs.ts'
+import type { JobStory } from './failure.ts'
+import { GROUP, type JobHandler } from './job.ts'
 import type { JobCalls } from './job-calls.ts'
-import { type JobName, type Selector, selectorOf } from './job-name.ts'
+import { groupOf, type JobName, type Selector, selectorOf } from './job-name.ts'
 import type { Locator } from './locator.ts'
 import {
   type AddedJob,
@@ -58,6 +67,10 @@ const RUN_WAIT_MS = 30_000
 /** How much longer than its wait an `id` that `run` has made up is remembered. */
 const RUN_SPARE_MS = 60_000
 const PAGE_JOBS = 500
+const NAMELESS =
+  'Unlike in BullMQ, a job has no name: instead of add(name, data), write add({ name, ...data }), or use a queue for each name'
+
+let hasExplainedCancel = false
 
 export type QueueOptions<Data, Input = Data> = {
   /** `add` refuses data that it rejects, and workers get its output. */
@@ -74,6 +87,11 @@ export type QueueOptions<Data, Input = Data> = {
 export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResult'> & {
   /** How long to wait once the job is added. Default: 30,000. */
   readonly waitMs?: number
+}
+
+export type ListOptions = GroupOptions & {
+  /** Dead or done jobs come in the reverse order of their end. */
+  readonly newestFirst?: boolean
 }
 
 /** `data` is undefined if it is not JSON. No schema has checked it. */
@@ -97,11 +115,20 @@ const CONFIGURE_NAMES = new OptionNames<QueueSettings>(
   SETTING_HINTS,
 )
 const CALL_NAMES = new OptionNames<CallOptions>('this call', CALL)
-const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...CALL })
+const OF_GROUP = { group: true, ...CALL } as const
+const GROUP_NAMES = new OptionNames<GroupOptions>('this call', OF_GROUP)
+const LIST_NAMES = new OptionNames<ListOptions>('list', { newestFirst: true, ...OF_GROUP })
+const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...OF_GROUP })
 const DEAD_LETTER_NAMES = new OptionNames<DeadLetterOptions>('deadLetters', {
   ...{ count: true, after: true },
-  ...CALL,
+  ...OF_GROUP,
 })
+
+type JobRequest = {
+  readonly queue: string
+  readonly job: Selector
+  readonly group: string | undefined
+}
 
 /** What the queues of a client share. */
 export type QueueHost = {
@@ -115,6 +142,9 @@ export type QueueHost = {
     ): Worker
   }
   readonly propagator: Propagator | null
+  /** Some middleware wraps adding. */
+  readonly hasMiddleware: boolean
+  readonly version: ClusterVersion
   readonly adder: Adder
   readonly calls: JobCalls
   readonly locator: Locator
@@ -144,7 +174,8 @@ export class Queue<Data = unknown, Input = Data> {
     this.partitions = partitions
     this.#host = host
     this.schema = schema
-    this.#destination = { name, partitions, schema, rememberIdsMs, propagator: host.propagator }
+    const { propagator, hasMiddleware } = host
+    this.#destination = { name, partitions, schema, rememberIdsMs, propagator, hasMiddleware }
   }
 
   /** Creates the declared partitions, or checks their count. Adds, workers and `configure` send it themselves. */
@@ -161,8 +192,8 @@ export class Queue<Data = unknown, Input = Data> {
    *   `later:`. `get`, `wait`, `retry` and `remove` take it.
    */
   async add(data: Input, options: AddOptions = {}, ...more: never[]): Promise<string> {
-    if (more.length > 0) throw new UsageError('add takes data and options; a job has no name')
-    ADD_NAMES.check(options)
+    if (more.length > 0) throw new UsageError(`add takes data and options. ${NAMELESS}`)
+    ADD_NAMES.check(options, typeof data === 'string' ? NAMELESS : undefined)
     const job = prepare(this.#destination, data, options)
     return (await this.#host.adder.add('then' in job ? await job : job, options)).entryId
   }
@@ -206,47 +237,67 @@ export class Queue<Data = unknown, Input = Data> {
   async wait<Result = unknown>(job: JobName, options: WaitOptions = {}): Promise<Result> {
     WAIT_NAMES.check(options)
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
-    const { by } = await this.#select(job, options)
+    const { by } = (await this.#select(job, { ...options, group: GROUP })).job
     return (await resultOf(this.#host.calls, this.name, by.value, options)) as Result
   }
 
   /** @returns undefined: the queue does not know what became of it */
-  async get(job: JobName, options: CallOptions = {}): Promise<JobStatus | undefined> {
-    CALL_NAMES.check(options)
+  async get(job: JobName, options: GroupOptions = {}): Promise<(JobStatus & JobStory) | undefined> {
+    GROUP_NAMES.check(options)
     const found = await this.#get(await this.#select(job, options), options)
     return found && statusOf(found)
   }
 
-  async #get(job: Selector, options: CallOptions): Promise<wire.Job | undefined> {
+  async #get(request: JobRequest, options: CallOptions): Promise<wire.Job | undefined> {
     await this.#declare(options)
-    return (await this.#host.calls.repeating(service.get, { queue: this.name, job }, options)).job
+    return (await this.#host.calls.repeating(service.get, request, options)).job
   }
 
-  async #select(job: JobName, options: CallOptions): Promise<Selector> {
-    const selector = await selectorOf(job, byId => this.#get(byId, options))
+  async #select(name: JobName, options: GroupOptions): Promise<JobRequest> {
+    const group = await this.#furtherGroup(groupOf(name, options.group), options)
+    const requestOf = (job: Selector): JobRequest => ({ queue: this.name, job, group })
+    const selector = await selectorOf(name, byId => this.#get(requestOf(byId), options))
     await this.#declare(options)
-    return selector
+    return requestOf(selector)
+  }
+
+  /** @returns undefined for `workers`, which every node knows */
+  async #furtherGroup(group: string, options: CallOptions): Promise<string | undefined> {
+    if (group === GROUP) return undefined
+    await this.#host.version.require('a group other than workers', options)
+    return group
   }
 
   /** The jobs in a state, fetched page by page. Of those that are done, only jobs with an `id` are known. */
-  async *list(state: JobState, options: CallOptions = {}): AsyncGenerator<JobStatus, void, void> {
+  async *list(
+    state: JobState,
+    options: ListOptions = {},
+  ): AsyncGenerator<JobStatus & JobStory, void, void> {
     const which = { $case: 'state', value: stateNumberOf(state) } as const
-    for await (const job of this.#list(which, options)) yield statusOf(job)
+    LIST_NAMES.check(options)
+    const { newestFirst } = options
+    checkText('group', options.group)
+    checkFlag('newestFirst', newestFirst)
+    if (newestFirst && state !== 'dead' && state !== 'done')
+      throw new UsageError('newestFirst is only for dead and done jobs')
+    if (newestFirst) await this.#host.version.require('newestFirst', options)
+    const group = await this.#furtherGroup(options.group ?? GROUP, options)
+    for await (const job of this.#list({ which, group, newestFirst }, options)) yield statusOf(job)
   }
 
   async schedules(options: CallOptions = {}): Promise<Schedule[]> {
+    CALL_NAMES.check(options)
     const all: Schedule[] = []
-    for await (const job of this.#list({ $case: 'schedules', value: true }, options))
+    for await (const job of this.#list({ which: { $case: 'schedules', value: true } }, options))
       all.push(scheduleOf(job))
     return all
   }
 
   async *#list(
-    which: JobServiceListRequest['which'],
+    query: Pick<JobServiceListRequest, 'which' | 'group' | 'newestFirst'>,
     options: CallOptions,
   ): AsyncGenerator<wire.Job> {
-    CALL_NAMES.check(options)
-    const request = { queue: this.name, which, pageSize: PAGE_JOBS, pageToken: '' }
+    const request = { queue: this.name, ...query, pageSize: PAGE_JOBS, pageToken: '' }
     await this.#declare(options)
     do {
       const page = await this.#host.calls.repeating(service.list, request, options)
@@ -256,15 +307,20 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Lets a dead or delayed job run now. @returns false: it is neither */
-  async retry(job: JobName, options: CallOptions = {}): Promise<boolean> {
-    CALL_NAMES.check(options)
-    const request = { queue: this.name, job: await this.#select(job, options) }
+  async retry(job: JobName, options: GroupOptions = {}): Promise<boolean> {
+    GROUP_NAMES.check(options)
+    const request = await this.#select(job, options)
     return (await this.#host.calls.once(service.retry, request, options)).retried
   }
 
-  /** Deletes a job, and frees its `id`. A running handler gets its signal. @returns false: it is unknown */
-  async remove(job: JobName, options: CallOptions = {}): Promise<boolean> {
-    CALL_NAMES.check(options)
+  /**
+   * Deletes a job, and frees its `id`. A running handler gets its signal. With a further group, it deletes only that
+   * group's dead job.
+   *
+   * @returns false: it is unknown
+   */
+  async remove(job: JobName, options: GroupOptions = {}): Promise<boolean> {
+    GROUP_NAMES.check(options)
     return await this.#remove(await this.#select(job, options), options)
   }
 
@@ -273,11 +329,14 @@ export class Queue<Data = unknown, Input = Data> {
     checkText('the name of a schedule', name ?? '')
     CALL_NAMES.check(options)
     await this.#declare(options)
-    return await this.#remove({ by: { $case: 'schedule', value: name } }, options)
+    return await this.#remove({ job: { by: { $case: 'schedule', value: name } } }, options)
   }
 
-  async #remove(job: wire.JobSelector, options: CallOptions): Promise<boolean> {
-    const request = { queue: this.name, job, beforeArrival: false }
+  async #remove(
+    which: Pick<JobServiceRemoveRequest, 'job' | 'group'>,
+    options: CallOptions,
+  ): Promise<boolean> {
+    const request = { queue: this.name, ...which, beforeArrival: false }
     return (await this.#host.calls.once(service.remove, request, options)).removed
   }
 
@@ -290,7 +349,7 @@ export class Queue<Data = unknown, Input = Data> {
     await this.#host.calls.repeating(service.configure, request, options)
   }
 
-  async describe(options: CallOptions = {}): Promise<QueueDescription> {
+  async describe(options: CallOptions = {}): Promise<Required<QueueDescription>> {
     CALL_NAMES.check(options)
     await this.#declare(options)
     const request = { queue: this.name, allowPartial: false }
@@ -301,10 +360,21 @@ export class Queue<Data = unknown, Input = Data> {
    * Removes a delayed job, or ends a recurring one. Unlike `remove`, it leaves the `id` taken.
    *
    * @param added what `add` returned
-   * @returns false: it does not wait
+   * @returns false: it is not delayed. `remove` also stops a job that has arrived or runs.
    */
   async cancel(added: string, options: CallOptions = {}): Promise<boolean> {
     CALL_NAMES.check(options)
+    if (await this.#cancel(added, options)) return true
+    if (!hasExplainedCancel)
+      process.emitWarning(
+        `cancel has not removed job ${added} of queue ${this.name}, because it is not delayed. To stop a job that has arrived or runs, call remove`,
+        { code: 'SLOTCAST_CANCEL' },
+      )
+    hasExplainedCancel = true
+    return false
+  }
+
+  async #cancel(added: string, options: CallOptions): Promise<boolean> {
     const { index, entry } = splitEntry(added)
     if (!/^(?:later:)?\d+-\d+$/.test(entry))
       throw new UsageError(
@@ -328,8 +398,9 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** The jobs that have failed for good, as `groups.deadLetters` returns them, with their data. */
-  async deadLetters(options: DeadLetterOptions = {}): Promise<DeadJob[]> {
+  async deadLetters(options: DeadLetterOptions = {}): Promise<(DeadJob & JobStory)[]> {
     DEAD_LETTER_NAMES.check(options)
+    checkText('group', options.group)
     await this.#declare(options)
     const letters = await deadLettersOf(this.#host, this.name, options)
     return letters.map(letter => ({ ...letter, data: storedValueOf(letter.entry.bytes('data')) }))
@@ -338,6 +409,7 @@ export class Queue<Data = unknown, Input = Data> {
   /** Returns dead letters to the queue, as `groups.redrive` does. @returns how many */
   async redrive(options: RedriveOptions = {}): Promise<number> {
     REDRIVE_NAMES.check(options)
+    checkText('group', options.group)
     await this.#declare(options)
     return await redrive(this.#host, this.name, options)
   }

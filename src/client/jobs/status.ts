@@ -4,6 +4,8 @@ import type * as wire from '../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../gen/slotcast/v1/job_service.ts'
 import { msOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
+import { JobFailure, type JobStory } from './failure.ts'
+import { GROUP } from './job.ts'
 import { storedValueOf } from './payload.ts'
 import { type QueueSettings, settingsIn } from './queue-settings.ts'
 
@@ -13,7 +15,9 @@ const STATES = ['delayed', 'waiting', 'running', 'done', 'dead'] as const
 export type JobState = (typeof STATES)[number]
 
 /** What the job lacks is undefined. So are stored values that are not JSON. */
-export type JobStatus = {
+export type JobStatus = Partial<JobStory> & {
+  /** The group whose view this is. */
+  readonly group?: string
   readonly id: string | undefined
   /** After `later:` or `dead:` if it is in such a stream. It changes when the job moves. */
   readonly entryId: string
@@ -46,6 +50,8 @@ type Counts = Readonly<Record<JobState | 'schedules', number>>
 
 export type QueueDescription = {
   readonly counts: Counts
+  /** How many dead jobs each further group has. Nodes before 0.5 tell none. */
+  readonly deadOfGroups?: Readonly<Record<string, number>>
   /** Null until a worker or `configure` has set up the queue. */
   readonly settings: Required<QueueSettings> | null
   /** By their numbers; empty if the queue has none. */
@@ -57,7 +63,19 @@ export function stateNumberOf(state: JobState): wire.JobState {
   return (STATES.indexOf(state) + 1) as wire.JobState
 }
 
-export function statusOf(job: wire.Job): JobStatus {
+export function storyOf({ failure, attempts }: wire.Job): JobStory {
+  return {
+    failure: failure && new JobFailure(failure),
+    attempts: attempts.map(({ worker, startTime, endTime, reason }) => ({
+      worker,
+      startedAt: startTime && msOf(startTime),
+      endedAt: endTime && msOf(endTime),
+      reason,
+    })),
+  }
+}
+
+export function statusOf(job: wire.Job): JobStatus & JobStory {
   return {
     id: job.id || undefined,
     entryId: job.entry,
@@ -68,6 +86,8 @@ export function statusOf(job: wire.Job): JobStatus {
     progress: storedValueOf(job.progress),
     result: storedValueOf(job.result),
     error: job.error || undefined,
+    ...storyOf(job),
+    group: job.group || GROUP,
     worker: job.worker || undefined,
     times: {
       addedAt: job.addTime && msOf(job.addTime),
@@ -87,9 +107,11 @@ export function scheduleOf({ schedule, rule, data, dueTime }: wire.Job): Schedul
   }
 }
 
-export function descriptionOf(response: JobServiceDescribeResponse): QueueDescription {
+export function descriptionOf(response: JobServiceDescribeResponse): Required<QueueDescription> {
+  const dead = Object.entries(response.deadOfGroups).map(([group, count]) => [group, Number(count)])
   return {
     counts: countsOf(response.counts),
+    deadOfGroups: Object.fromEntries(dead),
     settings: response.settings ? settingsIn(response.settings) : null,
     partitions: response.partitions.map(({ key, counts }) => ({ key, counts: countsOf(counts) })),
   }

@@ -6,6 +6,7 @@ import { durationOf } from '../consume/duration.ts'
 import { DeadlineError, JobError } from '../errors.ts'
 import type { JobCalls } from './job-calls.ts'
 import { storedValueOf } from './payload.ts'
+import { storyOf } from './status.ts'
 
 const SLICE_MS = 5_000
 /** For the answer to the last slice. */
@@ -45,7 +46,7 @@ export async function resultOf(
     if (job === undefined)
       throw new JobError(id, 'unknown', 'is unknown: it was removed, forgotten or never added')
     if (job.state === JobState.JOB_STATE_DEAD)
-      throw new JobError(id, 'dead', `is dead: ${job.error}`)
+      throw new JobError(id, 'dead', `is dead: ${job.error}`, undefined, storyOf(job).failure)
     if (job.state === JobState.JOB_STATE_DONE) return resultIn(job)
   } while (leftMs() > 0)
   throw new JobError(id, 'timeout', late)

@@ -212,7 +212,7 @@ export class WorkLink {
     let frame = { ...emptyFrame(), open, running, drain: this.#isDraining }
     let bytes = 0
     for (const attempt of this.#unsent) {
-      const { leased, progress, outcome } = attempt
+      const { leased, progress, outcome, failure } = attempt
       if (bytes >= FRAME_BYTES_SOFT_MAX) {
         this.#call.write(frame)
         frame = emptyFrame()
@@ -223,9 +223,10 @@ export class WorkLink {
         frame.started.push({ token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
       attempt.owesStart = false
       if (progress !== null) frame.progress.push({ token, value: progress })
-      if (outcome !== null) frame.outcomes.push({ token, outcome })
+      if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
       bytes += token.length + (progress?.length ?? 0)
       if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
+      if (failure !== undefined) bytes += Buffer.byteLength(String(failure))
     }
     this.#call.write(frame)
     // `clear` would link the old table to the new one, as base/turnover-map.ts explains.

@@ -12,8 +12,10 @@ import type { ClientSettings } from '../options.ts'
 import { contextOf } from '../propagator.ts'
 import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
-import { Job, type JobHandler, RetryLater } from './job.ts'
-import { decode, jsonBytesOf, reasonOf, type Schema } from './payload.ts'
+import type { JobFailure } from './failure.ts'
+import { GROUP, Job, type JobHandler, RetryLater } from './job.ts'
+import { decode, jsonBytesOf, reasonOf, type Schema, storedValueOf } from './payload.ts'
+import { failureOf, isThrown, propertyOf } from './thrown.ts'
 import { type LinkSource, WorkLink, warn } from './work-link.ts'
 import { openOf, type WorkOptions } from './work-options.ts'
 
@@ -28,6 +30,7 @@ const RESULT_BYTES_MAX = 1024 * 1024
 const REASON_LENGTH_MAX = 256
 /** The errors of bugs, whose texts say little alone. */
 const BUG = /^(?:Type|Range|Reference|Syntax|URI)Error$/
+const INSPECTED_CAUSES = 2
 const DONE: Outcome = { $case: 'done', value: Buffer.alloc(0) }
 
 export type CloseOptions = {
@@ -51,6 +54,7 @@ export class Worker {
   readonly #settings: ClientSettings
   readonly #schemas: ReadonlyMap<string, Schema<unknown> | null>
   readonly #handler: JobHandler<unknown>
+  readonly #group: string
   readonly #onFailure: WorkOptions['onFailure']
   readonly #link: WorkLink
   /** Each of these begins a handler, or the validation of its data. */
@@ -79,7 +83,9 @@ export class Worker {
       ended: fault => this.#unlinked(fault),
     })
     this.#settings = source.settings
-    this.#handler = handler
+    const chain = source.settings.middleware.handle
+    this.#handler = chain === null ? handler : job => chain(job, () => handler(job))
+    this.#group = options.group ?? GROUP
     this.#onFailure = options.onFailure
     this.#ended = this.#awaitEnd().then(ended)
     this.done = this.#ended.then(() => {
@@ -149,7 +155,7 @@ export class Worker {
 
   #validate(attempt: Attempt): void {
     const { queue, data } = attempt.leased
-    const fail = (error: unknown): void => this.#fail(attempt, error, null)
+    const fail = (error: unknown): void => void this.#refuse(attempt, error)
     this.#running.set(attempt, true)
     try {
       const value = decode(data, this.#schemas.get(queue) ?? null)
@@ -161,10 +167,20 @@ export class Worker {
     }
   }
 
+  /** Fails a job whose data is invalid. Middleware sees the attempt, but cannot change its outcome. */
+  async #refuse(attempt: Attempt, error: unknown): Promise<void> {
+    const chain = this.#settings.middleware.handle
+    if (chain !== null) {
+      const job = new Job(attempt, storedValueOf(attempt.leased.data), undefined, this.#group)
+      await chain(job, () => Promise.reject(error)).catch(() => {})
+    }
+    this.#fail(attempt, error, null)
+  }
+
   async #run(attempt: Attempt, value: unknown): Promise<void> {
     let job: Job<unknown> | null = null
     try {
-      job = new Job(attempt, value, this.#contextOf(attempt))
+      job = new Job(attempt, value, this.#contextOf(attempt), this.#group)
       attempt.start()
       const result = await this.#handler(job)
       const isKept = attempt.leased.keepResult && result !== undefined
@@ -175,12 +191,17 @@ export class Worker {
   }
 
   #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {
-    this.#end(attempt, outcomeOf(error))
-    if (!(error instanceof RetryLater)) void this.#report(error, attempt, job)
+    if (isThrown(error, RetryLater)) {
+      this.#end(attempt, { $case: 'released', value: durationOf(error.delayMs) })
+      return
+    }
+    const failure = failureOf(error)
+    this.#end(attempt, outcomeOf(error), failure)
+    void this.#report(error, failure, attempt, job)
   }
 
-  #end(attempt: Attempt, outcome: Outcome): void {
-    attempt.end(outcome)
+  #end(attempt: Attempt, outcome: Outcome, failure?: JobFailure): void {
+    attempt.end(outcome, failure)
     this.#running.delete(attempt)
     if (this.#isClosing) this.#wake()
   }
@@ -193,13 +214,29 @@ export class Worker {
   }
 
   /** A broken log must not end the other jobs. */
-  async #report(error: unknown, attempt: Attempt, job: Job<unknown> | null): Promise<void> {
+  async #report(
+    error: unknown,
+    failure: JobFailure,
+    attempt: Attempt,
+    job: Job<unknown> | null,
+  ): Promise<void> {
     try {
-      if (job !== null && this.#onFailure !== undefined) await this.#onFailure(error, job)
-      else if (!attempt.isCancelled)
-        console.error('slotcast: %s has failed:', attempt.title, job ? error : reasonOf(error))
+      if (job !== null && this.#onFailure !== undefined) {
+        await this.#onFailure(error, job)
+        return
+      }
     } catch (second) {
       warn(`onFailure has thrown: ${reasonOf(second)}`)
+    }
+    if (attempt.isCancelled && isAbort(error, attempt.signal)) return
+    const log = (what: unknown): void =>
+      console.error('slotcast: %s has failed:', attempt.title, what)
+    // Node.js also prints an error's properties, but it has no limit on texts, and leaves out deep causes.
+    const isPlain = !failure.truncated && failure.causes.length <= INSPECTED_CAUSES
+    try {
+      log(job === null ? reasonOf(error) : isPlain ? error : String(failure))
+    } catch {
+      warn(`${attempt.title} has failed: ${failure}`)
     }
   }
 
@@ -233,10 +270,15 @@ function doneWith(attempt: Attempt, result: unknown): Outcome {
 }
 
 function outcomeOf(error: unknown): Outcome {
-  if (error instanceof RetryLater) return { $case: 'released', value: durationOf(error.delayMs) }
-  const { name } = (error ?? {}) as Partial<Error>
+  const name = propertyOf(error, 'name')
   const text = reasonOf(error)
   const needsType = typeof name === 'string' && BUG.test(name) && text !== name
   const value = (needsType ? `${name}: ${text}` : text).slice(0, REASON_LENGTH_MAX)
-  return { $case: error instanceof UnrecoverableError ? 'rejected' : 'failed', value }
+  return { $case: isThrown(error, UnrecoverableError) ? 'rejected' : 'failed', value }
+}
+
+/** Whether a handler has only obeyed its signal. */
+function isAbort(error: unknown, { reason }: AbortSignal): boolean {
+  const isCaused = error === reason || propertyOf(error, 'cause') === reason
+  return isCaused || propertyOf(error, 'name') === 'AbortError'
 }

@@ -4,6 +4,7 @@ import { checkWhole } from '../arguments.ts'
 import { type Entry, entriesOf, itemsOf, namedOf, streamsOf } from '../entry.ts'
 import { ReplyError } from '../errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
+import type { JobStory } from '../jobs/failure.ts'
 import type { Word } from '../session/call.ts'
 import { type DeadLetter, deadLetterOf } from './dead-letter.ts'
 import {
@@ -80,7 +81,7 @@ export class Groups {
     key: Word,
     group: Word,
     options: CallOptions & { readonly count?: number; readonly after?: string } = {},
-  ): Promise<DeadLetter[]> {
+  ): Promise<(DeadLetter & JobStory)[]> {
     const { count = 100, after } = options
     const asBytes = { ...options, as: 'bytes' } as const
     const settings = await this.#executor.execute(['XINFO', 'SETTINGS', key, group], asBytes)

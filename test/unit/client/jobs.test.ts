@@ -188,3 +188,18 @@ test('only a queue without rememberIdsMs asks for the default', () => {
     [REMEMBER_DEFAULT, 1_000, 86_400_000],
   )
 })
+
+test('no call for a further group or the newest jobs reaches nodes that would ignore that', () =>
+  PlayedCluster.run(1, async cluster => {
+    const asked = []
+    const note = (call, answer) => answer(null, { removed: asked.push(call.request) > 0 })
+    cluster.node(1).serve({ get, remove }, { get: note, remove: note })
+    const queue = (await cluster.client()).queue('q')
+    const old = { reason: 'NOT_UPGRADED', message: /needs cluster version 15/ }
+    for (const call of ['get', 'retry', 'remove'])
+      await assert.rejects(queue[call]('a', { group: 'audit' }), old)
+    await assert.rejects(queue.list('dead', { group: 'audit' }).next(), old)
+    await assert.rejects(queue.list('dead', { newestFirst: true }).next(), old)
+    assert.deepEqual(asked, [])
+    assert.equal(await queue.remove('a', { group: 'workers' }), true)
+  }))

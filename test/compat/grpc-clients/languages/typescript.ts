@@ -1,7 +1,15 @@
 // The package `slotcast-client`, installed in a project outside the checkout.
 
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Language } from './language.ts'
@@ -28,6 +36,17 @@ export function installTypescript(): string {
   cpSync(join(import.meta.dirname, '../typescript'), folder, { recursive: true })
   project = folder
   return folder
+}
+
+/** The program for traces gets a project of its own, so that the others run without OpenTelemetry. */
+export function tracesCommand(): string[] {
+  const folder = join(installTypescript(), 'traces')
+  const modules = join(folder, 'node_modules')
+  if (!existsSync(modules)) {
+    cpSync(PACKAGE, join(modules, 'slotcast-client'), { recursive: true })
+    symlinkSync(join(ROOT, 'node_modules/@opentelemetry'), join(modules, '@opentelemetry'))
+  }
+  return [process.execPath, join(folder, 'main.mjs')]
 }
 
 export const typescript: Language = {

@@ -75,7 +75,7 @@ const CALLS = {
   schedules: queue => queue.schedules(),
   removeSchedule: (queue, { name }) => queue.removeSchedule(name),
   configure: (queue, settings) => queue.configure(settings),
-  describe: queue => queue.describe(),
+  describe: async queue => ({ ...(await queue.describe()), deadOfGroups: undefined }),
   deadLetters: async queue =>
     (await queue.deadLetters()).map(({ data, reason }) => ({ data, reason })),
   deadIds: async (queue, options) => (await queue.deadLetters(options)).map(({ id }) => id),

@@ -1,0 +1,133 @@
+// What `slotcast/tracing` gives to applications: a middleware that makes OpenTelemetry's spans for jobs.
+//
+// No other file of the client imports this one, so only applications that use it need `@opentelemetry/api`.
+
+import {
+  type Attributes,
+  type Context,
+  context,
+  createTraceState,
+  isSpanContextValid,
+  propagation,
+  ROOT_CONTEXT,
+  type Span,
+  SpanKind,
+  SpanStatusCode,
+  type TracerProvider,
+  trace,
+} from '@opentelemetry/api'
+import { parseTraceParent } from '../base/tracing.ts'
+import { RetryLater } from './jobs/job.ts'
+import type { Middleware } from './jobs/middleware.ts'
+import { failureOf, isThrown } from './jobs/thrown.ts'
+import { OptionNames } from './option-names.ts'
+import type { Carrier } from './propagator.ts'
+
+export type TracingOptions = {
+  /** Default: the global one. */
+  readonly tracerProvider?: TracerProvider
+}
+
+const NAMES = new OptionNames<TracingOptions>('tracing', { tracerProvider: true })
+const MESSAGE_ID = 'messaging.message.id'
+
+/** Makes a span for each add, and runs each attempt in a span of the same trace. */
+export function tracing(options: TracingOptions = {}): Middleware {
+  NAMES.check(options)
+  const tracer = (options.tracerProvider ?? trace).getTracer('slotcast')
+  return {
+    add(job, next) {
+      const attributes = attributesOf('send', job.queue, job.options.id)
+      const span = tracer.startSpan(`send ${job.queue}`, { kind: SpanKind.PRODUCER, attributes })
+      return within(span, context.active(), async current => {
+        inject(current, job.fields)
+        span.setAttribute(MESSAGE_ID, (await next()).id)
+      })
+    },
+    handle(job, next) {
+      const attributes = {
+        ...attributesOf('process', job.queue, job.id),
+        'messaging.consumer.group.name': job.group,
+        'slotcast.delivery': job.delivery,
+      }
+      const parent = extract(job.fields)
+      const settings = { kind: SpanKind.CONSUMER, attributes }
+      const span = tracer.startSpan(`process ${job.queue}`, settings, parent)
+      return within(span, parent, async () => {
+        await next()
+        // The handler has returned, but its result does not count.
+        if (job.signal.aborted) record(span, job.signal.reason)
+      })
+    },
+  }
+}
+
+function attributesOf(operation: string, queue: string, id: string | undefined): Attributes {
+  return {
+    'messaging.system': 'slotcast',
+    'messaging.destination.name': queue,
+    'messaging.operation.name': operation,
+    'messaging.operation.type': operation,
+    ...(id !== undefined && { [MESSAGE_ID]: id }),
+  }
+}
+
+/** Runs `work` while the span is current, and then ends the span. */
+async function within(
+  span: Span,
+  parent: Context,
+  work: (current: Context) => Promise<void>,
+): Promise<void> {
+  const current = trace.setSpan(parent, span)
+  try {
+    await context.with(current, work, undefined, current)
+  } catch (error) {
+    if (!isThrown(error, RetryLater)) record(span, error)
+    throw error
+  } finally {
+    span.end()
+  }
+}
+
+/** `recordException` would leave out the causes, and may throw for what is no Error. */
+function record(span: Span, error: unknown): void {
+  if (!span.isRecording()) return
+  const failure = failureOf(error)
+  span.setStatus({ code: SpanStatusCode.ERROR, message: failure.message })
+  span.setAttribute('error.type', failure.type)
+  span.addEvent('exception', {
+    'exception.type': failure.type,
+    'exception.message': failure.message,
+    'exception.stacktrace': String(failure),
+  })
+}
+
+/** Without a global propagator, `inject` and `extract` use W3C trace context, which the API alone does not have. */
+function hasPropagator(): boolean {
+  return propagation.fields().length > 0
+}
+
+function inject(current: Context, fields: Carrier): void {
+  const span = trace.getSpanContext(current)
+  if (hasPropagator()) propagation.inject(current, fields)
+  else if (span !== undefined && isSpanContextValid(span)) {
+    const flags = span.traceFlags.toString(16).padStart(2, '0')
+    const tracestate = span.traceState?.serialize()
+    const traceparent = `00-${span.traceId}-${span.spanId}-${flags}`
+    Object.assign(fields, { traceparent }, tracestate ? { tracestate } : {})
+  }
+}
+
+function extract(fields: Readonly<Carrier>): Context {
+  if (hasPropagator()) return propagation.extract(ROOT_CONTEXT, fields)
+  const { traceparent = '', tracestate } = fields
+  const parent = parseTraceParent(traceparent)
+  if (parent === null) return ROOT_CONTEXT
+  return trace.setSpanContext(ROOT_CONTEXT, {
+    traceId: parent.traceId,
+    spanId: parent.spanId,
+    traceFlags: Number(parent.isSampled),
+    isRemote: true,
+    ...(tracestate !== undefined && { traceState: createTraceState(tracestate) }),
+  })
+}
