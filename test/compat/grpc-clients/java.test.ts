@@ -39,6 +39,7 @@ const CASES: Readonly<Record<string, string>> = {
   plainGroups: 'creates a plain group, and claims idle entries',
   leases: 'notices lost leases, and finishes or passes on entries at a shutdown',
   'batches.mixedAppends': 'batches appends of all sizes, around bad ones and a trim',
+  'batches.mixedNames': 'batches appends whose fields have different names',
   'batches.mixedJobs': 'batches the jobs of an order, with duplicates, delays and a bad one',
   'batches.blockingCallbacks': 'lets the callbacks of one batch wait for each other',
   'batches.underQuota': 'keeps appends and jobs in order under a quota',

@@ -180,8 +180,9 @@ async function passes(launch: Launch, main: string, address: string): Promise<vo
 for (const version of variants(['4.2.0', '3.5.16']))
   test(`an application of Spring Boot ${version}`, { skip, timeout, concurrency: 3 }, async t => {
     const hasJackson3 = !version.startsWith('3.')
+    const pom = read('spring/pom.xml').replace(/(?<=<version>)[^<]+/, version)
     const launch = build('spring', {
-      'pom.xml': read('spring/pom.xml').replace(/(?<=<version>)[^<]+/, version),
+      'pom.xml': hasJackson3 ? pom : pom.replace(/<!-- Spring Boot 4 -->.*?<\/dependency>/s, ''),
       'src/main/java/shop/Manual.java': MANUAL,
       'src/main/java/Expect.java': read('java/src/main/java/checks/Expect.java'),
       'src/main/java/JsonChecks.java': read('java/src/main/java/checks/JsonChecks.java'),
@@ -190,7 +191,7 @@ for (const version of variants(['4.2.0', '3.5.16']))
     await withCluster(async (cluster: LocalCluster, client, address: string) => {
       using shop = launch(
         ['shop.Shop', `--slotcast.address=${address}`],
-        /actuator|health|micrometer-metrics|spring-(tx|jdbc|boot-jackson)|jackson-\w+-3/,
+        /actuator|health|micrometer|opentelemetry|spring-(tx|jdbc|boot-jackson)|jackson-\w+-3/,
       )
       await shop.prints(['sent ann.'])
       await t.test('calls generic, inherited and proxied methods', () => callsEachKind(client))
@@ -209,6 +210,9 @@ for (const version of variants(['4.2.0', '3.5.16']))
         ),
         t.test('rolls back, interrupts and limits the jobs of advised methods', () =>
           passes(launch, 'bank.Bank', alive),
+        ),
+        t.test('runs workers within its middleware, in the trace of their producer', () =>
+          passes(launch, 'observed.Observed', alive),
         ),
         hasJackson3 &&
           t.test('gives each type to its version of Jackson', () =>

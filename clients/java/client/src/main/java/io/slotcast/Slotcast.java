@@ -8,11 +8,13 @@ import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Command;
 import io.slotcast.internal.Commands;
 import io.slotcast.internal.Mappers;
+import io.slotcast.jobs.JobMiddleware;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.jobs.Jobs;
 import io.slotcast.jobs.QueueOptions;
 import java.lang.reflect.Type;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -39,11 +41,11 @@ public final class Slotcast implements AutoCloseable {
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private boolean closing;
 
-  private Slotcast(Cluster cluster, Mappers mappers) {
+  private Slotcast(Cluster cluster, Mappers mappers, List<JobMiddleware> middleware) {
     this.cluster = cluster;
     commands = new Commands(cluster);
     appends = new Appends(cluster, commands);
-    jobs = new Jobs(cluster, mappers);
+    jobs = new Jobs(cluster, commands, mappers, middleware);
   }
 
   /** Connects with the defaults of {@link #builder}. */
@@ -209,6 +211,7 @@ public final class Slotcast implements AutoCloseable {
   /** The settings of a client. Each takes precedence over its part of a URL. */
   public static final class Builder {
     private final Target target;
+    private final List<JobMiddleware> middleware = new ArrayList<>();
     private @Nullable Executor executor;
     private Mappers mappers = new Mappers(null, null, false);
     private Duration deadline = Duration.ofSeconds(10);
@@ -259,6 +262,12 @@ public final class Slotcast implements AutoCloseable {
       return this;
     }
 
+    /** Adds middleware around each add and each attempt of a job. The first one is the outermost. */
+    public Builder middleware(JobMiddleware... more) {
+      middleware.addAll(List.of(more));
+      return this;
+    }
+
     /** How long an operation keeps trying: 10 seconds by default. That includes blocking commands. */
     public Builder deadline(Duration deadline) {
       this.deadline = Check.positive(deadline, "the deadline");
@@ -275,7 +284,7 @@ public final class Slotcast implements AutoCloseable {
       var cluster = new Cluster(target.seeds, target.credentials(), target.headers(), executor, deadline);
       try {
         cluster.discover();
-        return new Slotcast(cluster, mappers);
+        return new Slotcast(cluster, mappers, List.copyOf(middleware));
       } catch (RuntimeException error) {
         cluster.close();
         throw error;

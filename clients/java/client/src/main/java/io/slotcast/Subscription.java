@@ -6,6 +6,7 @@ import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Command;
 import io.slotcast.internal.Commands;
 import io.slotcast.internal.Errors;
+import io.slotcast.internal.Log;
 import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -16,13 +17,11 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import slotcast.v1.ReplyOuterClass.Reply;
 
 /** A running reader of a stream or of channels. It keeps the JVM alive until it is closed, or fails for good. */
 public abstract sealed class Subscription implements AutoCloseable permits GroupConsumer, Subscriber, Tail {
-  static final Logger LOG = LoggerFactory.getLogger(Subscription.class);
+  static final Log LOG = new Log(Subscription.class);
   private static final ThreadLocal<Subscription> HANDLING = new ThreadLocal<>();
   private static final long EXECUTOR_FULL_MS = 50;
   private static final Duration FOR_EVER = Duration.ofDays(36_500);

@@ -20,6 +20,7 @@ import io.slotcast.jobs.NewJob;
 import io.slotcast.jobs.QueueOptions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -46,6 +47,24 @@ public record BatchChecks(Slotcast client, String address) {
     same(numbers(3000).subList(1000, 3000), stored("mixed"));
     client.call("SET", "text", "1");
     for (var each : append(client, "text", 0, 600)) fails(CompletionException.class, "WRONGTYPE", each::join);
+  }
+
+  /** A batch repeats the names only where they change, even if their number stays. */
+  public void mixedNames() {
+    var shapes = List.of(List.of("a"), List.of("a"), List.of("b"), List.of("b", "c"), List.of("c", "b"), List.of(""));
+    var expected = new ArrayList<String>();
+    var ids = new ArrayList<CompletableFuture<String>>();
+    // While the node refuses the first entries, the others gather in one batch.
+    whileFull(() -> {
+      for (int n = 0; n < 60; n++) {
+        var fields = new LinkedHashMap<String, String>();
+        for (String name : shapes.get(n % shapes.size())) fields.put(name, name.repeat(n * 3));
+        expected.add(fields.toString());
+        ids.add(client.appendAsync("{log}names", fields));
+      }
+    });
+    joined(ids);
+    same(expected, client.range("{log}names", "-", "+", 100).stream().map(e -> e.toMap().toString()).toList());
   }
 
   public void mixedJobs() {

@@ -2,11 +2,12 @@
 
 package io.slotcast.internal;
 
+import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Marks a handler that only hands its job to another executor, as a method with Spring's {@code @Async} does. The job
- * begins when that executor calls {@link Attempt#runHere}.
+ * begins when that executor calls {@link Attempt#handleHere}.
  */
 public interface Handover {
   /** The code of a handler. */
@@ -18,10 +19,12 @@ public interface Handover {
   /** Every job that a worker gives to a handler implements this. */
   interface Attempt {
     /**
-     * Starts the job's time limit, and lets a cancellation interrupt this thread during the work.
+     * Starts the job's time limit, runs the handler within the middleware, and lets a cancellation interrupt this
+     * thread meanwhile.
      *
+     * @return what the handler has returned, or with middleware a completed future of its result
      * @throws java.util.concurrent.CancellationException if the job is cancelled already
      */
-    <E extends Throwable> @Nullable Object runHere(Work<E> work) throws E;
+    @Nullable Object handleHere(Callable<@Nullable Object> handler) throws Exception;
   }
 }

@@ -6,11 +6,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 final class Unreached {
-  private static final Logger LOG = LoggerFactory.getLogger(Unreached.class);
+  private static final Log LOG = new Log(Unreached.class);
   /** By then a dead leader has a successor, and is not dialled any more. */
   private static final long WARN_AFTER_MS = 5000;
   private static final long WARN_EVERY_MS = 60_000;

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Optional;
 import slotcast.v1.Delivery.Recurrence;
 import slotcast.v1.JobOuterClass;
 
@@ -15,13 +16,43 @@ public final class AddOptions {
 
   private final JobOuterClass.NewJob wire;
 
-  private AddOptions(JobOuterClass.NewJob wire) {
+  AddOptions(JobOuterClass.NewJob wire) {
     this.wire = wire;
   }
 
   /** Begins with no options. */
   public static Builder builder() {
     return new Builder();
+  }
+
+  /** The id of the job. Like the methods below, it lets {@linkplain JobMiddleware middleware} read an option. */
+  public Optional<String> id() {
+    return Values.text(wire.getId());
+  }
+
+  public Optional<String> order() {
+    return Values.text(wire.getOrder());
+  }
+
+  public Optional<Duration> delay() {
+    return wire.hasDelay() ? Optional.of(Values.duration(wire.getDelay())) : Optional.empty();
+  }
+
+  public Optional<Instant> at() {
+    return Values.instant(wire.getAt());
+  }
+
+  /** The name that a recurring job has got from {@code every}. */
+  public Optional<String> schedule() {
+    return Values.text(wire.getEvery().getName().toStringUtf8());
+  }
+
+  public Optional<Duration> timeout() {
+    return wire.hasTimeout() ? Optional.of(Values.duration(wire.getTimeout())) : Optional.empty();
+  }
+
+  public boolean keepsResult() {
+    return wire.getKeepResult();
   }
 
   JobOuterClass.NewJob wire() {

@@ -43,23 +43,50 @@ final class Adder {
 
   private final Cluster cluster;
   private final Router router;
+  private final List<JobMiddleware> middleware;
   private final JobProducers producers = new JobProducers();
   private final Semaphore room = new Semaphore(ROOM, true);
   private final Map<Key, Lane> lanes = new HashMap<>();
 
-  Adder(Cluster cluster, Router router) {
+  Adder(Cluster cluster, Router router, List<JobMiddleware> middleware) {
+    this.middleware = middleware;
     this.cluster = cluster;
     this.router = router;
   }
 
-  CompletableFuture<AddedJob> add(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
-    return add(new Addition(queue, job, null));
+  /** Returns a future of the job's entry, which a thread of gRPC may complete. */
+  CompletableFuture<String> add(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
+    if (!middleware.isEmpty()) return addThroughMiddleware(queue, data, job);
+    return add(new Addition(queue, job, null)).thenApply(AddedJob::entryId);
   }
 
   /** Returns a future for the user. Cancelling it takes the job back, unless that is in a batch already. */
-  CompletableFuture<String> addAsync(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
+  CompletableFuture<String> addAsync(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
+    if (!middleware.isEmpty()) return addThroughMiddleware(queue, data, job);
     var caller = new Outcome();
     add(new Addition(queue, job, caller));
+    return caller;
+  }
+
+  private CompletableFuture<String> addThroughMiddleware(
+      JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
+    var chain = new AddChain(middleware, new OutgoingJob(queue.getQueue(), data, job));
+    var stored = new Outcome();
+    var addition = new Addition(queue, chain.prepare(), stored);
+    var caller = new CompletableFuture<String>();
+    // The callback is there before the job leaves, so a caller never has its answer before the middleware.
+    stored.whenComplete((entry, error) -> {
+      chain.settle(addition.added, error);
+      if (error == null) caller.complete(entry);
+      else caller.completeExceptionally(error);
+    });
+    caller.whenComplete((entry, error) -> stored.cancel(false));
+    try {
+      add(addition);
+    } catch (RuntimeException error) {
+      stored.completeExceptionally(error);
+      throw error;
+    }
     return caller;
   }
 
@@ -141,25 +168,39 @@ final class Adder {
     Completions.start(cluster, callers);
   }
 
-  <J> List<AddedJob> addMany(JobServiceAddRequest queue, Iterable<J> jobs, Function<J, JobOuterClass.NewJob> encode) {
+  <T> List<AddedJob> addMany(
+      JobServiceAddRequest queue, Iterable<NewJob<T>> jobs, Function<NewJob<T>, JobOuterClass.NewJob> encode) {
     var added = new LinkedHashMap<Integer, AddedJob>();
     var failed = new LinkedHashMap<Integer, RuntimeException>();
     var batch = new Batch(cluster, router, false);
     try {
-      for (J job : jobs) {
-        var next = new Addition(queue, encode.apply(job), null);
+      for (NewJob<T> job : jobs) {
+        Addition next = prepare(queue, job.data(), encode.apply(job));
         if (batch.offer(next)) continue;
         store(batch, added, failed);
-        if (!failed.isEmpty()) break;
         batch = new Batch(cluster, router, true);
         batch.offer(next);
+        if (!failed.isEmpty()) break;
       }
     } catch (RuntimeException invalid) {
       failed.put(added.size() + batch.all.size(), invalid);
     }
-    if (failed.isEmpty() && !batch.all.isEmpty()) store(batch, added, failed);
+    if (!failed.isEmpty()) {
+      var unsent = new SlotcastException("the job was not sent, because another one of addMany has failed");
+      batch.all.forEach(job -> job.tellMiddleware(null, unsent));
+    } else if (!batch.all.isEmpty()) {
+      store(batch, added, failed);
+    }
     if (!failed.isEmpty()) throw new AddManyException(added, failed, failed.keySet().iterator().next());
     return List.copyOf(added.values());
+  }
+
+  private Addition prepare(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
+    if (middleware.isEmpty()) return new Addition(queue, job, null);
+    var chain = new AddChain(middleware, new OutgoingJob(queue.getQueue(), data, job));
+    var addition = new Addition(queue, chain.prepare(), null);
+    addition.chain = chain;
+    return addition;
   }
 
   private void store(Batch batch, Map<Integer, AddedJob> added, Map<Integer, RuntimeException> failed) {
@@ -167,9 +208,12 @@ final class Adder {
     for (var job : batch.all) {
       int index = added.size() + failed.size();
       try {
-        added.put(index, Cluster.await(job));
+        AddedJob result = Cluster.await(job);
+        added.put(index, result);
+        job.tellMiddleware(result, null);
       } catch (RuntimeException error) {
         failed.put(index, error);
+        job.tellMiddleware(null, error);
       }
     }
   }

@@ -18,6 +18,8 @@ final class Addition extends CompletableFuture<AddedJob> {
   final @Nullable Outcome caller;
   /** When the caller gave it, in monotonic time. */
   final long since = Cluster.now();
+  /** The middleware that waits for its outcome, in addMany. */
+  @Nullable AddChain chain;
   @Nullable AddedJob added;
   @Nullable RuntimeException error;
 
@@ -25,6 +27,10 @@ final class Addition extends CompletableFuture<AddedJob> {
     this.queue = queue;
     this.job = job;
     this.caller = caller;
+  }
+
+  void tellMiddleware(@Nullable AddedJob result, @Nullable RuntimeException failure) {
+    if (chain != null) chain.settle(result, failure);
   }
 
   boolean isOpen() {

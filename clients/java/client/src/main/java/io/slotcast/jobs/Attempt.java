@@ -5,37 +5,36 @@ package io.slotcast.jobs;
 import com.fasterxml.jackson.databind.JavaType;
 import com.google.protobuf.ByteString;
 import io.slotcast.internal.Handover;
+import io.slotcast.internal.Log;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobStart;
 import slotcast.v1.Work.LeasedJob;
 
 /** One delivery of a job to a worker: runs the handler, and turns its end into an outcome. */
 final class Attempt<T> implements Job<T>, Handover.Attempt {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Log LOG = new Log(Worker.class);
   private static final int RESULT_BYTES_MAX = 1 << 20;
   private static final int PROGRESS_BYTES_MAX = 1 << 10;
-  /** A node keeps at most as many bytes. */
-  private static final int REASON_CHARS_MAX = 256;
 
   /** What a worker does with the jobs of one queue. */
-  record Task<T>(Json json, JavaType type, JobFunction<T> handler, @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
+  record Task<T>(Json json, JavaType type, String group, List<JobMiddleware> middleware, JobFunction<T> handler,
+      @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
 
   /** What an attempt needs from its worker. Any thread may call it. */
   interface Host {
@@ -92,15 +91,18 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
+  public String group() {
+    return task.group();
+  }
+
+  @Override
   public int delivery() {
     return job.getDelivery();
   }
 
   @Override
   public Map<String, String> fields() {
-    var fields = new LinkedHashMap<String, String>();
-    job.getFieldsList().forEach(f -> fields.putIfAbsent(f.getName().toStringUtf8(), f.getValue().toStringUtf8()));
-    return Collections.unmodifiableMap(fields);
+    return Collections.unmodifiableMap(Values.fields(job.getFieldsList()));
   }
 
   @Override
@@ -142,14 +144,24 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     synchronized (job) {
       if (isCancelled()) return;
       cancellation = reason;
-      if (!threads.isEmpty()) {
-        LOG.warn("The {} is cancelled: {}", this, reason);
-      } else if (awaited != null && !isAbandoned) {
-        LOG.warn("The {} is cancelled: {}. It counts as running until its future ends: see Job.onCancel", this, reason);
+      if (awaited != null && !awaited.isDone() && !isAbandoned) {
+        LOG.warn("The {}. It counts as running until its future ends: see Job.onCancel", whyCancelled());
+      } else if (!threads.isEmpty() || awaited != null) {
+        LOG.warn("The {}", whyCancelled());
       }
       threads.forEach(Thread::interrupt);
     }
     cancelActions.forEach(host::spawn);
+  }
+
+  private String whyCancelled() {
+    return this + " is cancelled, because " + switch (cancellation) {
+      case "timeout" -> "it has reached its time limit";
+      case "removed" -> "it was removed";
+      case "lost" -> "its lease is lost, and another worker may have it";
+      case "shutdown" -> "its worker was closed, and gives it back";
+      default -> "of: " + cancellation;
+    };
   }
 
   /**
@@ -177,22 +189,26 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     return outcome().setReleased(Values.wire(delay)).build();
   }
 
-  JobOutcome failed(String reason) {
-    return outcome().setFailed(reason).build();
+  JobOutcome failed(Throwable error) {
+    return outcome().setFailed(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
+  }
+
+  boolean keepsResult() {
+    return job.getKeepResult();
   }
 
   JobOutcome run() {
     try {
       data = task.json().readData(job.getData(), task.type());
     } catch (DataException e) {
-      LOG.error("The {} becomes a dead letter: {}", this, reasonOf(e));
-      return outcome().setRejected(reasonOf(e)).build();
+      LOG.error("The {} becomes a dead letter: {}", this, Thrown.reasonOf(e));
+      return rejected(e);
     }
     Object result;
     try {
       result = handle();
     } catch (Throwable e) {
-      return isCancelled() ? released(Duration.ZERO) : outcomeOf(e);
+      return isCancelled() ? released(Duration.ZERO) : outcomeOf(Thrown.unwrap(e));
     } finally {
       endedAt = System.nanoTime();
     }
@@ -202,18 +218,58 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   private @Nullable Object handle() throws Exception {
     JobFunction<T> handler = task.handler();
-    Object result = handler instanceof Handover ? handler.apply(this) : runHere(() -> handler.apply(this));
+    return valueOf(handler instanceof Handover ? handler.apply(this) : handleHere(() -> handler.apply(this)));
+  }
+
+  @Override
+  public @Nullable Object handleHere(Callable<@Nullable Object> handler) throws Exception {
+    if (task.middleware().isEmpty()) return runHere(handler);
+    return CompletableFuture.completedFuture(runHere(() -> through(0, handler)));
+  }
+
+  /** Runs the middleware from this index on, around the handler. */
+  private @Nullable Object through(int index, Callable<@Nullable Object> handler) throws Exception {
+    if (index == task.middleware().size()) return innermost(handler);
+    JobMiddleware middleware = task.middleware().get(index);
+    var turn = new Turn(middleware);
+    Object result;
+    try {
+      result = middleware.handle(this, () -> {
+        turn.callNext();
+        return through(index + 1, handler);
+      });
+    } finally {
+      turn.end();
+    }
+    turn.requireCalled();
+    return result;
+  }
+
+  /** Shows middleware what becomes of the job: the value or the error of a future, or else the cancellation. */
+  private @Nullable Object innermost(Callable<@Nullable Object> handler) throws Exception {
+    Throwable error = null;
+    try {
+      Object result = valueOf(handler.call());
+      if (!isCancelled()) return result;
+    } catch (Throwable thrown) {
+      error = Thrown.unwrap(thrown);
+    }
+    if (isCancelled()) error = new CancellationException(whyCancelled()).initCause(error);
+    if (error instanceof Error fatal) throw fatal;
+    throw error instanceof Exception exception ? exception : new CompletionException(error);
+  }
+
+  private @Nullable Object valueOf(@Nullable Object result) throws ExecutionException {
     while (result instanceof CompletionStage || result instanceof Future) {
       result = await(result instanceof CompletionStage<?> stage ? stage.toCompletableFuture() : (Future<?>) result);
     }
     return result;
   }
 
-  @Override
-  public <E extends Throwable> @Nullable Object runHere(Handover.Work<E> work) throws E {
+  private @Nullable Object runHere(Callable<@Nullable Object> work) throws Exception {
     Thread thread = Thread.currentThread();
     synchronized (job) {
-      if (isCancelled()) throw new CancellationException(cancellation);
+      if (isCancelled()) throw new CancellationException(whyCancelled());
       threads.add(thread);
     }
     try {
@@ -221,7 +277,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
         startedAt = System.nanoTime();
         host.started(job.getToken());
       }
-      return work.run();
+      return work.call();
     } finally {
       synchronized (job) {
         threads.remove(thread);
@@ -260,40 +316,35 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     try {
       return outcome().setDone(task.json().write("the result", result, RESULT_BYTES_MAX)).build();
     } catch (RuntimeException | StackOverflowError e) {
-      LOG.error("The result of the {} is dropped: {}", this, reasonOf(e));
-      return outcome().setDoneWithoutResult(reasonOf(e)).build();
+      LOG.error("The result of the {} is dropped: {}", this, Thrown.reasonOf(e));
+      return outcome().setDoneWithoutResult(Thrown.reasonOf(e)).build();
     }
   }
 
   private JobOutcome outcomeOf(Throwable error) {
-    if ((error instanceof CompletionException || error instanceof ExecutionException) && error.getCause() != null) {
-      return outcomeOf(error.getCause());
-    }
     if (error instanceof RetryLaterException later) {
       return released(later.delay());
     }
     try {
-      if (task.onFailure() == null) {
-        LOG.error("The {} has failed", this, error);
-      } else {
-        task.onFailure().accept(error, this);
-      }
-    } catch (RuntimeException e) {
-      LOG.error("onFailure has failed for the {}", this, e);
+      if (task.onFailure() == null) log("The {} has failed", error);
+      else task.onFailure().accept(error, this);
+    } catch (Throwable e) {
+      log("The {} has failed", error);
+      if (e != error) log("onFailure has failed for the {}", e);
     }
-    String reason = reasonOf(error);
-    return error instanceof UnrecoverableException ? outcome().setRejected(reason).build() : failed(reason);
+    return error instanceof UnrecoverableException ? rejected(error) : failed(error);
+  }
+
+  private void log(String format, Throwable error) {
+    if (Thrown.isPrintable(error)) LOG.error(format, this, error);
+    else LOG.error(format + ": {}", this, JobFailure.of(Thrown.describe(error)));
+  }
+
+  private JobOutcome rejected(Throwable error) {
+    return outcome().setRejected(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
   }
 
   private JobOutcome.Builder outcome() {
     return JobOutcome.newBuilder().setToken(job.getToken());
-  }
-
-  /** A message of one word, such as a path, says little without its class. */
-  private static String reasonOf(Throwable error) {
-    String message = Objects.requireNonNullElse(error.getMessage(), "");
-    boolean saysEnough = message.contains(" ") || error instanceof UnrecoverableException && !message.isEmpty();
-    int[] kept = (saysEnough ? message : error.toString()).codePoints().limit(REASON_CHARS_MAX).toArray();
-    return new String(kept, 0, kept.length);
   }
 }

@@ -20,6 +20,11 @@ public interface Job<T> {
   /** The name of its queue. */
   String queue();
 
+  /** The group of its worker. */
+  default String group() {
+    return JobGroup.WORKERS;
+  }
+
   /** Counts its attempts from 1. */
   int delivery();
 
@@ -32,7 +37,10 @@ public interface Job<T> {
   /** Whether the handler should stop, because its outcome no longer counts. Its thread is then interrupted too. */
   boolean isCancelled();
 
-  /** Why it is cancelled: {@code timeout}, {@code removed}, {@code lost} (its lease) or {@code shutdown}. */
+  /**
+   * Why it is cancelled: {@code timeout} at its time limit, {@code removed}, {@code lost} if its lease has ended, or
+   * {@code shutdown} if its worker was closed and waits no longer.
+   */
   Optional<String> cancellation();
 
   /**

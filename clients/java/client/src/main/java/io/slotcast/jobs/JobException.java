@@ -3,6 +3,8 @@
 package io.slotcast.jobs;
 
 import io.slotcast.SlotcastException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** An awaited job has given no result. */
 public final class JobException extends SlotcastException {
@@ -22,11 +24,17 @@ public final class JobException extends SlotcastException {
 
   private final Why why;
   private final String id;
+  private final @Nullable JobFailure failure;
 
   JobException(Why why, String id, String text) {
+    this(why, id, text, null);
+  }
+
+  JobException(Why why, String id, String text, @Nullable JobFailure failure) {
     super("the job " + id + " " + text);
     this.why = why;
     this.id = id;
+    this.failure = failure;
   }
 
   /** What has become of the job. */
@@ -37,5 +45,10 @@ public final class JobException extends SlotcastException {
   /** The job's id, with which it can be awaited again. */
   public String id() {
     return id;
+  }
+
+  /** The error that a dead job has died of, as in {@link JobStatus#failure}. */
+  public Optional<JobFailure> failure() {
+    return Optional.ofNullable(failure);
   }
 }

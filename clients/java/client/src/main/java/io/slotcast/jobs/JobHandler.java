@@ -7,7 +7,7 @@ package io.slotcast.jobs;
 public interface JobHandler<T> {
   /**
    * Returning acknowledges the job. After an exception it runs again, and at last becomes a dead letter.
-   * Work that ends in a future needs a {@link JobFunction}, whose future is awaited.
+   * A lambda's value is ignored, so a result or a future needs {@link JobQueue#serve}.
    *
    * @see RetryLaterException
    * @see UnrecoverableException

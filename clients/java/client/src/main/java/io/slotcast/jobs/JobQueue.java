@@ -10,12 +10,11 @@ import io.slotcast.internal.Safety;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
@@ -25,14 +24,9 @@ import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceConfigureRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDeleteRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceGetRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceLocateRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceRemoveRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceSeekRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
@@ -48,10 +42,6 @@ import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
  * {@link io.slotcast.InDoubtException}. All other calls outlast it.
  */
 public final class JobQueue<T> {
-  /** With more, gRPC would break the call before a node could name its limit. */
-  private static final int MESSAGE_BYTES_MAX = 30 << 20;
-  private static final int PAGE_DEFAULT = 100;
-  private static final int PAGE_MAX = 1000;
   /** A wait is a series of calls, so that it notices a cluster that is down. */
   private static final long WAIT_SLICE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
@@ -60,6 +50,7 @@ public final class JobQueue<T> {
   final JobServiceAddRequest queue;
   final JavaType dataType;
   private final Cluster cluster;
+  private final JobGroup<T> workers = new JobGroup<>(this, JobGroup.WORKERS);
   private volatile boolean isDeclared;
 
   JobQueue(Jobs jobs, JobServiceAddRequest queue, JavaType dataType) {
@@ -84,7 +75,7 @@ public final class JobQueue<T> {
    * @throws IllegalArgumentException if JSON cannot hold the data, as with NaN
    */
   public String add(T data, AddOptions options) {
-    return Cluster.await(jobs.adder.add(queue, encode(data, options)).thenApply(AddedJob::entryId));
+    return Cluster.await(jobs.adder.add(queue, data, encode(data, options)));
   }
 
   public CompletableFuture<String> addAsync(T data) {
@@ -96,7 +87,7 @@ public final class JobQueue<T> {
    * 2,000 unanswered adds, or 64 MiB of them.
    */
   public CompletableFuture<String> addAsync(T data, AddOptions options) {
-    return jobs.adder.addAsync(queue, encode(data, options));
+    return jobs.adder.addAsync(queue, data, encode(data, options));
   }
 
   /**
@@ -135,7 +126,7 @@ public final class JobQueue<T> {
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
     var wait = new Wait<R>(resultType, nanos);
-    return wait.after(jobs.adder.add(request.build(), job.build()).thenApply(added -> job.getId()));
+    return wait.after(jobs.adder.add(request.build(), data, job.build()).thenApply(added -> job.getId()));
   }
 
   /**
@@ -159,14 +150,17 @@ public final class JobQueue<T> {
 
   public <R> CompletableFuture<@Nullable R> awaitAsync(AddedJob job, Class<R> resultType, Duration timeout) {
     return new Wait<R>(resultType, Values.nanos("the timeout", timeout))
-        .after(select(KnownJob.of(job)).thenApply(by -> by.hasId() ? by.getId() : by.getEntry()));
+        .after(workers.select(KnownJob.of(job)).thenApply(by -> by.hasId() ? by.getId() : by.getEntry()));
   }
 
   public Worker work(JobHandler<T> handler) {
     return work(handler, WorkOptions.builder().build());
   }
 
-  /** Starts a worker. Data that does not fit {@code T} becomes a dead letter, without a call of the handler. */
+  /**
+   * Starts a worker that returns no results: see {@link #serve}. Data that does not fit {@code T} becomes a dead
+   * letter, without a call of the handler.
+   */
   public Worker work(JobHandler<T> handler, WorkOptions options) {
     return jobs.work(List.of(this), handler, options);
   }
@@ -180,114 +174,103 @@ public final class JobQueue<T> {
     return jobs.serve(List.of(this), handler, options);
   }
 
+  /** The jobs as one group sees them. The calls of the queue itself are about the group {@code workers}. */
+  public JobGroup<T> group(String name) {
+    return new JobGroup<>(this, Values.name("the name of the group", name));
+  }
+
   /** The job with this id, or else with this entry, unless its state is unknown. */
   public Optional<JobStatus<T>> get(String id) {
-    return get(byId(id));
+    return workers.get(id);
   }
 
   /** Looks up a job that {@link #addMany} has returned. */
   public Optional<JobStatus<T>> get(AddedJob job) {
-    return get(Cluster.await(select(KnownJob.of(job))));
-  }
-
-  private Optional<JobStatus<T>> get(JobSelector job) {
-    var response = Cluster.await(lookUp(job));
-    return response.hasJob() ? Optional.of(statusOf(response.getJob())) : Optional.empty();
+    return workers.get(Cluster.await(workers.select(KnownJob.of(job))));
   }
 
   /** The jobs with this state, fetched page by page. Finished ones appear only with an id. */
   public Stream<JobStatus<T>> list(JobState state) {
-    return pages(listing(state));
+    return workers.list(state);
+  }
+
+  /** The dead or done jobs, beginning with the one that has ended last. */
+  public Stream<JobStatus<T>> listNewestFirst(JobState state) {
+    return workers.listNewestFirst(state);
   }
 
   /** The recurring jobs. */
   public List<JobStatus<T>> schedules() {
-    return pages(JobServiceListRequest.newBuilder().setQueue(name()).setSchedules(true)).toList();
+    return workers.pages(JobServiceListRequest.newBuilder().setSchedules(true)).toList();
   }
 
   /** The first 100 dead letters: oldest first, and partition by partition. {@link JobStatus#error} has the reason. */
   public List<JobStatus<T>> deadLetters() {
-    return deadLetters(PAGE_DEFAULT, null);
+    return workers.deadLetters();
   }
 
   /** Up to {@code count} dead letters, after the one with this {@link JobStatus#entryId}. */
   public List<JobStatus<T>> deadLetters(int count, @Nullable String after) {
-    if (after != null && !after.startsWith("dead:")) {
-      throw new IllegalArgumentException(after + " is not the entry of a dead letter");
-    }
-    var request = listing(JobState.DEAD).setPageSize(Math.min(Values.atLeast(1, "the count", count), PAGE_MAX));
-    return pages(request.setPageToken(after == null ? "" : after)).limit(count).toList();
+    return workers.deadLetters(count, after);
   }
 
   /** Returns the dead letters to the queue, and tells how many. It leaves those that fail again meanwhile. */
   public int redrive() {
-    return redrive(Integer.MAX_VALUE);
+    return workers.redrive();
   }
 
   /** Returns up to {@code count} dead letters to the queue, and tells how many. */
   public int redrive(int count) {
-    Values.atLeast(0, "the count", count);
-    long dead = describe().counts().dead();
-    int wanted = (int) Math.min(count, dead);
-    int done = 0;
-    // A call also moves none if its part of a shared stream has only the dead letters of other groups.
-    for (long searches = dead / PAGE_MAX + 1; done < wanted && searches > 0; ) {
-      var request = JobServiceRedriveRequest.newBuilder().setQueue(name()).setCount(Math.min(wanted - done, PAGE_MAX));
-      int moved = call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE).getCount();
-      done += moved;
-      if (moved == 0) searches--;
-    }
-    return done;
+    return workers.redrive(count);
   }
 
   /** Lets a dead or delayed job run now. False: there is no such job with this id. */
   public boolean retry(String id) {
-    return retry(byId(id));
+    return workers.retry(id);
   }
 
-  /** Retries a listed job, which needs no id. */
+  /** Retries a listed job, which needs no id, in the group that has listed it. */
   public boolean retry(JobStatus<?> job) {
-    return retry(Cluster.await(select(KnownJob.of(job))));
+    return group(job.group()).retry(job);
   }
 
   /** Retries a job that {@link #addMany} has returned. */
   public boolean retry(AddedJob job) {
-    return retry(Cluster.await(select(KnownJob.of(job))));
-  }
-
-  private boolean retry(JobSelector job) {
-    var request = JobServiceRetryRequest.newBuilder().setQueue(name()).setJob(job).build();
-    return call(JobServiceGrpc.getRetryMethod(), request, Safety.ONCE).getRetried();
+    return workers.retry(Cluster.await(workers.select(KnownJob.of(job))));
   }
 
   /** Deletes a job, frees its id, and cancels its handler. False: it is unknown. */
   public boolean remove(String id) {
-    return remove(byId(id), false);
+    return workers.remove(id);
   }
 
-  /** Removes a listed job, which needs no id. */
+  /** Removes a listed job, which needs no id, from the group that has listed it. */
   public boolean remove(JobStatus<?> job) {
-    return remove(Cluster.await(select(KnownJob.of(job))), false);
+    return group(job.group()).remove(job);
   }
 
   /** Removes a job that {@link #addMany} has returned. */
   public boolean remove(AddedJob job) {
-    return remove(Cluster.await(select(KnownJob.of(job))), false);
-  }
-
-  private boolean remove(JobSelector job, boolean beforeArrival) {
-    var request = JobServiceRemoveRequest.newBuilder().setQueue(name()).setJob(job).setBeforeArrival(beforeArrival);
-    return call(JobServiceGrpc.getRemoveMethod(), request.build(), Safety.ONCE).getRemoved();
+    return workers.remove(Cluster.await(workers.select(KnownJob.of(job))), false);
   }
 
   /** Ends a recurring job. False: none has this name. */
   public boolean removeSchedule(String name) {
-    return remove(JobSelector.newBuilder().setSchedule(Values.name("the name of the schedule", name)).build(), false);
+    var schedule = JobSelector.newBuilder().setSchedule(Values.name("the name of the schedule", name));
+    return workers.remove(schedule.build(), false);
   }
 
-  /** Takes what {@code add} has returned, and deletes that job unless it has arrived. Its id stays taken. */
+  /**
+   * Takes what {@code add} has returned, and deletes that job unless it has arrived. Its id stays taken. To stop a job
+   * that waits or runs, call {@link #remove(String)}.
+   */
   public boolean cancel(String entryId) {
-    return remove(JobSelector.newBuilder().setEntry(entryId).build(), true);
+    boolean isDeleted = workers.remove(JobSelector.newBuilder().setEntry(entryId).build(), true);
+    if (!isDeleted) {
+      jobs.hint(name(), "A call of cancel on {} has deleted nothing, because the job has arrived or is gone. "
+          + "To stop a job that waits or runs, call remove");
+    }
+    return isDeleted;
   }
 
   /** Stores settings, which workers change only by explicit options. It creates the queue. */
@@ -299,8 +282,18 @@ public final class JobQueue<T> {
   }
 
   public QueueDescription describe() {
+    return QueueDescription.of(description());
+  }
+
+  /** How many dead jobs each group other than {@code workers} has. */
+  public Map<String, Long> deadOfGroups() {
+    jobs.requireVersion15("counting the dead jobs of further groups");
+    return description().getDeadOfGroupsMap();
+  }
+
+  private JobServiceDescribeResponse description() {
     var request = JobServiceDescribeRequest.newBuilder().setQueue(name()).build();
-    return QueueDescription.of(call(JobServiceGrpc.getDescribeMethod(), request, Safety.REPEATABLE));
+    return call(JobServiceGrpc.getDescribeMethod(), request, Safety.REPEATABLE);
   }
 
   /** Lets a group go on with the kept jobs that have arrived since this time. A missing group is created. */
@@ -329,56 +322,26 @@ public final class JobQueue<T> {
   }
 
   private JobOuterClass.NewJob encode(T data, AddOptions options) {
-    var job = options.wire().toBuilder().setData(jobs.json.writeData(data, dataType)).build();
-    if (job.getSerializedSize() > MESSAGE_BYTES_MAX) {
-      throw new IllegalArgumentException("a job of " + job.getSerializedSize() + " bytes is too large");
-    }
-    return job;
+    return Values.bounded(options.wire().toBuilder().setData(jobs.json.writeData(data, dataType)).build());
   }
 
-  private static JobSelector byId(String id) {
-    return JobSelector.newBuilder().setId(Values.name("the id", id)).build();
-  }
-
-  private CompletableFuture<JobSelector> select(KnownJob job) {
-    return declare().thenCompose(none -> job.selector(this::lookUp));
-  }
-
-  private CompletableFuture<JobServiceGetResponse> lookUp(JobSelector job) {
-    var request = JobServiceGetRequest.newBuilder().setQueue(name()).setJob(job).build();
-    return declare().thenCompose(none -> ask(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE, 0));
-  }
-
-  private JobStatus<T> statusOf(JobOuterClass.Job job) {
+  JobStatus<T> statusOf(JobOuterClass.Job job) {
     return new JobStatus<>(job, jobs.json, dataType);
   }
 
-  private JobServiceListRequest.Builder listing(JobState state) {
-    return JobServiceListRequest.newBuilder().setQueue(name()).setStateValue(state.ordinal() + 1);
-  }
-
-  private Stream<JobStatus<T>> pages(JobServiceListRequest.Builder request) {
-    Function<String, JobServiceListResponse> fetch =
-        token -> call(JobServiceGrpc.getListMethod(), request.setPageToken(token).build(), Safety.REPEATABLE);
-    return Stream.iterate(fetch.apply(request.getPageToken()), Objects::nonNull,
-            page -> Values.text(page.getNextPageToken()).map(fetch).orElse(null))
-        .flatMap(page -> page.getJobsList().stream())
-        .map(this::statusOf);
-  }
-
   /** Makes sure, once, that the queue has the partitions of its options. */
-  private CompletableFuture<?> declare() {
+  CompletableFuture<?> declare() {
     if (isDeclared || !queue.hasPartitions()) return CompletableFuture.completedFuture(null);
     var request = JobServiceLocateRequest.newBuilder().setQueue(name()).setPartitions(queue.getPartitions()).build();
     return ask(JobServiceGrpc.getLocateMethod(), request, Safety.REPEATABLE, 0).thenRun(() -> isDeclared = true);
   }
 
-  private <Q, A> A call(MethodDescriptor<Q, A> method, Q request, Safety safety) {
+  <Q, A> A call(MethodDescriptor<Q, A> method, Q request, Safety safety) {
     Cluster.await(declare());
     return Cluster.await(ask(method, request, safety, 0));
   }
 
-  private <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q request, Safety safety, long blockNanos) {
+  <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q request, Safety safety, long blockNanos) {
     Duration limit = cluster.deadline().plusNanos(blockNanos);
     return cluster.repeat(jobs.router.slotOf(queue), safety, limit, node -> node.unary(method, request));
   }
@@ -414,12 +377,19 @@ public final class JobQueue<T> {
       }
       JobStatus<T> job = statusOf(response.getJob());
       ByteString json = response.getJob().getResult();
-      if (job.state() == JobState.DEAD) throw new JobException(JobException.Why.DEAD, id, "is dead: " + job.error());
+      if (job.state() == JobState.DEAD) {
+        throw new JobException(JobException.Why.DEAD, id, "is dead: " + job.error(), job.failure().orElse(null));
+      }
       if (job.state() != JobState.DONE) {
         if (endsAt - System.nanoTime() > 0) next(id);
         else throw new JobException(JobException.Why.TIMEOUT, id, "is not done in time, but " + job.state());
       } else if (job.error().isEmpty()) {
-        result.complete(json.isEmpty() ? null : jobs.json.<R>read("the result", json, type));
+        R value = json.isEmpty() ? null : jobs.json.<R>read("the result", json, type);
+        if (value == null && !type.hasRawClass(Void.class) && !type.hasRawClass(void.class)) {
+          jobs.hint(name(), "A job of {} is done, but its result is null. A result is kept only for run or keepResult, "
+              + "and a worker in Java must be started with serve, because work ignores what a handler returns");
+        }
+        result.complete(value);
       } else {
         throw new JobException(JobException.Why.DROPPED, id, "is done, but its result was dropped: " + job.error());
       }

@@ -5,6 +5,7 @@ package io.slotcast.jobs;
 import com.fasterxml.jackson.databind.JavaType;
 import com.google.protobuf.ByteString;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import slotcast.v1.JobOuterClass;
 
@@ -73,6 +74,21 @@ public final class JobStatus<T> {
   /** The reason of its last failure, or an empty text. If it is done: why its result was dropped. */
   public String error() {
     return job.getError();
+  }
+
+  /** The error of its last failed attempt. It is empty after a time limit or a lost lease, and on a full node. */
+  public Optional<JobFailure> failure() {
+    return job.hasFailure() ? Optional.of(JobFailure.of(job.getFailure())) : Optional.empty();
+  }
+
+  /** Its latest failed attempts, oldest first. */
+  public List<JobAttempt> attempts() {
+    return job.getAttemptsList().stream().map(JobAttempt::of).toList();
+  }
+
+  /** The group whose view of the job this is. */
+  public String group() {
+    return Values.text(job.getGroup()).orElse(JobGroup.WORKERS);
   }
 
   /** When it was added. */

@@ -3,31 +3,51 @@
 package io.slotcast.jobs;
 
 import io.slotcast.ClosedException;
+import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Command;
+import io.slotcast.internal.Commands;
+import io.slotcast.internal.Errors;
+import io.slotcast.internal.Log;
 import io.slotcast.internal.Mappers;
 import java.lang.reflect.Type;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import slotcast.v1.ReplyOuterClass.Reply;
 import slotcast.v1.Work.WorkOpen;
 
 /** The queues and workers of a client. */
 public final class Jobs {
+  private static final Log LOG = new Log(Jobs.class);
+  private static final int HINTS_MAX = 1000;
+
   final Cluster cluster;
   final Json json;
   final Router router;
   final Adder adder;
+  private final Commands commands;
+  private final List<JobMiddleware> middleware;
+  private final Set<String> hinted = ConcurrentHashMap.newKeySet();
   private final Set<Worker> workers = ConcurrentHashMap.newKeySet();
   private boolean closed;
 
   /** For the client. Applications call {@link io.slotcast.Slotcast#jobs}. */
   public Jobs(Cluster cluster, Mappers mappers) {
+    this(cluster, new Commands(cluster), mappers, List.of());
+  }
+
+  /** For a client with middleware. */
+  public Jobs(Cluster cluster, Commands commands, Mappers mappers, List<JobMiddleware> middleware) {
     this.cluster = cluster;
+    this.commands = commands;
+    this.middleware = middleware;
     json = new Json(mappers);
     router = new Router(cluster);
-    adder = new Adder(cluster, router);
+    adder = new Adder(cluster, router, middleware);
   }
 
   public <T> JobQueue<T> queue(String name, Class<T> type) {
@@ -53,6 +73,10 @@ public final class Jobs {
     Objects.requireNonNull(handler, "handler");
     return serve(queues, job -> {
       handler.handle(job);
+      if (((Attempt<T>) job).keepsResult()) {
+        hint(job.queue(), "A job of {} is done without the result that its producer has asked for, because work "
+            + "ignores what a handler returns. To return results, start the worker with serve");
+      }
       return null;
     }, options);
   }
@@ -63,16 +87,36 @@ public final class Jobs {
     if (closed) throw new ClosedException();
     if (queues.isEmpty()) throw new IllegalArgumentException("a worker needs a queue");
     WorkOpen.Builder open = options.wire().toBuilder();
+    String group = Values.text(open.getGroup()).orElse(JobGroup.WORKERS);
     var tasks = new HashMap<String, Attempt.Task<?>>();
     for (JobQueue<T> each : queues) {
       if (each.jobs != this) throw new IllegalArgumentException("the queue " + each.name() + " has another client");
       open.addQueues(each.name()).addPartitions(each.queue.getPartitions());
-      tasks.put(each.name(), new Attempt.Task<>(json, each.dataType, handler, options.onFailure()));
+      tasks.put(each.name(), new Attempt.Task<>(json, each.dataType, group, middleware, handler, options.onFailure()));
     }
     var worker = new Worker(cluster, open, tasks);
     workers.add(worker);
     worker.start(() -> workers.remove(worker));
     return worker;
+  }
+
+  /** Logs a likely mistake, once for each queue. The format has a place for the queue's name. */
+  void hint(String queue, String format) {
+    if (hinted.size() < HINTS_MAX && hinted.add(format + queue)) LOG.warn(format, queue);
+  }
+
+  /** Throws below cluster version 15, where a node may ignore a part of a request instead of refusing it. */
+  void requireVersion15(String feature) {
+    // Any answer in a session tells the version, even a refusal.
+    if (!cluster.hasBatches()) Cluster.await(commands.run(Command.of("PING")).exceptionally(Jobs::unlessRefused));
+    if (cluster.hasBatches()) return;
+    throw new ReplyException(
+        "ERR " + feature + " needs cluster version 15: upgrade all nodes first", Duration.ZERO, "NOT_UPGRADED");
+  }
+
+  private static Reply unlessRefused(Throwable error) {
+    if (!Errors.hasCode(Errors.of(error), "NOPERM")) throw Errors.of(error);
+    return Reply.getDefaultInstance();
   }
 
   /** Closes all workers gracefully, and starts no more. */

@@ -11,7 +11,7 @@ public class UnrecoverableException extends RuntimeException {
     super(reason);
   }
 
-  /** The cause is only logged. */
+  /** The cause is logged, and kept in the job's failure. */
   public UnrecoverableException(String reason, Throwable cause) {
     super(reason, cause);
   }

@@ -6,13 +6,35 @@ import com.google.protobuf.Timestamp;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import slotcast.v1.JobOuterClass;
+import slotcast.v1.Stream.Field;
 
 /** Converts times and texts to and from messages. The broker checks their ranges. */
 final class Values {
+  /** With more, gRPC would break the call before a node could name its limit. */
+  private static final int MESSAGE_BYTES_MAX = 30 << 20;
+
   private Values() {}
+
+  static JobOuterClass.NewJob bounded(JobOuterClass.NewJob job) {
+    if (job.getSerializedSize() > MESSAGE_BYTES_MAX) {
+      throw new IllegalArgumentException("a job of " + job.getSerializedSize() + " bytes is too large");
+    }
+    return job;
+  }
+
+  /** Returns the first value of each name. */
+  static Map<String, String> fields(List<Field> all) {
+    var fields = new LinkedHashMap<String, String>();
+    all.forEach(each -> fields.putIfAbsent(each.getName().toStringUtf8(), each.getValue().toStringUtf8()));
+    return fields;
+  }
 
   static com.google.protobuf.Duration wire(Duration time) {
     return com.google.protobuf.Duration.newBuilder().setSeconds(time.getSeconds()).setNanos(time.getNano()).build();

@@ -9,14 +9,13 @@ import io.grpc.Status;
 import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Errors;
+import io.slotcast.internal.Log;
 import io.slotcast.internal.Node;
 import io.slotcast.internal.Route;
 import io.slotcast.internal.Slots;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.Work.JobServiceWorkRequest;
 import slotcast.v1.Work.JobServiceWorkResponse;
@@ -24,7 +23,7 @@ import slotcast.v1.Work.WorkOpen;
 
 /** Keeps a call of Work open for a worker, at whichever node serves it. Only the worker's thread uses it. */
 final class WorkCall {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Log LOG = new Log(Worker.class);
   private static final long FIRST_FRAME_MS = 10_000;
   private static final long WARN_AFTER_MS = 10_000;
   private static final long WARN_EVERY_MS = 60_000;

@@ -5,6 +5,7 @@ package io.slotcast.jobs;
 import com.google.protobuf.ByteString;
 import io.slotcast.SlotcastException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Log;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -21,8 +22,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobServiceWorkResponse;
 import slotcast.v1.Work.LeasedJob;
@@ -33,7 +32,7 @@ import slotcast.v1.Work.WorkOpen;
  * permission. Its own thread talks to the cluster, and keeps the JVM alive until the worker is closed.
  */
 public final class Worker implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Log LOG = new Log(Worker.class);
   private static final ThreadLocal<Worker> HANDLING = new ThreadLocal<>();
   private static final String PROCESS = hostName() + "-" + ProcessHandle.current().pid();
   private static final long NEVER = Long.MAX_VALUE / 2;
@@ -122,8 +121,6 @@ public final class Worker implements AutoCloseable {
       } catch (Throwable error) {
         failure = error;
         LOG.error("A worker on {} has ended", tasks.keySet(), error);
-        // A program without a logger would end without a word.
-        if (!LOG.isErrorEnabled()) error.printStackTrace();
       } finally {
         onEnd.run();
         end(failure);
@@ -239,7 +236,7 @@ public final class Worker implements AutoCloseable {
     try {
       finish(attempt, isClosing ? attempt.released(Duration.ZERO) : attempt.run());
     } catch (Throwable error) {
-      finish(attempt, attempt.failed(error.getClass().getName()));
+      finish(attempt, attempt.failed(error));
       LOG.error("The {} has failed outside its handler", attempt, error);
     } finally {
       HANDLING.set(null);

@@ -6,6 +6,7 @@ import io.slotcast.internal.Handover;
 import io.slotcast.jobs.Job;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
+import java.lang.reflect.UndeclaredThrowableException;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -109,7 +110,16 @@ final class JobAdvice {
 
   private @Nullable Object afterHandover(MethodInvocation call) throws Throwable {
     var job = (Job<?>) ((ProxyMethodInvocation) call).getUserAttribute(JOB_ATTRIBUTE);
-    return job == null ? call.proceed() : ((Handover.Attempt) job).runHere(() -> during(job, call::proceed));
+    if (job == null) return call.proceed();
+    return ((Handover.Attempt) job).handleHere(() -> {
+      try {
+        return during(job, call::proceed);
+      } catch (Exception | Error error) {
+        throw error;
+      } catch (Throwable other) {
+        throw new UndeclaredThrowableException(other);
+      }
+    });
   }
 
   private boolean applies(PointcutAdvisor advisor) {

@@ -4,6 +4,7 @@ package io.slotcast.spring;
 
 import io.slotcast.Slotcast;
 import io.slotcast.Tls;
+import io.slotcast.jobs.JobMiddleware;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +26,7 @@ import org.springframework.util.StringUtils;
 /** Connects a client, unless the application has its own bean, and runs the {@link SlotcastWorker} methods with it. */
 @AutoConfiguration(afterName = "org.springframework.boot.jackson.autoconfigure.JacksonAutoConfiguration")
 @EnableConfigurationProperties(SlotcastProperties.class)
-@Import({Boot3Health.class, Boot4Health.class, Boot4Json.class})
+@Import({Boot3Health.class, Boot4Health.class, Boot4Json.class, Observing.class})
 public class SlotcastAutoConfiguration {
   /** What ConditionalOnEnabledHealthIndicator tests, which is in another package in each version. */
   static final String HEALTH_ENABLED =
@@ -38,13 +39,15 @@ public class SlotcastAutoConfiguration {
       SlotcastProperties properties,
       ConfigurableEnvironment environment,
       ObjectProvider<SslBundles> bundles,
-      ObjectProvider<SlotcastCustomizer> customizers) {
+      ObjectProvider<SlotcastCustomizer> customizers,
+      ObjectProvider<JobMiddleware> middleware) {
     TlsVariables.check(environment);
     var builder = Slotcast.builder(String.join(",", properties.address())).deadline(properties.deadline());
     String password = passwordOf(properties);
     if (password != null) builder.login(properties.user(), password);
     if (properties.tls() != null && properties.tls().enabled()) builder.tls(tlsOf(properties.tls(), bundles));
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+    middleware.orderedStream().forEach(builder::middleware);
     return builder.connect();
   }
 

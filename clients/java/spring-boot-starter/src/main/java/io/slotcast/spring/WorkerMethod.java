@@ -69,8 +69,7 @@ final class WorkerMethod {
     JavaType data = takesJob() ? parameter.containedTypeOrUnknown(0) : parameter;
     try {
       JobQueue<Object> jobs = client.queue(queue, data, queueOptions);
-      if (advice.isAsync()) return jobs.serve(new AsyncCall(), workOptions);
-      return isVoid() ? jobs.work(this::call, workOptions) : jobs.serve(this::call, workOptions);
+      return jobs.serve(advice.isAsync() ? new AsyncCall() : this::call, workOptions);
     } catch (RuntimeException error) {
       throw cannotStart(error);
     }

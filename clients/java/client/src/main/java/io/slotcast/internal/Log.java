@@ -1,0 +1,43 @@
+// The log of the library.
+
+package io.slotcast.internal;
+
+import java.lang.System.Logger.Level;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.MessageFormatter;
+import org.slf4j.helpers.NOPLoggerFactory;
+
+/** Writes to SLF4J. Without a provider that would discard everything, so System.Logger takes its place. */
+public final class Log {
+  private final String name;
+
+  public Log(Class<?> owner) {
+    name = owner.getName();
+  }
+
+  /** The format and the arguments are those of SLF4J, in all three methods. */
+  public void debug(String format, @Nullable Object... arguments) {
+    if (hasProvider()) LoggerFactory.getLogger(name).debug(format, arguments);
+    else fallBack(Level.DEBUG, format, arguments);
+  }
+
+  public void warn(String format, @Nullable Object... arguments) {
+    if (hasProvider()) LoggerFactory.getLogger(name).warn(format, arguments);
+    else fallBack(Level.WARNING, format, arguments);
+  }
+
+  public void error(String format, @Nullable Object... arguments) {
+    if (hasProvider()) LoggerFactory.getLogger(name).error(format, arguments);
+    else fallBack(Level.ERROR, format, arguments);
+  }
+
+  private static boolean hasProvider() {
+    return !(LoggerFactory.getILoggerFactory() instanceof NOPLoggerFactory);
+  }
+
+  private void fallBack(Level level, String format, @Nullable Object[] arguments) {
+    var line = MessageFormatter.arrayFormat(format, arguments);
+    System.getLogger(name).log(level, line.getMessage(), line.getThrowable());
+  }
+}

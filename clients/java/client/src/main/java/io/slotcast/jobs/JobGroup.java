@@ -1,0 +1,166 @@
+// The calls on the jobs of one group.
+
+package io.slotcast.jobs;
+
+import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Safety;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass.JobSelector;
+import slotcast.v1.JobServiceGrpc;
+import slotcast.v1.JobServiceOuterClass.JobServiceGetRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRemoveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
+
+/**
+ * The jobs of a queue as one group sees them. A group other than {@code workers} needs cluster version 15, and has no
+ * done jobs. The methods are otherwise those of {@link JobQueue}.
+ */
+public final class JobGroup<T> {
+  static final String WORKERS = "workers";
+  private static final int PAGE_DEFAULT = 100;
+  private static final int PAGE_MAX = 1000;
+
+  private final JobQueue<T> queue;
+  private final String name;
+
+  JobGroup(JobQueue<T> queue, String name) {
+    this.queue = queue;
+    this.name = name;
+  }
+
+  public String name() {
+    return name;
+  }
+
+  public Optional<JobStatus<T>> get(String id) {
+    return get(byId(id));
+  }
+
+  Optional<JobStatus<T>> get(JobSelector job) {
+    checkVersion();
+    var response = Cluster.await(lookUp(job));
+    return response.hasJob() ? Optional.of(queue.statusOf(response.getJob())) : Optional.empty();
+  }
+
+  public Stream<JobStatus<T>> list(JobState state) {
+    return pages(listing(state));
+  }
+
+  public Stream<JobStatus<T>> listNewestFirst(JobState state) {
+    queue.jobs.requireVersion15("listing the newest jobs first");
+    return pages(listing(state).setNewestFirst(true));
+  }
+
+  public List<JobStatus<T>> deadLetters() {
+    return deadLetters(PAGE_DEFAULT, null);
+  }
+
+  public List<JobStatus<T>> deadLetters(int count, @Nullable String after) {
+    if (after != null && !after.startsWith("dead:")) {
+      throw new IllegalArgumentException(after + " is not the entry of a dead letter");
+    }
+    var request = listing(JobState.DEAD).setPageSize(Math.min(Values.atLeast(1, "the count", count), PAGE_MAX));
+    return pages(request.setPageToken(after == null ? "" : after)).limit(count).toList();
+  }
+
+  public int redrive() {
+    return redrive(Integer.MAX_VALUE);
+  }
+
+  public int redrive(int count) {
+    Values.atLeast(0, "the count", count);
+    long dead = name.equals(WORKERS) ? queue.describe().counts().dead() : queue.deadOfGroups().getOrDefault(name, 0L);
+    int wanted = (int) Math.min(count, dead);
+    int done = 0;
+    var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
+    // A call also moves none if its part of a shared stream has only the dead letters of other groups.
+    for (long searches = dead / PAGE_MAX + 1; done < wanted && searches > 0; ) {
+      request.setCount(Math.min(wanted - done, PAGE_MAX));
+      int moved = queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE).getCount();
+      done += moved;
+      if (moved == 0) searches--;
+    }
+    return done;
+  }
+
+  public boolean retry(String id) {
+    return retry(byId(id));
+  }
+
+  public boolean retry(JobStatus<?> job) {
+    return retry(select(job));
+  }
+
+  boolean retry(JobSelector job) {
+    checkVersion();
+    var request = JobServiceRetryRequest.newBuilder().setQueue(queue.name()).setJob(job).setGroup(name).build();
+    return queue.call(JobServiceGrpc.getRetryMethod(), request, Safety.ONCE).getRetried();
+  }
+
+  /** In a group other than {@code workers}, it deletes only that group's dead job. */
+  public boolean remove(String id) {
+    return remove(byId(id), false);
+  }
+
+  public boolean remove(JobStatus<?> job) {
+    return remove(select(job), false);
+  }
+
+  boolean remove(JobSelector job, boolean beforeArrival) {
+    checkVersion();
+    var request = JobServiceRemoveRequest.newBuilder().setQueue(queue.name()).setJob(job).setGroup(name);
+    request.setBeforeArrival(beforeArrival);
+    return queue.call(JobServiceGrpc.getRemoveMethod(), request.build(), Safety.ONCE).getRemoved();
+  }
+
+  CompletableFuture<JobSelector> select(KnownJob job) {
+    return queue.declare().thenCompose(none -> job.selector(this::lookUp));
+  }
+
+  /** The entries of dead jobs differ from group to group, so another group's entry could name another job. */
+  private JobSelector select(JobStatus<?> job) {
+    if (!job.group().equals(name)) {
+      throw new IllegalArgumentException("the job was listed by the group " + job.group() + ", and not by " + name);
+    }
+    return Cluster.await(select(KnownJob.of(job)));
+  }
+
+  Stream<JobStatus<T>> pages(JobServiceListRequest.Builder request) {
+    checkVersion();
+    request.setQueue(queue.name()).setGroup(name);
+    Function<String, JobServiceListResponse> fetch =
+        token -> queue.call(JobServiceGrpc.getListMethod(), request.setPageToken(token).build(), Safety.REPEATABLE);
+    return Stream.iterate(fetch.apply(request.getPageToken()), Objects::nonNull,
+            page -> Values.text(page.getNextPageToken()).map(fetch).orElse(null))
+        .flatMap(page -> page.getJobsList().stream())
+        .map(queue::statusOf);
+  }
+
+  private CompletableFuture<JobServiceGetResponse> lookUp(JobSelector job) {
+    var request = JobServiceGetRequest.newBuilder().setQueue(queue.name()).setJob(job).setGroup(name).build();
+    return queue.declare().thenCompose(none -> queue.ask(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE, 0));
+  }
+
+  /** A node of 0.4 ignores the group of a request, and would act on {@code workers}. */
+  private void checkVersion() {
+    if (!name.equals(WORKERS)) queue.jobs.requireVersion15("a call on the jobs of the group " + name);
+  }
+
+  private static JobSelector byId(String id) {
+    return JobSelector.newBuilder().setId(Values.name("the id", id)).build();
+  }
+
+  private static JobServiceListRequest.Builder listing(JobState state) {
+    return JobServiceListRequest.newBuilder().setStateValue(state.ordinal() + 1);
+  }
+}

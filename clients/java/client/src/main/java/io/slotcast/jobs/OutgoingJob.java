@@ -1,0 +1,74 @@
+// What middleware gets of an add.
+
+package io.slotcast.jobs;
+
+import com.google.protobuf.ByteString;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass;
+
+/** A job that is about to be added. */
+public final class OutgoingJob {
+  /** These come last, because a node looks for a trace context only among the last fields of an entry. */
+  private static final List<String> TRACE_FIELDS = List.of("traceparent", "tracestate", "baggage");
+
+  private final String queue;
+  private final @Nullable Object data;
+  private final JobOuterClass.NewJob job;
+  private final Map<String, String> fields;
+  private volatile boolean isSealed;
+
+  OutgoingJob(String queue, @Nullable Object data, JobOuterClass.NewJob job) {
+    this.queue = queue;
+    this.data = data;
+    this.job = job;
+    fields = Values.fields(job.getFieldsList());
+  }
+
+  /** The name of its queue. */
+  public String queue() {
+    return queue;
+  }
+
+  /** The caller's object. Its JSON is written already, so changing it has no effect. */
+  public @Nullable Object data() {
+    return data;
+  }
+
+  /** The options of the add, with the id that {@code run} makes up. */
+  public AddOptions options() {
+    return new AddOptions(job.toBuilder().clearData().build());
+  }
+
+  /** The further fields of its entry, which a handler finds in {@link Job#fields}. */
+  public Map<String, String> fields() {
+    return Collections.unmodifiableMap(fields);
+  }
+
+  /**
+   * Sets a further field. A recurring job stores none. The add fails if the name is one of the job's own, such as
+   * {@code data} or {@code id}. Setting {@code traceparent} removes the {@code tracestate} of the earlier context.
+   */
+  public void setField(String name, String value) {
+    if (isSealed) throw new IllegalStateException("the field " + name + " comes too late: set it before calling next");
+    fields.put(Values.name("the name of the field", name), Objects.requireNonNull(value, name));
+    if (name.equals("traceparent")) fields.remove("tracestate");
+  }
+
+  /** Returns the job with its fields, which can then no longer change. */
+  JobOuterClass.NewJob seal() {
+    isSealed = true;
+    // Other fields would replace the schedule at each start.
+    if (job.hasEvery()) return job;
+    var ordered = new LinkedHashMap<>(fields);
+    TRACE_FIELDS.stream().filter(fields::containsKey).forEach(name -> ordered.put(name, ordered.remove(name)));
+    var sealed = job.toBuilder().clearFields();
+    ordered.forEach((name, value) ->
+        sealed.addFieldsBuilder().setName(ByteString.copyFromUtf8(name)).setValue(ByteString.copyFromUtf8(value)));
+    return Values.bounded(sealed.build());
+  }
+}

@@ -1,0 +1,47 @@
+// Does what the library must log: `Logging ADDRESS QUEUE`.
+
+import static checks.Expect.WAIT;
+import static checks.Expect.fails;
+import static checks.Expect.same;
+import static checks.Expect.until;
+
+import io.slotcast.Slotcast;
+import io.slotcast.jobs.AddOptions;
+import io.slotcast.jobs.JobException;
+import io.slotcast.jobs.WorkOptions;
+import io.slotcast.jobs.Worker;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+
+public final class Logging {
+  private Logging() {}
+
+  public static void main(String[] args) {
+    try (var client = Slotcast.builder(args[0]).deadline(WAIT).connect()) {
+      var queue = client.queue(args[1], String.class);
+      var begun = new CopyOnWriteArrayList<String>();
+      Worker worker = queue.work(job -> {
+        begun.add(job.id());
+        switch (job.data()) {
+          case "fails" -> throw new IllegalStateException("cannot charge", new IOException("connection reset"));
+          case "unreadable" -> throw new FailureChecks.Unreadable();
+          case "hangs" -> new CountDownLatch(1).await();
+          default -> job.data().length();
+        }
+      }, WorkOptions.builder().maxDeliveries(1).build());
+      fails(JobException.class, "dead", () -> queue.run("fails", Void.class, WAIT));
+      fails(JobException.class, "dead", () -> queue.run("unreadable", Void.class, WAIT));
+      for (int i = 0; i < 2; i++) same(null, queue.run("returns", Integer.class, WAIT));
+      queue.add("hangs", AddOptions.builder().id("slow").timeout(Duration.ofMillis(50)).build());
+      String entry = queue.add("hangs", AddOptions.builder().id("unwanted").build());
+      until("a job runs", () -> begun.contains("unwanted"));
+      same(List.of(false, true), List.of(queue.cancel(entry), queue.remove(entry)));
+      queue.add("hangs", AddOptions.builder().id("last").build());
+      until("the last job runs", () -> begun.contains("last"));
+      worker.close(Duration.ZERO);
+    }
+  }
+}
