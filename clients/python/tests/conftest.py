@@ -4,9 +4,11 @@ import asyncio
 import inspect
 import os
 import secrets
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
+from support import Either
 
 import slotcast
 from slotcast._sync.loop import call
@@ -23,6 +25,20 @@ def addresses() -> str:
 def client(addresses: str) -> Iterator[slotcast.Client]:
     with slotcast.connect(addresses) as client:
         yield client
+
+
+@pytest.fixture(params=["threads", "asyncio"])
+def either(request: pytest.FixtureRequest, addresses: str) -> Iterator[Callable[..., Either]]:
+    """Connects with the given options, once by each API."""
+    opened: list[Either] = []
+
+    def connect(**options: Any) -> Either:
+        opened.append(Either(request.param == "asyncio", addresses, **options))
+        return opened[-1]
+
+    yield connect
+    for each in opened:
+        each.close()
 
 
 @pytest.fixture

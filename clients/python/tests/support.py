@@ -8,8 +8,10 @@ from typing import Any
 
 import grpc
 
+import slotcast
 from slotcast._generated.command_service_pb2 import Call, CallResult, SessionRequest, SessionResponse
 from slotcast._generated.consume_pb2 import ConsumeRequest, ConsumeResponse
+from slotcast._sync import loop
 
 Outcome = dict[str, Any]
 
@@ -114,3 +116,17 @@ async def fake_node(host: str = "127.0.0.1", port: int = 0, **job_service: Any) 
         yield node
     finally:
         await server.stop(None)
+
+
+class Either:
+    """A client of either API, which a test drives from its own thread."""
+
+    def __init__(self, is_async: bool, addresses: str, **options: Any) -> None:
+        self.is_async = is_async
+        self.client = self.do(slotcast.aio.connect if is_async else slotcast.connect, addresses, **options)
+
+    def do(self, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+        return loop.call(function, *args, **options) if self.is_async else function(*args, **options)
+
+    def close(self) -> None:
+        self.do(self.client.close)

@@ -200,7 +200,7 @@ with slotcast.connect(sys.argv[1]) as client:
 def test_run_ends_at_a_signal(
     client: Client, addresses: str, name: str, seconds: float, signals: int, left: int
 ) -> None:
-    client.queue(name).add(seconds)
+    entry_id = client.queue(name).add(seconds)
     command = [sys.executable, "-c", PROGRAM, addresses, name]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as program:
         try:
@@ -210,7 +210,8 @@ def test_run_ends_at_a_signal(
             output = program.communicate(timeout=10)
         finally:
             program.kill()
-    assert (program.returncode, output) == (0, ("" if left else "finished\n", ""))
+    said = f"job '{entry_id}' of '{name}' is cancelled: its worker was closed before it ended, so it goes back"
+    assert (program.returncode, output) == (0, ("", f"{said} to the queue\n") if left else ("finished\n", ""))
     assert client.command("XLEN", name) == left
 
 

@@ -6,11 +6,10 @@ import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { directory } from './languages/language.ts'
-import { environment, PACKAGE, python } from './languages/python.ts'
+import { PACKAGE, python, tools } from './languages/python.ts'
 
 const RUN_MS_MAX = 120_000
 const SOURCES = [PACKAGE, directory('python'), join(import.meta.dirname, 'python')]
-const tools = environment('--requirement', 'requirements-dev.txt')
 const options = { timeout: 360_000, skip: python.missing() }
 
 async function run(args: readonly string[], variables: object = {}): Promise<void> {

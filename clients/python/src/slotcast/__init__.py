@@ -13,8 +13,10 @@ from ._errors import (
     SlotcastError,
     UnrecoverableError,
 )
+from ._failure import Cause, FailedAttempt, Failure
 from ._job import DeadLetter, Propagator
 from ._job_info import JobInfo, JobState, PartitionInfo, QueueInfo
+from ._middleware import Adding, Handling, Middleware
 from ._router import Added
 from ._settings import Every, QueueSettings, Rate
 from ._subscription import Message
@@ -26,6 +28,8 @@ from ._target import Tls
 __all__ = [
     "AddManyError",
     "Added",
+    "Adding",
+    "Cause",
     "Client",
     "ClosedError",
     "ConnectError",
@@ -34,12 +38,16 @@ __all__ = [
     "DeadlineError",
     "Delivery",
     "Every",
+    "FailedAttempt",
+    "Failure",
+    "Handling",
     "InDoubtError",
     "Job",
     "JobError",
     "JobInfo",
     "JobState",
     "Message",
+    "Middleware",
     "NewJob",
     "NotSentError",
     "PartitionInfo",

@@ -3,16 +3,18 @@
 import asyncio
 import contextlib
 import time
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Self
 
-from ._arguments import Duration, encode, flag, milliseconds, name_of
+from ._arguments import Duration, decode, encode, flag, milliseconds, name_of
 from ._command import size_of
 from ._errors import DeadlineError, SlotcastError, text_of
 from ._job import Format
 from ._link import Link
+from ._middleware import Adding, OpenAdding
 from ._partitions import Locator
 from ._router import Added, Addition, Caller
 from ._settings import arrival
@@ -23,6 +25,7 @@ LATER = "later:"
 _CHUNK_JOBS, _CHUNK_BYTES = 256, 2**17
 _QUICK_CHUNK_JOBS, _QUICK_CHUNK_BYTES = 2048, 3 * 2**20
 _QUICK_SECONDS = 0.05
+_NOT_SENT = "the job was not sent"
 # The value of XADD JOB that asks for one day from when the job is due. Older clusters take it as a time.
 REMEMBER_DEFAULT = 86_400_001
 
@@ -55,7 +58,7 @@ class NotSentError(SlotcastError):
 
 
 class Adder:
-    """Serves one call. `put` works in any thread, so a blocking caller's iterator stays in its own."""
+    """Serves one call. Only its async methods need the loop, so a blocking caller's code stays in its own thread."""
 
     def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None, is_many: bool) -> None:
         self._link = link
@@ -68,13 +71,51 @@ class Adder:
         self._bytes = 0
         self._quick_until = 0.0
         self._outcomes: list[Added | SlotcastError] = []
+        self._in_middleware: deque[tuple[OpenAdding, Addition]] = deque()
 
     @property
     def added(self) -> list[Added]:
         return [outcome for outcome in self._outcomes if isinstance(outcome, Added)]
 
-    async def add_one(self, new: NewJob) -> str:
-        job, routers = self._prepare(new), self._link.routers
+    def prepare(self, job: NewJob) -> Addition:
+        """Enters the job's middleware, which lasts until `leave_middleware`."""
+        if not isinstance(job, NewJob):
+            raise TypeError(f"each job must be a slotcast.NewJob, not {type(job).__name__}")
+        if not self._link.middleware.adding:
+            return self._encode(job, None)
+        around = OpenAdding(Adding(decode(self._key), job))
+        try:
+            around.enter(self._link.middleware)
+            prepared = around.context.run(self._encode, job, around.adding.fields)
+        except BaseException as error:
+            around.leave(error)
+            raise
+        self._in_middleware.append((around, prepared))
+        return prepared
+
+    def leave_middleware(self, error: BaseException | None = None) -> None:
+        """Tells the middleware of each prepared job how it has ended. `error` is what has stopped the call."""
+        while self._in_middleware:
+            around, job = self._in_middleware.popleft()
+            outcome: object = error
+            if job.outcome.done() and not job.outcome.cancelled():
+                outcome = job.outcome.result()
+            elif self._caller.is_many and isinstance(error, Exception):
+                outcome = None
+            if isinstance(outcome, Added):
+                around.adding.added = outcome
+                around.leave(None)
+            else:
+                around.leave(outcome if isinstance(outcome, BaseException) else NotSentError(_NOT_SENT))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _: object, error: BaseException | None, frames: object) -> None:
+        self.leave_middleware(error)
+
+    async def add_one(self, job: Addition) -> str:
+        routers = self._link.routers
         self._link.cluster.check_open()
         if job.order and routers.is_taken(self._key, job.order):
             try:
@@ -97,6 +138,7 @@ class Adder:
         async with self._link.routers.turn(self._key, orders):
             while is_full:
                 await self._collect(self._send())
+                self.leave_middleware()
                 is_full = self._fill(rest)
             chunk = self._send()
         await self._collect(chunk)
@@ -104,7 +146,7 @@ class Adder:
     def put(self, job: NewJob) -> bool:
         """Returns whether it is time to `flush`."""
         try:
-            self._chunk.append(prepared := self._prepare(job))
+            self._chunk.append(prepared := self.prepare(job))
         except Exception as error:
             if index := len(self._outcomes) + len(self._chunk):
                 error.add_note(f"in the job at index {index}")
@@ -122,7 +164,8 @@ class Adder:
     @contextlib.contextmanager
     def telling_outcomes(self) -> Iterator[None]:
         try:
-            yield
+            with self:
+                yield
         except Exception as cause:
             error = AddManyError(f"add_many has stopped after adding {len(self.added)} jobs: {text_of(cause)}")
             error.outcomes = self._outcomes
@@ -159,14 +202,12 @@ class Adder:
         outcomes: list[Any] = [job.outcome.result() for job in chunk]
         while outcomes and outcomes[-1] is None:
             outcomes.pop()
-        self._outcomes += [outcome or NotSentError("the job was not sent") for outcome in outcomes]
+        self._outcomes += [outcome or NotSentError(_NOT_SENT) for outcome in outcomes]
         if self._caller.has_failed:
             raise next(outcome for outcome in outcomes if isinstance(outcome, Exception))
         self._quick_until = time.monotonic() + _QUICK_SECONDS
 
-    def _prepare(self, job: NewJob) -> Addition:
-        if not isinstance(job, NewJob):
-            raise TypeError(f"each job must be a slotcast.NewJob, not {type(job).__name__}")
+    def _encode(self, job: NewJob, further_fields: dict[str, str] | None) -> Addition:
         options = [encode(word) for word in arrival(job.delay, job.at, job.every)]
         prefix = LATER if options else ""
         fields = [b"data", self._format.write_data(job.data)]
@@ -190,7 +231,7 @@ class Adder:
             fields += [b"keep-result", b"1"]
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
-            fields += map(encode, self._format.write_context())
+            fields += self._format.write_fields(further_fields)
         head, outcome = (*options, b"*"), self._link.lanes.loop.create_future()
         schedule = encode(job.every[0]) if job.every else None
         size = size_of(self._key, head, fields)

@@ -26,6 +26,7 @@ from ._generated.consume_pb2 import ConsumeOpen
 from ._handling import in_tasks
 from ._job import Data, Format, Job, Propagator
 from ._link import Link
+from ._middleware import Chain, Middleware
 from ._opening import Opening
 from ._queue import Queue
 from ._settings import GROUP, QueueSettings
@@ -114,7 +115,7 @@ class Client:
     ) -> Worker:
         """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
         each = self._queues(queues)
-        handle = in_tasks({queue.name: queue._format for queue in each}, handler, on_failure, self._link.pacer)
+        handle = in_tasks(self._link, {queue.name: queue._format for queue in each}, handler, on_failure, group)
         return Worker(self._link, [queue._locator for queue in each], handle, concurrency, group, settings)
 
     def consume(
@@ -218,16 +219,19 @@ def connect(
     deadline: Duration = 10,
     connect_timeout: Duration = 10,
     propagator: Propagator | None = None,
+    middleware: Sequence[Middleware] = (),
 ) -> Opening[Client]:
     """Connects to gRPC addresses, or to a URL: `slotcast://user:password@host:port,host:port/database`.
 
-    `deadline` limits each call, with all its retries.
+    `deadline` limits each call, with all its retries. `middleware` surrounds the adding and the handling of each job,
+    and the first one is the outermost.
     """
     target = target_of(addresses, user, password, database, tls)
     limit, patience = time_limit(deadline, "deadline"), time_limit(connect_timeout, "connect_timeout")
     if propagator is not None:
         for method in ("inject", "extract"):
             check_callable(getattr(propagator, method, None), f"propagator.{method}")
+    chain = Chain(middleware)
 
     async def open() -> Client:
         cluster = Cluster(target)
@@ -236,6 +240,6 @@ def connect(
         except BaseException:
             await cluster.close()
             raise
-        return Client(Link(cluster, limit), propagator)
+        return Client(Link(cluster, limit, chain), propagator)
 
     return Opening(open)

@@ -17,33 +17,35 @@ _REDRIVE_MOVES = 1000
 _REDRIVE_SEARCHES = 10_000
 
 
-async def read(link: Link, queue: Locator, count: int, after: str | None) -> list[DeadLetter]:
+async def read(link: Link, queue: Locator, group: str, count: int, after: str | None) -> list[DeadLetter]:
     after, first = (None, None) if after is None else split_entry(after)
-    keys, settings = await _survey(link, queue)
+    keys, settings = await _survey(link, queue, group)
     if after is not None and first not in (range(len(keys)) or [None]):
         raise ValueError("after must be the id of a dead letter of this queue")
     if not keys:
-        return await _read_stream(link, queue.key, settings, count, after, "")
+        return await _read_stream(link, queue.key, group, settings, count, after, "")
     letters: list[DeadLetter] = []
     for index in range(first or 0, len(keys)):
         if wanted := count - len(letters):
-            settings = await _group_settings(link, keys[index])
-            letters += await _read_stream(link, keys[index], settings, wanted, after, f"@{index}")
+            settings = await _group_settings(link, keys[index], group)
+            letters += await _read_stream(link, keys[index], group, settings, wanted, after, f"@{index}")
             after = None
     return letters
 
 
-async def redrive(link: Link, queue: Locator, wanted: float) -> int:
-    keys, settings = await _survey(link, queue)
+async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
+    keys, settings = await _survey(link, queue, group)
     name, dead = decode(queue.key), settings.get("dead", 0)
-    if keys:
+    if keys and group == GROUP:
         found = await queue.ask("Describe", wire.JobServiceDescribeRequest(queue=name), wire.JobServiceDescribeResponse)
         dead = found.counts.dead
+    elif keys:  # older nodes do not count the dead jobs of further groups in Describe
+        dead = sum([(await _group_settings(link, key, group)).get("dead", 0) for key in keys])
 
     async def move(count: int) -> int:
         if not keys:
-            return int(await link.ask("XGROUP", "REDRIVE", queue.key, GROUP, "COUNT", count))
-        request = wire.JobServiceRedriveRequest(queue=name, count=count)
+            return int(await link.ask("XGROUP", "REDRIVE", queue.key, group, "COUNT", count))
+        request = wire.JobServiceRedriveRequest(queue=name, group=group, count=count)
         return (await queue.ask("Redrive", request, wire.JobServiceRedriveResponse)).count
 
     most, moved = int(min(wanted, dead)), 0
@@ -54,11 +56,11 @@ async def redrive(link: Link, queue: Locator, wanted: float) -> int:
     return moved
 
 
-async def _survey(link: Link, queue: Locator) -> tuple[tuple[bytes, ...], dict[str, Any]]:
+async def _survey(link: Link, queue: Locator, group: str) -> tuple[tuple[bytes, ...], dict[str, Any]]:
     """The keys of the partitions, or else the settings of the group. Reads would not notice stale keys."""
     await queue.declare()
     try:
-        return (), await _group_settings(link, queue.key)
+        return (), await _group_settings(link, queue.key, group)
     except ReplyError as error:
         if error.code != "WRONGTYPE":
             raise
@@ -66,9 +68,9 @@ async def _survey(link: Link, queue: Locator) -> tuple[tuple[bytes, ...], dict[s
 
 
 async def _read_stream(
-    link: Link, key: bytes, settings: dict[str, Any], count: int, after: str | None, suffix: str
+    link: Link, key: bytes, group: str, settings: dict[str, Any], count: int, after: str | None, suffix: str
 ) -> list[DeadLetter]:
-    stream = settings.get("deadletter") or companion(key, b"dead:" + GROUP.encode())
+    stream = settings.get("deadletter") or companion(key, b"dead:" + group.encode())
     letters: list[DeadLetter] = []
     page = count
     while len(letters) < count:
@@ -82,16 +84,16 @@ async def _read_stream(
         if not rows:
             break
         for notes, letter in (read_dead_letter(letter_id, words, suffix) for letter_id, words in rows):
-            if (notes.get("@key"), notes.get("@group")) == (decode(key), GROUP):  # groups may share the stream
+            if (notes.get("@key"), notes.get("@group")) == (decode(key), group):  # groups may share the stream
                 letters.append(letter)
         after = rows[-1][0]
     return letters[:count]
 
 
-async def _group_settings(link: Link, key: bytes) -> dict[str, Any]:
+async def _group_settings(link: Link, key: bytes, group: str) -> dict[str, Any]:
     """There are none before the first worker has started."""
     try:
-        reply = await link.ask("XINFO", "SETTINGS", key, GROUP)
+        reply = await link.ask("XINFO", "SETTINGS", key, group)
     except ReplyError as error:
         if _is_missing(error):
             return {}

@@ -5,6 +5,7 @@ import logging
 from typing import Literal
 
 from ._arguments import Duration, milliseconds
+from ._failure import Failure
 
 log = logging.getLogger("slotcast")
 
@@ -63,6 +64,9 @@ class ClosedError(SlotcastError):
 class JobError(SlotcastError):
     """`wait` or `run` has no result for the job with this `id`. After `timeout`, the job may still run."""
 
+    failure: Failure | None = None
+    """The error of a dead job's handler, if the broker has it."""
+
     def __init__(self, id: str, why: Literal["dead", "unknown", "dropped", "timeout"], text: str) -> None:
         super().__init__(id, why, text)
         self.id = id
@@ -87,7 +91,7 @@ class RetryLater(Exception):
 def text_of(error: BaseException) -> str:
     """Begins with the type, unless that says nothing. The text of a KeyError is only the key."""
     name, text = type(error).__name__, ""
-    with contextlib.suppress(Exception):
+    with contextlib.suppress(BaseException):
         text = str(error)
     if text and type(error) not in (Exception, RuntimeError, ValueError, UnrecoverableError):
         return f"{name}: {text}"

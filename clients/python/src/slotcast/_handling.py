@@ -1,16 +1,17 @@
 """Calls a handler, and turns its end into the outcome of its job."""
 
 import asyncio
-import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from . import _json
 from ._arguments import check_callable, cut_reason
 from ._errors import RetryLater, UnrecoverableError, log, text_of
+from ._failure import describe, users_frames
 from ._generated.work_pb2 import JobOutcome
 from ._job import BaseJob, Format, Job
-from ._pacer import Pacer
+from ._link import Link
+from ._middleware import Handler, complete
 from ._process import end_if_child
 from ._work_call import Attempt, released
 
@@ -21,9 +22,10 @@ OnFailure = Callable[[BaseException, Any], object]
 _RESULT_BYTES_MAX = 2**20
 
 
-def in_tasks(formats: Formats, handler: Callable[[Any], object], on_failure: OnFailure | None, pacer: Pacer) -> Handle:
+def in_tasks(link: Link, formats: Formats, handler: Handler, on_failure: OnFailure | None, group: str) -> Handle:
     check_callable(handler, "the handler")
     check_callable(report := on_failure or log_failure, "on_failure")
+    handler, pacer = link.middleware.around_task(handler, group), link.pacer
 
     async def handle(attempt: Attempt) -> JobOutcome:
         if attempt.lost.is_set():
@@ -34,13 +36,13 @@ def in_tasks(formats: Formats, handler: Callable[[Any], object], on_failure: OnF
             return unreadable(attempt, error)
         try:
             with attempt.timed():
-                result = await _complete(handler(job))
+                result = await complete(handler(job))
         except BaseException as error:
             outcome = raised(error)
             _pass_on_interruption(error)
             try:
                 if not isinstance(error, RetryLater):
-                    await _complete(report(error, job))
+                    await complete(report(error, job))
             except BaseException as second:
                 _pass_on_interruption(second)
                 log.exception("on_failure has failed")
@@ -65,17 +67,20 @@ def raised(error: BaseException) -> JobOutcome:
     end_if_child(error)
     if isinstance(error, RetryLater):
         return released(error._delay_ms)
-    reason = cut_reason(text_of(error))
-    return JobOutcome(rejected=reason) if isinstance(error, UnrecoverableError) else JobOutcome(failed=reason)
+    reason, failure = cut_reason(text_of(error)), describe(error)
+    if isinstance(error, UnrecoverableError):
+        return JobOutcome(rejected=reason, failure=failure)
+    return JobOutcome(failed=reason, failure=failure)
 
 
 def unreadable(attempt: Attempt, error: UnrecoverableError) -> JobOutcome:
-    log.warning("%s becomes a dead letter: %s", attempt, error)
+    log.warning("%s becomes a dead letter: %s", attempt, error, exc_info=error.__cause__)
     return raised(error)
 
 
 def log_failure(error: BaseException, job: BaseJob[Any]) -> None:
-    log.warning("job %r of %r has failed in delivery %d", job.id, job.queue, job.delivery, exc_info=error)
+    shown = type(error), error, users_frames(error)
+    log.warning("job %r of %r has failed in delivery %d", job.id, job.queue, job.delivery, exc_info=shown)
 
 
 def _pass_on_interruption(error: BaseException) -> None:
@@ -83,7 +88,3 @@ def _pass_on_interruption(error: BaseException) -> None:
     is_cancelled = isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling()
     if is_cancelled or isinstance(error, KeyboardInterrupt | GeneratorExit):
         raise error
-
-
-async def _complete(result: object) -> object:
-    return await result if inspect.isawaitable(result) else result

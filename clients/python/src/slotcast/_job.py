@@ -8,14 +8,19 @@ from datetime import UTC, datetime
 from typing import Any, ClassVar, Generic, Protocol, TypeVar
 
 from . import _json, _models
-from ._arguments import Word, decode, encode
+from ._arguments import decode, encode
 from ._errors import UnrecoverableError, log, text_of
-from ._work_call import Attempt
+from ._failure import FailedAttempt, Failure, attempts_in, failure_in
+from ._work_call import Attempt, LostReason
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
 
 _OWN_FIELDS = ("data", "id", "order", "timeout-ms", "keep-result")
+# Nodes look for `traceparent` among the last four fields.
+_LAST_FIELDS = ("traceparent", "tracestate", "baggage")
+# A worker gets only 64 fields, and some of the job's own count towards them.
+_FURTHER_FIELDS_MAX = 60
 _PROGRESS_BYTES_MAX = 1024
 
 
@@ -41,8 +46,16 @@ class BaseJob(Generic[Data]):
     """The name of its queue."""
     _attempt: ClassVar[Attempt | None] = None  # set on the job, but no field, so that `asdict` leaves it out
 
+    @property
+    def lost_reason(self) -> LostReason | None:
+        """Why `lost` is set: `timeout`, `removed`, `lost` if the lease has ended, or `closed` if the worker has."""
+        return self._attempt.lost_reason if self._attempt else None
+
     def __getstate__(self) -> dict[str, Any]:
         return {name: value for name, value in vars(self).items() if name != "_attempt"}
+
+    def _fields(self) -> dict[str, str]:
+        return _further_fields(self._attempt) if self._attempt else {}
 
     def _report(self, progress: object) -> None:
         written = _json.dump(progress, "the progress", _PROGRESS_BYTES_MAX)
@@ -53,7 +66,7 @@ class BaseJob(Generic[Data]):
 @dataclass(frozen=True)
 class Job(BaseJob[Data]):
     lost: asyncio.Event
-    """Set when the handler should stop: its time is over, the job was removed, or another worker may have it."""
+    """Set when the handler should stop. `lost_reason` says why."""
 
     async def progress(self, value: object) -> None:
         """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
@@ -75,6 +88,10 @@ class DeadLetter:
     at: datetime
     history: list[str]
     """The last failures, each as `consumer unix-ms reason`."""
+    failure: Failure | None = field(default=None, kw_only=True)
+    """The error of the last attempt, if the broker has it."""
+    attempts: list[FailedAttempt] = field(default_factory=list, kw_only=True)
+    """The last failed attempts, the oldest first."""
 
 
 class Format(Generic[Data]):
@@ -92,11 +109,14 @@ class Format(Generic[Data]):
             _models.check_unchanged(data, self._validator(_json.load(written)))  # what a worker will see
         return written
 
-    def write_context(self) -> list[Word]:
+    def write_fields(self, of_middleware: dict[str, str] | None) -> list[bytes]:
+        """Writes the further fields. Those of the middleware win over those of the propagator."""
         carrier: dict[str, str] = {}
         if self._propagator:
             self._propagator.inject(carrier)
-        return [word for pair in carrier.items() if pair[0] not in _OWN_FIELDS for word in pair]
+        if of_middleware:
+            carrier = _merge(carrier, of_middleware)
+        return [encode(word) for pair in carrier.items() if pair[0] not in _OWN_FIELDS for word in pair]
 
     def read(self, attempt: Attempt, make: Callable[..., AnyJob], lost: object) -> AnyJob:
         """Raises UnrecoverableError if no handler could use the entry."""
@@ -108,7 +128,7 @@ class Format(Generic[Data]):
         try:
             data = self._validator(data) if self._validator else data
         except (Exception, SystemExit) as error:
-            raise UnrecoverableError(f"the data is not valid: {text_of(error)}") from None
+            raise UnrecoverableError(f"the data is not valid: {text_of(error)}") from error
         context = self._read_context(attempt)
         job = make(data, attempt.id, leased.entry, leased.delivery, context, lost, queue=attempt.queue)
         vars(job)["_attempt"] = attempt
@@ -117,12 +137,31 @@ class Format(Generic[Data]):
     def _read_context(self, attempt: Attempt) -> object:
         if not self._propagator:
             return None
-        fields = {decode(each.name): decode(each.value) for each in reversed(attempt.job.fields)}
         try:
-            return self._propagator.extract({name: value for name, value in fields.items() if name not in _OWN_FIELDS})
+            return self._propagator.extract(_further_fields(attempt))
         except (Exception, SystemExit):
             log.exception("the trace context of %s is unreadable", attempt)
             return None
+
+
+def _further_fields(attempt: Attempt) -> dict[str, str]:
+    fields = {decode(each.name): decode(each.value) for each in reversed(attempt.job.fields)}
+    return {name: value for name, value in fields.items() if name not in _OWN_FIELDS}
+
+
+def _merge(propagated: dict[str, str], of_middleware: dict[str, str]) -> dict[str, str]:
+    for name, value in of_middleware.items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"the name and the value of the field {name!r} must be str")
+        if name in _OWN_FIELDS:
+            raise ValueError(f"a middleware cannot set the field {name!r}, which is one of the job's own")
+    if "traceparent" in of_middleware:
+        propagated.pop("tracestate", None)  # it belongs to the other traceparent
+    fields = propagated | of_middleware
+    if len(fields) > _FURTHER_FIELDS_MAX:
+        raise ValueError(f"a job may have {_FURTHER_FIELDS_MAX} further fields, and this one has {len(fields)}")
+    last = {name: fields.pop(name) for name in _LAST_FIELDS if name in fields}
+    return fields | last
 
 
 def read_dead_letter(letter_id: str, words: list[str], suffix: str) -> tuple[dict[str, str], DeadLetter]:
@@ -143,4 +182,6 @@ def read_dead_letter(letter_id: str, words: list[str], suffix: str) -> tuple[dic
         deliveries=int(notes.get("@deliveries", 0)),
         at=datetime.fromtimestamp(int(notes.get("@at", 0)) / 1000, UTC),
         history=notes.get("@history", "").splitlines(),
+        failure=failure_in(notes),
+        attempts=attempts_in(notes),
     )

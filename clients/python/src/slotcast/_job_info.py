@@ -1,7 +1,7 @@
 """What the broker tells of jobs and queues, as plain values."""
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, Literal, get_args
 
@@ -10,9 +10,10 @@ from google.protobuf.timestamp_pb2 import Timestamp
 
 from . import _json
 from ._errors import JobError
+from ._failure import FailedAttempt, Failure, read_failure
 from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
-from ._settings import QueueSettings, Rate
+from ._settings import GROUP, QueueSettings, Rate
 
 JobState = Literal["delayed", "waiting", "running", "done", "dead"]
 STATES: tuple[JobState, ...] = get_args(JobState)
@@ -43,6 +44,12 @@ class JobInfo:
     """The name of a schedule."""
     rule: float | str | None
     """The rule of a schedule: seconds, or cron fields."""
+    failure: Failure | None = None
+    """The error of its last failed attempt, if the broker has it. A time limit or a lost lease leaves none."""
+    attempts: list[FailedAttempt] = field(default_factory=list, hash=False)
+    """Its last failed attempts, the oldest first."""
+    group: str = GROUP
+    """The group whose view this is."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,6 +72,8 @@ class QueueInfo:
     """Those beside `workers`."""
     partitions: list[PartitionInfo]
     """Empty for a plain queue."""
+    dead_of_groups: dict[str, int] = field(default_factory=dict)
+    """How many dead jobs each of `groups` has."""
 
 
 def read_job(job: Job) -> JobInfo:
@@ -85,13 +94,23 @@ def read_job(job: Job) -> JobInfo:
         ended_at=_time(job.end_time),
         schedule=job.schedule or None,
         rule=int(job.rule) / 1000 if job.rule.isdecimal() else job.rule or None,
+        failure=_failure(job),
+        attempts=[
+            FailedAttempt(
+                worker=each.worker, started_at=_time(each.start_time), ended_at=_time(each.end_time), reason=each.reason
+            )
+            for each in job.attempts
+        ],
+        group=job.group or GROUP,
     )
 
 
 def read_result(id: str, job: Job) -> Any:
     """Of a job that has ended."""
     if job.state == JOB_STATE_DEAD:
-        raise JobError(id, "dead", f"is dead: {job.error}")
+        dead = JobError(id, "dead", f"is dead: {job.error}")
+        dead.failure = _failure(job)
+        raise dead
     if job.error:
         raise JobError(id, "dropped", f"is done, but its result was dropped: {job.error}")
     try:
@@ -117,7 +136,12 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         retention=_seconds(stored.retention),
         groups=list(stored.groups),
         partitions=[PartitionInfo(key=each.key, counts=_counts(each.counts)) for each in queue.partitions],
+        dead_of_groups=dict(queue.dead_of_groups),
     )
+
+
+def _failure(job: Job) -> Failure | None:
+    return read_failure(job.failure) if job.HasField("failure") else None
 
 
 def _counts(counts: JobCounts) -> dict[str, int]:

@@ -9,8 +9,19 @@ from ._generated.job_pb2 import JobSelector
 from ._job_info import JobInfo
 from ._partitions import split_entry
 from ._router import Added
+from ._settings import GROUP
 
 JobName = str | Added | JobInfo
+
+
+def group_of(job: JobName, group: str | None) -> str:
+    """A `JobInfo` brings its group along, since its entry may name another job in another group."""
+    own = job.group if isinstance(job, JobInfo) else None
+    if group is None:
+        return own or GROUP
+    if (group := text_name(group, "group")) != (own or group):
+        raise ValueError(f"the job belongs to the group {own!r}, not to {group!r}: name it by its id instead")
+    return group
 
 
 async def selector_of(job: JobName, get: Callable[[JobSelector], Awaitable[JobInfo | None]]) -> JobSelector:

@@ -7,8 +7,9 @@ from ._arguments import Word
 from ._cluster import Cluster
 from ._command import Command, value_of
 from ._dispatcher import Dispatcher
-from ._errors import ClosedError
+from ._errors import ClosedError, ReplyError
 from ._lane import Lanes
+from ._middleware import Chain
 from ._pacer import Pacer
 from ._partitions import Directory
 from ._router import Routers
@@ -22,8 +23,9 @@ class Reader(Protocol):
 
 
 class Link:
-    def __init__(self, cluster: Cluster, deadline: float | None) -> None:
+    def __init__(self, cluster: Cluster, deadline: float | None, middleware: Chain) -> None:
         self.cluster = cluster
+        self.middleware = middleware
         self.dispatcher = Dispatcher(cluster)
         self.deadline = deadline
         self.lanes = Lanes(self.dispatcher, deadline)
@@ -37,6 +39,19 @@ class Link:
     async def ask(self, *words: Word) -> Any:
         """For reads, and for writes with small replies. Strings in the reply are text."""
         return value_of(await self.dispatcher.execute(Command(words), self.deadline, small_reply=True), False)
+
+    async def require_version(self, version: int, what: str) -> None:
+        """Older nodes ignore the fields of a request that they do not know, and would do something else."""
+        if (self.cluster.version or 0) >= version:
+            return
+        try:
+            await self.ask("PING")  # each answer tells the version, even a refusal
+        except ReplyError:
+            if self.cluster.version is None:
+                raise
+        if (self.cluster.version or 0) < version:
+            text = f"ERR {what} needs cluster version {version}. See `slotcast ctl upgrade`"
+            raise ReplyError(text, reason="NOT_UPGRADED")
 
     def register(self, reader: Reader) -> None:
         """The client closes its readers first."""

@@ -3,6 +3,7 @@
 import asyncio
 import builtins
 import contextlib
+import functools
 import math
 import re
 import time
@@ -18,17 +19,17 @@ from ._adding import LATER, REMEMBER_DEFAULT, Adder, NewJob
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
 from ._cluster import Response
 from ._duplex import PATIENCE
-from ._errors import DeadlineError, JobError
+from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
 from ._generated import job_service_pb2 as wire
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._handling import in_tasks
 from ._job import Data, DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result
-from ._job_name import JobName, selector_of
+from ._job_name import JobName, group_of, selector_of
 from ._link import Link
 from ._partitions import Locator, split_entry
 from ._router import Added
-from ._settings import GROUP, QueueSettings, refuse_options, unix_ms, write_settings
+from ._settings import GROUP, QueueSettings, refuse_arguments, refuse_options, unix_ms, write_settings
 from ._slots import HASH_TAG, companion
 from ._worker import Worker
 
@@ -36,6 +37,8 @@ from ._worker import Worker
 _WAIT_SLICE = 2.0
 _CROWDED_WAIT_SLICE = 0.25
 _RUN_REMEMBERED_MS = 60_000
+# From this cluster version on, requests may name a group or ask for the newest jobs first.
+_GROUPS_VERSION = 15
 
 
 class Queue(Generic[Data]):
@@ -55,7 +58,7 @@ class Queue(Generic[Data]):
         self,
         /,
         data: object,
-        *,
+        *misplaced: Never,
         id: str | None = None,
         order: str | None = None,
         delay: Duration | None = None,
@@ -72,6 +75,7 @@ class Queue(Generic[Data]):
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
         `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
         """
+        refuse_arguments("add", misplaced)
         refuse_options("add", unknown)
         job = NewJob(
             data,
@@ -84,19 +88,21 @@ class Queue(Generic[Data]):
             timeout=timeout,
             keep_result=keep_result,
         )
-        return await self._add(job)
+        with self._adder() as adder:
+            return await adder.add_one(adder.prepare(job))
 
     async def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
         It is not atomic: an `AddManyError` tells which were added.
         """
-        adder = self._adder()
+        adder = self._adder(is_many=True)
         with adder.telling_outcomes():
             if isinstance(jobs, AsyncIterable):
                 async for job in jobs:
                     if adder.put(job):
                         await adder.flush()
+                        adder.leave_middleware()
                 await adder.flush()
             else:
                 await adder.add_all(jobs)
@@ -106,7 +112,7 @@ class Queue(Generic[Data]):
         self,
         /,
         data: object,
-        *,
+        *misplaced: Never,
         wait: Duration = 30,
         id: str | None = None,
         order: str | None = None,
@@ -114,21 +120,25 @@ class Queue(Generic[Data]):
         **unknown: Never,
     ) -> Any:
         """Adds a job, and returns its handler's result. Raises `JobError` if there is none within `wait`."""
+        refuse_arguments("run", misplaced)
         refuse_options("run", unknown)
-        remember_ms = milliseconds(wait, "wait") + _RUN_REMEMBERED_MS
-        is_own_enough = id is not None and remember_ms < (self._remember_ms or REMEMBER_DEFAULT)
-        id = str(uuid.uuid4()) if id is None else text_name(id, "id")
-        job = NewJob(data, id=id, order=order, timeout=timeout, keep_result=True)
-        await self._add(job, None if is_own_enough else remember_ms)
+        id, adder = self._begin_run(id, wait)
+        with adder:
+            await adder.add_one(adder.prepare(NewJob(data, id=id, order=order, timeout=timeout, keep_result=True)))
         return await self.wait(id, wait)
 
-    async def get(self, job: JobName) -> JobInfo | None:
-        """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown."""
-        return await self._get(await selector_of(job, self._get))
+    async def get(self, job: JobName, *, group: str | None = None) -> JobInfo | None:
+        """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown.
+
+        Here and in `retry` and `remove`, `group` defaults to that of a listed job, or else to `workers`.
+        """
+        return await self._get(*await self._select(job, group))
 
     async def wait(self, id: JobName, timeout: Duration | None = None) -> Any:
         """Waits until the job is done, and returns its result if that is kept. Raises `JobError` at any other end."""
         limit = math.inf if timeout is None else seconds(timeout, "timeout")
+        if (group := group_of(id, None)) != GROUP:
+            raise ValueError(f"only the group {GROUP!r} has results to wait for, and this job is one of {group!r}")
         if (selector := await selector_of(id, self._get)).schedule:
             raise ValueError("a schedule has no end to wait for")
         id = selector.id or selector.entry
@@ -153,9 +163,12 @@ class Queue(Generic[Data]):
                         break
         raise JobError(id, "timeout", f"has not ended within {limit} s: {last}")
 
-    def list(self, state: JobState) -> AsyncIterator[JobInfo]:
-        """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known."""
-        pages = self._pages_of(state)
+    def list(self, state: JobState, *, group: str = GROUP, newest_first: bool = False) -> AsyncIterator[JobInfo]:
+        """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known.
+
+        With `newest_first`, dead or done jobs come in the reverse order of their end.
+        """
+        pages = self._pages_of(state, group, newest_first)
         return (job async for page in pages for job in page)
 
     async def schedules(self) -> builtins.list[JobInfo]:
@@ -163,14 +176,18 @@ class Queue(Generic[Data]):
         request = wire.JobServiceListRequest(queue=self._text, schedules=True)
         return [job async for page in self._pages(request) for job in page]
 
-    async def retry(self, job: JobName) -> bool:
+    async def retry(self, job: JobName, *, group: str | None = None) -> bool:
         """Lets a dead or delayed job run now. Returns whether there was one."""
-        request = wire.JobServiceRetryRequest(queue=self._text, job=await selector_of(job, self._get))
+        selector, group = await self._select(job, group)
+        request = wire.JobServiceRetryRequest(queue=self._text, job=selector, group=group)
         return (await self._ask("Retry", request, wire.JobServiceRetryResponse)).retried
 
-    async def remove(self, job: JobName) -> bool:
-        """Deletes a job and frees its `id`. A running handler gets `lost`. Returns whether there was such a job."""
-        return await self._remove(await selector_of(job, self._get))
+    async def remove(self, job: JobName, *, group: str | None = None) -> bool:
+        """Deletes a job and frees its `id`. A running handler gets `lost`. Returns whether there was such a job.
+
+        In a group other than `workers`, it deletes only that group's dead job.
+        """
+        return await self._remove(*await self._select(job, group))
 
     async def remove_schedule(self, name: str) -> bool:
         """Ends a recurring job. Returns whether there was one."""
@@ -224,32 +241,33 @@ class Queue(Generic[Data]):
         return read_queue(await self._ask("Describe", request, wire.JobServiceDescribeResponse))
 
     async def cancel(self, entry_id: str) -> bool:
-        """Removes a delayed job that has not arrived, or ends a recurring one. Returns whether there was one."""
+        """Removes a delayed job that has not arrived, or ends a recurring one. Returns whether there was one.
+
+        For a job that has arrived or is running, use `remove`.
+        """
         if not re.fullmatch(rb"(later:)?\d+-\d+(@\d{1,9})?", name_of(entry_id, "entry_id")):
             raise ValueError("cancel takes the ID that add has returned: use remove for an id, or remove_schedule")
         await self._locator.declare()
-        if not entry_id.startswith(LATER):
-            return False
-        entry, index = split_entry(entry_id.removeprefix(LATER))
-
-        async def cancel_in(keys: tuple[bytes, ...], at: int) -> bool:
-            return at < len(keys) and bool(await self._link.ask("XDEL", companion(keys[at], b"later"), entry))
-
-        if index is None:
-            return await cancel_in((self._key,), 0)
-        if await cancel_in(known := self._locator.known.keys, index):
+        is_later = entry_id.startswith(LATER)
+        if is_later and await self._delete_later(*split_entry(entry_id.removeprefix(LATER))):
             return True
-        return (keys := (await self._locator.locate()).keys) != known and await cancel_in(keys, index)
+        if not is_later or await self._has_arrived(entry_id):
+            advice = "cancel() removes only jobs that have not arrived yet: use remove() for one that waits or runs"
+            log.warning("job %r of %r is not cancelled, since %s", entry_id, self.name, advice)
+        return False
 
-    async def dead_letters(self, count: int = 100, *, after: str | None = None) -> builtins.list[DeadLetter]:
+    async def dead_letters(
+        self, count: int = 100, *, after: str | None = None, group: str = GROUP
+    ) -> builtins.list[DeadLetter]:
         """The oldest dead letters, partition by partition, or those after the one with the `id` in `after`."""
         after = None if after is None else decode(name_of(after, "after"))
-        return await _dead_letters.read(self._link, self._locator, whole(count, "count", 1), after)
+        group = text_name(group, "group")
+        return await _dead_letters.read(self._link, self._locator, group, whole(count, "count", 1), after)
 
-    async def redrive(self, count: int | None = None) -> int:
+    async def redrive(self, count: int | None = None, *, group: str = GROUP) -> int:
         """Returns dead letters to the queue, oldest first: `count`, or all that there are now. Returns how many."""
         wanted = math.inf if count is None else whole(count, "count")
-        return await _dead_letters.redrive(self._link, self._locator, wanted)
+        return await _dead_letters.redrive(self._link, self._locator, text_name(group, "group"), wanted)
 
     def work(
         self,
@@ -265,19 +283,40 @@ class Queue(Generic[Data]):
         A job is acknowledged when the handler returns, and runs again if it raises. `on_failure` is then called,
         instead of the log `slotcast`. Each `group` gets every job, but only `workers` decides its state.
         """
-        handle = in_tasks({self.name: self._format}, handler, on_failure, self._link.pacer)
+        handle = in_tasks(self._link, {self.name: self._format}, handler, on_failure, group)
         return Worker(self._link, [self._locator], handle, concurrency, group, settings)
 
     @property
     def _text(self) -> str:
         return text_name(self._key, "the name of a queue")
 
-    def _adder(self) -> Adder:
-        return Adder(self._link, self._locator, self._format, self._remember_ms, is_many=True)
+    def _adder(self, remember_ms: int | None = None, *, is_many: bool = False) -> Adder:
+        return Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms, is_many)
 
-    async def _add(self, job: NewJob, remember_ms: int | None = None) -> str:
-        adder = Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms, is_many=False)
-        return await adder.add_one(job)
+    def _begin_run(self, id: str | None, wait: Duration) -> tuple[str, Adder]:
+        """Returns the job's `id`, and an adder that has it remembered for longer than the wait."""
+        remember_ms = milliseconds(wait, "wait") + _RUN_REMEMBERED_MS
+        is_own_enough = id is not None and remember_ms < (self._remember_ms or REMEMBER_DEFAULT)
+        id = str(uuid.uuid4()) if id is None else text_name(id, "id")
+        return id, self._adder(None if is_own_enough else remember_ms)
+
+    async def _delete_later(self, entry: str, index: int | None) -> bool:
+        async def delete_in(keys: tuple[bytes, ...], at: int) -> bool:
+            return at < len(keys) and bool(await self._link.ask("XDEL", companion(keys[at], b"later"), entry))
+
+        if index is None:
+            return await delete_in((self._key,), 0)
+        if await delete_in(known := self._locator.known.keys, index):
+            return True
+        return (keys := (await self._locator.locate()).keys) != known and await delete_in(keys, index)
+
+    async def _has_arrived(self, entry_id: str) -> bool:
+        """It only decides on a line of the log, so it never raises."""
+        try:
+            job = await self._get(JobSelector(entry=entry_id))
+        except (SlotcastError, ValueError) as error:
+            return isinstance(error, ReplyError) and error.reason == "JOB_NEEDS_ID"
+        return job is not None and job.state not in ("done", "dead")
 
     async def _ask(self, method: str, request: Message, response: type[Response], blocks: float = 0) -> Response:
         await self._locator.declare()
@@ -290,12 +329,20 @@ class Queue(Generic[Data]):
             request.timeout.FromMilliseconds(math.ceil(blocks * 1000))
             return await self._ask("Wait", request, wire.JobServiceWaitResponse, blocks)
 
-    def _pages_of(self, state: JobState) -> AsyncIterator[builtins.list[JobInfo]]:
+    def _pages_of(self, state: JobState, group: str, newest_first: bool) -> AsyncIterator[builtins.list[JobInfo]]:
         if state not in STATES:
             raise ValueError(f"state must be one of {', '.join(STATES)}, not {state!r}")
-        return self._pages(wire.JobServiceListRequest(queue=self._text, state=f"JOB_STATE_{state.upper()}"))
+        request = wire.JobServiceListRequest(queue=self._text, state=f"JOB_STATE_{state.upper()}")
+        if (group := text_name(group, "group")) != GROUP:
+            request.group = group
+        if flag(newest_first, "newest_first"):
+            request.newest_first = True
+        return self._pages(request)
 
     async def _pages(self, request: wire.JobServiceListRequest) -> AsyncIterator[builtins.list[JobInfo]]:
+        if request.group or request.newest_first:
+            what = f"the group {request.group!r}" if request.group else "newest_first"
+            await self._link.require_version(_GROUPS_VERSION, what)
         while True:
             page = await self._ask("List", request, wire.JobServiceListResponse)
             yield [read_job(job) for job in page.jobs]
@@ -303,10 +350,18 @@ class Queue(Generic[Data]):
                 return
             request.page_token = page.next_page_token
 
-    async def _get(self, job: JobSelector) -> JobInfo | None:
-        found = await self._ask("Get", wire.JobServiceGetRequest(queue=self._text, job=job), wire.JobServiceGetResponse)
+    async def _select(self, job: JobName, group: str | None) -> tuple[JobSelector, str | None]:
+        """Returns the group too, or None for `workers`."""
+        if (group := group_of(job, group)) == GROUP:
+            return await selector_of(job, self._get), None
+        await self._link.require_version(_GROUPS_VERSION, f"the group {group!r}")
+        return await selector_of(job, functools.partial(self._get, group=group)), group
+
+    async def _get(self, job: JobSelector, group: str | None = None) -> JobInfo | None:
+        request = wire.JobServiceGetRequest(queue=self._text, job=job, group=group)
+        found = await self._ask("Get", request, wire.JobServiceGetResponse)
         return read_job(found.job) if found.HasField("job") else None
 
-    async def _remove(self, job: JobSelector) -> bool:
-        request = wire.JobServiceRemoveRequest(queue=self._text, job=job)
+    async def _remove(self, job: JobSelector, group: str | None = None) -> bool:
+        request = wire.JobServiceRemoveRequest(queue=self._text, job=job, group=group)
         return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed

@@ -19,6 +19,8 @@ _INSTEAD = {
     ("countdown", "delay_ms"): "give delay to add(), in seconds",
     ("partitions",): "give it to client.queue()",
     ("retention", "groups"): "give it to configure()",
+    ("name", "job_name"): "jobs have no name, so use a queue for each kind of job, or put the kind into the data",
+    ("middleware",): "give it to connect()",
     ("eta",): "give at to add()",
     ("repeat", "cron"): "give every to add()",
     ("time_limit", "job_timeout", "timeout_ms"): "use timeout, in seconds",
@@ -54,6 +56,14 @@ class QueueSettings(TypedDict, total=False):
     """Finished jobs are deleted while the stream is longer than this. 0 by default. `math.inf` keeps all."""
     timeout: Duration | None
     """The time limit of jobs that have none of their own. None is no limit. A worker's applies to its group."""
+
+
+def refuse_arguments(function: str, misplaced: tuple[object, ...]) -> None:
+    if misplaced:
+        raise TypeError(
+            f"{function}() takes only the data by position, and jobs have no name: use a queue for each kind of job, or"
+            f" put the kind into the data. Options are keywords, as in {function}({{'kind': 'welcome'}}, id='ann')"
+        )
 
 
 def refuse_options(function: str, names: Iterable[str]) -> None:

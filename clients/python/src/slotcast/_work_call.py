@@ -6,6 +6,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
+from typing import Literal, cast
 
 import grpc
 
@@ -24,9 +25,23 @@ _BEAT_SECONDS = 0.5
 # So many pings show that a call works, even if it brings no job.
 _PINGS_OF_A_SOUND_CALL = 4
 
+LostReason = Literal["timeout", "removed", "lost", "closed"]
+_LOSSES = {
+    "timeout": "its time limit has passed",
+    "removed": "it was removed",
+    "lost": "its lease has ended, so another worker may have it",
+    "closed": "its worker was closed before it ended, so it goes back to the queue",
+}
+
+
+def explain_loss(reason: str) -> str:
+    return _LOSSES.get(reason, reason)
+
 
 class Attempt:
     """One delivery of a job."""
+
+    lost_reason: LostReason | None = None
 
     def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
         self.call = call
@@ -55,9 +70,17 @@ class Attempt:
         finally:
             self.ended_at = time.monotonic()
 
-    def lose(self) -> None:
-        self.lost.set()
-        self.lost_for_threads.set()
+    @property
+    def cancellation(self) -> str:
+        return f"{self} is cancelled: {explain_loss(self.lost_reason or 'closed')}"
+
+    def lose(self, reason: LostReason) -> None:
+        """Only the first reason counts."""
+        if self.lost_reason is None:
+            self.lost_reason = reason
+            log.warning("%s", self.cancellation)
+            self.lost.set()
+            self.lost_for_threads.set()
 
 
 def released(delay_ms: int = 0) -> JobOutcome:
@@ -136,7 +159,7 @@ class WorkCall:
 
     def _give_up(self) -> None:
         for attempt in list(self._running.values()):
-            attempt.lose()
+            attempt.lose("closed")
             self.finish(attempt, released())
 
     def _wake(self) -> None:
@@ -214,8 +237,7 @@ class WorkCall:
             self._unsent_starts.discard(token)
         for cancelled in frame.cancelled:
             if (attempt := self._running.get(cancelled.token)) and not attempt.lost.is_set():
-                log.warning("%s is cancelled: %s", attempt, cancelled.reason)
-                attempt.lose()
+                attempt.lose(cast(LostReason, cancelled.reason or "lost"))
                 if cancelled.reason == "timeout":
                     self._time_out(attempt)
         for job in frame.jobs:

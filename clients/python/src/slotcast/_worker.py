@@ -97,8 +97,8 @@ class Worker:
             await self._changed.wait()
             timer.cancel()
         error = await self._call.close(self._link.deadline)
-        for task in self._running.values():
-            task.cancel()
+        for attempt, task in self._running.items():
+            task.cancel(attempt.cancellation)
         if error:
             log.error("%s has ended: %s", self._call.title, error)
         else:
@@ -120,7 +120,7 @@ class Worker:
 
     def _time_out(self, attempt: Attempt) -> None:
         if self._can_cancel:
-            asyncio.get_running_loop().call_later(_CANCEL_AFTER, self._running[attempt].cancel)
+            asyncio.get_running_loop().call_later(_CANCEL_AFTER, self._running[attempt].cancel, attempt.cancellation)
 
 
 class Shift:

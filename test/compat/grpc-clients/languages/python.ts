@@ -16,7 +16,7 @@ const SOURCES = ['pyproject.toml', 'requirements-dev.txt', 'src/**/*.{py,pyi,typ
 export const PACKAGE = fileURLToPath(new URL('../../../../clients/python', import.meta.url))
 
 /** A virtual environment with the package and whatever else `pip install` gets from `more`. */
-export function environment(...more: readonly string[]): { python: string; build(): void } {
+function environment(...more: readonly string[]): { python: string; build(): void } {
   const hash = createHash('sha256').update(JSON.stringify([PYTHON, process.getuid?.(), more]))
   for (const file of globSync(SOURCES, { cwd: PACKAGE }).sort())
     hash.update(file).update(readFileSync(join(PACKAGE, file)))
@@ -47,6 +47,14 @@ const plain = environment()
 
 /** Has the package after `python.build()`. */
 export const CLIENT_PYTHON = plain.python
+
+/** Has the linters, pytest and OpenTelemetry too. */
+export const tools = environment('--requirement', 'requirements-dev.txt')
+
+export function tracesCommand(): string[] {
+  tools.build()
+  return [tools.python, join(import.meta.dirname, '../python/traces.py')]
+}
 
 export const python: Language = {
   name: 'python',

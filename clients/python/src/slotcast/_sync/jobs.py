@@ -16,19 +16,20 @@ from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
 from .._router import Added
-from .._settings import GROUP, QueueSettings
+from .._settings import GROUP, QueueSettings, refuse_arguments, refuse_options
 from .._signals import on_signals
 from .._work_call import Attempt
-from .loop import Closing, Face, background_loop, blocking, call
+from .loop import Closing, Face, background_loop, blocking, call, like
 from .threads import Threads
 
 _NEEDS_AIO = "an async handler needs slotcast.aio.connect()"
+_OPTIONS_OF_ADD = frozenset(NewJob.__dataclass_fields__)
 
 
 @dataclass(frozen=True)
 class Job(BaseJob[Data]):
     lost: threading.Event
-    """Set when the handler should stop: its time is over, the job was removed, or another worker may have it."""
+    """Set when the handler should stop. `lost_reason` says why."""
 
     def progress(self, value: object) -> None:
         """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
@@ -51,8 +52,6 @@ class Worker(Closing[_worker.Worker]):
 
 
 class Queue(Face[_queue.Queue[Data]]):
-    add = blocking(_queue.Queue[Any].add)
-    run = blocking(_queue.Queue[Any].run)
     get = blocking(_queue.Queue[Any].get)
     wait = blocking(_queue.Queue[Any].wait)
     schedules = blocking(_queue.Queue[Any].schedules)
@@ -72,22 +71,44 @@ class Queue(Face[_queue.Queue[Data]]):
     def name(self) -> str:
         return self._core.name
 
+    # Jobs are prepared here and not on the loop, so that their middleware runs in the caller's thread.
+    @like(_queue.Queue[Any].add)
+    def add(self, /, data: object, *misplaced: object, **options: Any) -> str:
+        refuse_arguments("add", misplaced)
+        refuse_options("add", [name for name in options if name not in _OPTIONS_OF_ADD])
+        with self._core._adder() as adder:
+            entry_id: str = call(adder.add_one, adder.prepare(NewJob(data, **options)))
+            return entry_id
+
+    @like(_queue.Queue[Any].run)
+    def run(self, /, data: object, *misplaced: object, wait: Duration = 30, id: str | None = None, **more: Any) -> Any:
+        refuse_arguments("run", misplaced)
+        refuse_options("run", [name for name in more if name not in ("order", "timeout")])
+        id, adder = self._core._begin_run(id, wait)
+        with adder:
+            call(adder.add_one, adder.prepare(NewJob(data, id=id, keep_result=True, **more)))
+        return call(self._core.wait, id, wait)
+
     def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
         It is not atomic: an `AddManyError` tells which were added.
         """
-        adder = self._core._adder()
+        adder = self._core._adder(is_many=True)
         with adder.telling_outcomes():
             for job in jobs:
                 if adder.put(job):
                     call(adder.flush)
+                    adder.leave_middleware()
             call(adder.flush)
         return adder.added
 
-    def list(self, state: JobState) -> Iterator[JobInfo]:
-        """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known."""
-        pages = self._core._pages_of(state)
+    def list(self, state: JobState, *, group: str = GROUP, newest_first: bool = False) -> Iterator[JobInfo]:
+        """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known.
+
+        With `newest_first`, dead or done jobs come in the reverse order of their end.
+        """
+        pages = self._core._pages_of(state, group, newest_first)
         return (job for page in iter(lambda: call(anext, pages, None), None) for job in page)
 
     def work(
@@ -120,6 +141,7 @@ def start_worker(
     if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(report):
         raise TypeError(_NEEDS_AIO)
     threads, formats = Threads(), {queue.name: queue._format for queue in queues}
+    wrapped = queues[0]._link.middleware.around_thread(handler, group)
 
     def in_thread(attempt: Attempt) -> JobOutcome:
         try:
@@ -128,7 +150,7 @@ def start_worker(
             return unreadable(attempt, error)
         try:
             with attempt.timed():
-                result = handler(job)
+                result = wrapped(job)
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(_NEEDS_AIO)

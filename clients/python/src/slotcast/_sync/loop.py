@@ -34,7 +34,7 @@ def background_loop() -> asyncio.AbstractEventLoop:
     with _lock:
         loop, thread = _start()
     if thread is threading.current_thread():
-        raise RuntimeError("a validator or propagator cannot use the client")
+        raise RuntimeError("the blocking client cannot be used in its own background thread")
     return loop
 
 
@@ -87,6 +87,13 @@ def facing(
         return face(call(method, self._core, *args, **options))
 
     return wait
+
+
+def like(
+    method: Callable[Concatenate[Core, Params], Awaitable[Result]],
+) -> Callable[[Callable[..., Result]], Callable[Concatenate[Face[Core], Params], Result]]:
+    """Gives a method of a face the signature and the docstring of this method of its core."""
+    return lambda own: functools.wraps(method)(own)
 
 
 def facing_function(function: Callable[Params, object], face: Callable[[Any], Result]) -> Callable[Params, Result]:

@@ -1,0 +1,180 @@
+"""The error that has ended an attempt: how a worker describes it, and how it is read back."""
+
+import contextlib
+import itertools
+import os
+import re
+import traceback
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from types import TracebackType
+
+from . import _json
+from ._arguments import encode
+from ._generated.job_pb2 import JobFailure
+
+# These bound only what is sent. The broker decides what is stored.
+_CAUSES_MAX = 8
+_TEXT_CHARACTERS_MAX = 8000
+_CUT = "\n[... cut ...]\n"
+_PACKAGE = os.path.dirname(__file__) + os.sep
+# The library calls handlers and middleware, and waits for its own loop, through these modules.
+_GO_BETWEENS = ("asyncio.", "concurrent.futures.", "contextlib")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Cause:
+    """An error in any language."""
+
+    type: str
+    message: str
+    stack: str
+    """Its frames, as its language prints them."""
+
+    def __str__(self) -> str:
+        title = ": ".join(filter(None, (self.type, self.message)))
+        return "\n".join(filter(None, (title, self.stack.rstrip("\n"))))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Failure(Cause):
+    """The error of a handler. `str` gives all of it."""
+
+    causes: tuple[Cause, ...] = ()
+    """The nearest cause comes first."""
+    truncated: bool = False
+    """Whether some text or some causes were left out."""
+
+    def __str__(self) -> str:
+        parts = [super().__str__(), *(f"Caused by: {cause}" for cause in self.causes)]
+        return "\n".join([*parts, "(truncated)"] if self.truncated else parts)
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailedAttempt:
+    worker: str
+    started_at: datetime | None
+    ended_at: datetime | None
+    reason: str
+
+
+def read_failure(failure: JobFailure) -> Failure:
+    return Failure(
+        type=failure.type,
+        message=failure.message,
+        stack=failure.stack,
+        causes=tuple(Cause(type=each.type, message=each.message, stack=each.stack) for each in failure.causes),
+        truncated=failure.truncated,
+    )
+
+
+def failure_in(notes: dict[str, str]) -> Failure | None:
+    """Reads the note of a dead letter, which any client may have written."""
+    if not isinstance(noted := _json.load_or_none(encode(notes.get("@failure", ""))), dict):
+        return None
+
+    def texts(part: dict[str, object]) -> dict[str, str]:
+        return {name: text if isinstance(text := part.get(name), str) else "" for name in ("type", "message", "stack")}
+
+    parts = noted["causes"] if isinstance(noted.get("causes"), list) else []
+    causes = tuple(Cause(**texts(part)) for part in parts if isinstance(part, dict))
+    return Failure(**texts(noted), causes=causes, truncated=noted.get("truncated") is True)
+
+
+def attempts_in(notes: dict[str, str]) -> list[FailedAttempt]:
+    """Reads the notes of a dead letter. Older clusters write no `@times`."""
+    lines, times = notes.get("@history", "").split("\n"), notes.get("@times", "").split()
+    attempts = []
+    for number, (line, span) in enumerate(itertools.zip_longest(lines, times, fillvalue=""), 1):
+        start, end = known.groups() if (known := re.fullmatch(r"(\d{1,13})-(\d{1,13})", span)) else ("0", r"\d{13}")
+        if found := re.fullmatch(f"(.*?) ({end}) (.*)", line):
+            # The last reason has a note of its own, which keeps its line breaks.
+            reason = notes.get("@reason", found[3]) if number == len(lines) else found[3]
+            started_at, ended_at = _time(start), _time(found[2])
+            attempts.append(FailedAttempt(worker=found[1], started_at=started_at, ended_at=ended_at, reason=reason))
+    return attempts
+
+
+def describe(error: BaseException) -> JobFailure:
+    """It never raises. A part of the error that cannot be read stays empty."""
+    failure = JobFailure()
+    for index, each in enumerate(_chain_of(error)):
+        if index > _CAUSES_MAX:
+            failure.truncated = True
+            break
+        part = failure.causes.add() if index else failure
+        for field, read in (("type", _type_of), ("message", _message_of), ("stack", _stack_of)):
+            with contextlib.suppress(BaseException):
+                text = read(each)
+                # An escape is longer than its surrogate, so the text may have to be cut again.
+                setattr(part, field, _cut(escaped := valid_text(_cut(text))))
+                failure.truncated |= max(len(text), len(escaped)) > _TEXT_CHARACTERS_MAX
+    return failure
+
+
+def valid_text(text: str) -> str:
+    """Escapes lone surrogates, which protobuf refuses."""
+    return text.encode(errors="backslashreplace").decode()
+
+
+def users_frames(error: BaseException) -> TracebackType | None:
+    """Returns the error's traceback without the frames of this library."""
+    kept: list[TracebackType] = []
+    step, is_inside = error.__traceback__, False
+    while step:
+        frame = step.tb_frame
+        is_inside = frame.f_code.co_filename.startswith(_PACKAGE) or (
+            is_inside and str(frame.f_globals.get("__name__")).startswith(_GO_BETWEENS)
+        )
+        if not is_inside:
+            kept.append(step)
+        step = step.tb_next
+    for each in reversed(kept):
+        step = TracebackType(step, each.tb_frame, each.tb_lasti, each.tb_lineno or 0)
+    return step
+
+
+def _time(unix_ms: str) -> datetime | None:
+    return datetime.fromtimestamp(int(unix_ms) / 1000, UTC) if int(unix_ms) else None
+
+
+def _chain_of(error: BaseException) -> Iterator[BaseException]:
+    """Yields the error, and then each of its causes once, the nearest first."""
+    found = [error]
+    for each in found:
+        yield each
+        with contextlib.suppress(BaseException):
+            members = each.exceptions if isinstance(each, BaseExceptionGroup) else ()
+            cause = each.__cause__ if each.__cause__ is not None or each.__suppress_context__ else each.__context__
+            for other in itertools.chain(members, [cause]):
+                if len(found) > _CAUSES_MAX + 1:
+                    break
+                if isinstance(other, BaseException) and not any(other is known for known in found):
+                    found.append(other)
+
+
+def _type_of(error: BaseException) -> str:
+    module, name = type(error).__module__, type(error).__qualname__
+    if module in ("builtins", "__main__"):
+        return name
+    return f"slotcast.{name}" if module.startswith("slotcast._") else f"{module}.{name}"
+
+
+def _message_of(error: BaseException) -> str:
+    lines = ["<str() has failed>"]
+    with contextlib.suppress(BaseException):
+        lines[0] = str(error)
+        lines += map(str, error.__notes__[:_TEXT_CHARACTERS_MAX])
+    return "\n".join(lines)
+
+
+def _stack_of(error: BaseException) -> str:
+    return "".join(traceback.format_tb(users_frames(error))).rstrip("\n")
+
+
+def _cut(text: str) -> str:
+    if len(text) <= _TEXT_CHARACTERS_MAX:
+        return text
+    half = (_TEXT_CHARACTERS_MAX - len(_CUT)) // 2
+    return text[:half] + _CUT + text[-half:]

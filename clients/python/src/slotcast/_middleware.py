@@ -1,0 +1,196 @@
+"""Middleware: context managers around the adding and the handling of each job."""
+
+import contextvars
+import inspect
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ._errors import log
+
+if TYPE_CHECKING:
+    from ._adding import NewJob
+    from ._job import BaseJob
+    from ._router import Added
+
+Handler = Callable[[Any], object]
+
+_ASYNC_ADDING = "adding() cannot be async, since jobs must keep the order of their calls"
+_ASYNC_HANDLING = "an async handling() needs slotcast.aio.connect()"
+
+
+@dataclass(slots=True)
+class Adding:
+    """A job that is being added."""
+
+    queue: str
+    job: "NewJob"
+    """Its data and its options."""
+    fields: dict[str, str] = field(default_factory=dict)
+    """Further fields for its entry, which a middleware may set as it is entered. A recurring job stores none."""
+    added: "Added | None" = None
+    """Set once the job is stored."""
+
+
+@dataclass(slots=True)
+class Handling:
+    """An attempt of a job."""
+
+    job: "BaseJob[Any]"
+    group: str
+    fields: dict[str, str]
+    """The further fields of its entry."""
+    result: Any = None
+    """Set once the handler has returned."""
+
+
+class Middleware:
+    """A subclass overrides one method or both, usually with `contextlib.contextmanager`. It cannot swallow an error."""
+
+    def adding(self, adding: Adding, /) -> AbstractContextManager[object]:
+        """Surrounds each job of `add`, `add_many` and `run`, in the caller's thread or task.
+
+        An error as it is entered refuses the job. An error as it is left is only logged, since the job has been sent.
+        """
+        return nullcontext()
+
+    def handling(self, handling: Handling, /) -> AbstractContextManager[object] | AbstractAsyncContextManager[object]:
+        """Surrounds each attempt, in the handler's thread or task. What it raises counts as raised by the handler."""
+        return nullcontext()
+
+
+class Chain:
+    """A client's middleware, the outermost first."""
+
+    def __init__(self, middleware: Sequence[Middleware]) -> None:
+        if not isinstance(middleware, Sequence):
+            raise TypeError(f"middleware must be a list, not {type(middleware).__name__}")
+        for each in middleware:
+            _check(each)
+        self.adding = [each.adding for each in middleware if _overrides(each, "adding")]
+        self._handling = [each.handling for each in middleware if _overrides(each, "handling")]
+
+    def around_thread(self, handler: Handler, group: str) -> Handler:
+        if not self._handling:
+            return handler
+        if any(map(_is_async, self._handling)):
+            raise TypeError(_ASYNC_HANDLING)
+
+        def run(handling: Handling, depth: int) -> None:
+            if depth == len(self._handling):
+                handling.result = handler(handling.job)
+                return
+            with _blocking(self._handling[depth](handling), _ASYNC_HANDLING), _Witness() as inner:
+                run(handling, depth + 1)
+            inner.raise_again()
+
+        def wrapped(job: "BaseJob[Any]") -> object:
+            # The thread goes on to other jobs, which must not see the variables of this one.
+            contextvars.copy_context().run(run, handling := Handling(job, group, job._fields()), 0)
+            return handling.result
+
+        return wrapped
+
+    def around_task(self, handler: Handler, group: str) -> Handler:
+        if not self._handling:
+            return handler
+
+        async def run(handling: Handling, depth: int) -> None:
+            if depth == len(self._handling):
+                handling.result = await complete(handler(handling.job))
+                return
+            if isinstance(manager := self._handling[depth](handling), AbstractAsyncContextManager):
+                async with manager:
+                    with _Witness() as inner:
+                        await run(handling, depth + 1)
+            else:
+                with _blocking(manager, _ASYNC_HANDLING), _Witness() as inner:
+                    await run(handling, depth + 1)
+            inner.raise_again()
+
+        async def wrapped(job: "BaseJob[Any]") -> object:
+            await run(handling := Handling(job, group, job._fields()), 0)
+            return handling.result
+
+        return wrapped
+
+
+class OpenAdding:
+    """The middleware around one new job.
+
+    The jobs of `add_many` overlap in one thread, so each has its own copy of the caller's context variables.
+    """
+
+    def __init__(self, adding: Adding) -> None:
+        self.adding = adding
+        self.context = contextvars.copy_context()
+        self._entered: list[AbstractContextManager[object]] = []
+
+    def enter(self, chain: Chain) -> None:
+        for hook in chain.adding:
+            manager = _blocking(self.context.run(hook, self.adding), _ASYNC_ADDING)
+            self.context.run(manager.__enter__)
+            self._entered.append(manager)
+
+    def leave(self, error: BaseException | None) -> None:
+        frames = None if error is None else error.__traceback__
+        while self._entered:
+            try:
+                self.context.run(self._entered.pop().__exit__, None if error is None else type(error), error, frames)
+            except Exception as second:
+                if second is not error:
+                    log.exception("a middleware has failed after a job was sent to %r", self.adding.queue)
+            if error is not None:
+                error.__traceback__ = frames  # the jobs of a batch share their error
+
+
+class _Witness:
+    """Remembers an error that a middleware may swallow, which would acknowledge a job that has failed."""
+
+    _error: BaseException | None = None
+
+    def __enter__(self) -> "_Witness":
+        return self
+
+    def __exit__(self, _: object, error: BaseException | None, frames: object) -> None:
+        self._error = error
+
+    def raise_again(self) -> None:
+        if self._error is not None:
+            raise self._error
+
+
+async def complete(result: object | Awaitable[object]) -> object:
+    return await result if inspect.isawaitable(result) else result
+
+
+def _check(middleware: object) -> None:
+    if not isinstance(middleware, Middleware):
+        raise TypeError(f"each middleware must be an instance of slotcast.Middleware, not {middleware!r}")
+    name = type(middleware).__name__
+    if not _overrides(middleware, "adding") and not _overrides(middleware, "handling"):
+        raise TypeError(f"the middleware {name} must override adding(), handling() or both")
+    if _is_async(middleware.adding):
+        raise TypeError(f"{name}.{_ASYNC_ADDING}")
+    for method in ("adding", "handling"):
+        if inspect.isgeneratorfunction(hook := getattr(middleware, method)):
+            raise TypeError(f"{name}.{method}() needs @contextlib.contextmanager")
+        if inspect.isasyncgenfunction(hook) or inspect.iscoroutinefunction(hook):
+            raise TypeError(f"{name}.{method}() needs @contextlib.asynccontextmanager, and one yield")
+
+
+def _overrides(middleware: Middleware, method: str) -> bool:
+    return getattr(getattr(middleware, method), "__func__", None) is not getattr(Middleware, method)
+
+
+def _is_async(hook: Callable[..., object]) -> bool:
+    return inspect.isasyncgenfunction(hook := inspect.unwrap(hook)) or inspect.iscoroutinefunction(hook)
+
+
+def _blocking(manager: object, if_async: str) -> AbstractContextManager[object]:
+    if isinstance(manager, AbstractContextManager):
+        return manager
+    if isinstance(manager, AbstractAsyncContextManager):
+        raise TypeError(if_async)
+    raise TypeError(f"a middleware must return a context manager, not {type(manager).__name__}")

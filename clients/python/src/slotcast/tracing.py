@@ -1,0 +1,103 @@
+"""OpenTelemetry spans for jobs: `slotcast.connect(middleware=[Tracing()])`. It needs the extra `tracing`."""
+
+import contextlib
+from collections.abc import Iterator, Mapping
+
+try:
+    from opentelemetry import context, propagate, trace
+except ImportError as error:
+    raise ImportError(
+        "slotcast.tracing needs OpenTelemetry: install opentelemetry-api, or this package with its extra [tracing]"
+    ) from error
+
+from ._errors import RetryLater, log
+from ._failure import describe, read_failure, valid_text
+from ._middleware import Adding, Handling, Middleware
+from ._work_call import explain_loss
+
+__all__ = ["Tracing"]
+
+
+class Tracing(Middleware):
+    """Makes a producer span for each add, and runs each attempt in a consumer span of the same trace."""
+
+    def __init__(self, tracer_provider: trace.TracerProvider | None = None) -> None:
+        """By default it uses the global provider, which may be set later."""
+        self._tracer = trace.get_tracer("slotcast", tracer_provider=tracer_provider)
+
+    @contextlib.contextmanager
+    def adding(self, adding: Adding, /) -> Iterator[None]:
+        known = {"messaging.message.id": valid_text(adding.job.id)} if isinstance(adding.job.id, str) else {}
+        with self._span("send", adding.queue, trace.SpanKind.PRODUCER, context.get_current(), known) as span:
+            propagate.inject(adding.fields)
+            try:
+                yield
+            except BaseException as error:
+                _record(span, error)
+                raise
+            if adding.added:
+                span.set_attribute("messaging.message.id", valid_text(adding.added.id or adding.added.entry_id))
+
+    @contextlib.contextmanager
+    def handling(self, handling: Handling, /) -> Iterator[None]:
+        job = handling.job
+        attributes: dict[str, str | int] = {
+            "messaging.message.id": valid_text(job.id),
+            "messaging.consumer.group.name": handling.group,
+            "slotcast.delivery": job.delivery,
+        }
+        with self._span("process", job.queue, trace.SpanKind.CONSUMER, _stored(handling), attributes) as span:
+            try:
+                yield
+            except RetryLater:
+                raise
+            except BaseException as error:
+                _record(span, error)
+                raise
+            finally:
+                # The attempt has not succeeded, whatever its handler did after that.
+                if job.lost_reason:
+                    _mark_failed(span, job.lost_reason, explain_loss(job.lost_reason))
+
+    @contextlib.contextmanager
+    def _span(
+        self, operation: str, queue: str, kind: trace.SpanKind, parent: context.Context, more: Mapping[str, str | int]
+    ) -> Iterator[trace.Span]:
+        """Makes the span current, together with the baggage of its parent."""
+        attributes = {
+            "messaging.system": "slotcast",
+            "messaging.destination.name": (queue := valid_text(queue)),
+            "messaging.operation.name": operation,
+            "messaging.operation.type": operation,
+            **more,
+        }
+        span = self._tracer.start_span(f"{operation} {queue}", parent, kind, attributes)
+        token = context.attach(trace.set_span_in_context(span, parent))
+        try:
+            yield span
+        finally:
+            context.detach(token)
+            span.end()
+
+
+def _stored(handling: Handling) -> context.Context:
+    """It starts from an empty context, since a task inherits the span in which its worker was started."""
+    try:
+        return propagate.extract(handling.fields, context.Context())
+    except Exception:
+        log.exception("the trace context of job %r of %r is unreadable", handling.job.id, handling.job.queue)
+        return context.Context()
+
+
+def _record(span: trace.Span, error: BaseException) -> None:
+    """`record_exception` would take texts of any size, and surrogates that make the exporter drop its whole batch."""
+    if span.is_recording():
+        failure = read_failure(describe(error))
+        about = {"type": failure.type, "message": failure.message, "stacktrace": str(failure)}
+        span.add_event("exception", {f"exception.{name}": text for name, text in about.items()})
+        _mark_failed(span, failure.type, failure.message)
+
+
+def _mark_failed(span: trace.Span, kind: str, message: str) -> None:
+    span.set_attribute("error.type", kind)
+    span.set_status(trace.Status(trace.StatusCode.ERROR, message))
