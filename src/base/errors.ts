@@ -279,7 +279,7 @@ export const ERROR_TABLE = {
     word: 'ERR',
     text: 'ERR … a group with settings',
     matches:
-      /^ERR (?:(?:XX|OWNER) needs|DELAY and REASON need) a group with settings$|^ERR Unrecognized XCLAIM option 'OWNED'/,
+      /^ERR (?:(?:XX|OWNER|FAILURE) needs|DELAY and REASON need) a group with settings$|^ERR Unrecognized XCLAIM option 'OWNED'/,
     grpc: 'INVALID_ARGUMENT',
     retry: 'useless',
     advice: 'The option needs a managed group. Give the group settings with XGROUP CFGSET.',
