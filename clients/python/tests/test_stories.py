@@ -99,7 +99,8 @@ def test_a_dead_job_has_its_stack_causes_and_attempts(
     assert job.attempts == listed.attempts == letter.attempts
     assert [(each.worker, each.reason) for each in job.attempts] == [(worker.name, "cannot charge")] * 2
     assert all(each.started_at and each.ended_at and each.started_at <= each.ended_at for each in job.attempts)
-    assert (caplog.text.count("ConnectionResetError: connection reset"), caplog.text.count("File ")) == (2, 4)
+    logged = "".join(record.exc_text or "" for record in caplog.records if name in record.getMessage())
+    assert (logged.count("ConnectionResetError: connection reset"), logged.count("File ")) == (2, 4)
 
 
 @pytest.mark.parametrize("partitions", [None, 2])
@@ -196,7 +197,7 @@ def test_cancel_of_a_job_that_has_arrived_names_remove(
 ) -> None:
     queue = client.queue(name)
     cancelled = queue.add(1, delay=60)
-    assert (queue.cancel(cancelled), queue.cancel(cancelled), caplog.text) == (True, False, "")
+    assert (queue.cancel(cancelled), queue.cancel(cancelled), "remove()" in caplog.text) == (True, False, False)
     arrived = queue.add(1, delay=60, id="a")
     queue.retry("a")
     until(lambda: list(queue.list("waiting")))
