@@ -88,7 +88,7 @@ export class AddLine {
   }
 }
 
-/** A caller who gets an error may add the job again. So a job that is stored succeeds, whatever its middleware throws. */
+/** A caller who gets an error may add the job again. So a stored job succeeds, whatever its middleware throws. */
 async function despite(error: unknown, sent: Promise<AddedJob>): Promise<AddedJob> {
   const added = await sent.catch(() => Promise.reject(error))
   const text = `job ${JSON.stringify(added.id)} was added, but a middleware has thrown: ${reasonOf(error)}`
