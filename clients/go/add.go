@@ -3,7 +3,9 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -12,6 +14,8 @@ import (
 
 // Jobs wait in another stream, whose IDs may equal those of the queue.
 const laterPrefix = "later:"
+
+const useRemove = "use Remove for a job that has arrived or runs, or to name a job by its own ID"
 
 // AddMany has at most two steps of jobs under way, so that other calls for its queue get a turn.
 const addManyStep = 2048
@@ -52,8 +56,17 @@ type Added struct {
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
 // changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
+	o := orZero(options)
+	if q.wrapsAdds() {
+		w := q.wrap(&pending{ctx: ctx}, data, o)
+		if err := q.prepare(w.call, data, o); err != nil {
+			return "", err
+		}
+		w.run()
+		return w.added.EntryID, w.added.Err
+	}
 	p := borrowPending(ctx)
-	if err := q.prepare(p, data, orZero(options)); err != nil {
+	if err := q.prepare(p, data, o); err != nil {
 		return "", err
 	}
 	return q.client.await(q.name, p)
@@ -62,19 +75,39 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 // AddAsync starts a [Queue.Add], and returns without its outcome. The jobs that one goroutine starts for one queue or
 // partition are stored in that order. It uses its context, and blocks, as [Client.AppendAsync] does.
 func (q *Queue[T]) AddAsync(ctx context.Context, data T, options *AddOptions) *PendingAdd {
-	p := &PendingAdd{pending{ctx: ctx}}
-	q.client.start(q.name, &p.call, q.prepare(&p.call, data, orZero(options)))
+	p, o := &PendingAdd{call: pending{ctx: ctx}}, orZero(options)
+	if err := q.prepare(&p.call, data, o); err != nil || !q.wrapsAdds() {
+		q.client.start(q.name, &p.call, err)
+		return p
+	}
+	p.wrapped = q.wrap(&p.call, data, o)
+	p.wrapped.isAsync = true
+	p.wrapped.start()
 	return p
 }
 
 // PendingAdd is a call of [Queue.AddAsync]. Any number of goroutines may wait for it.
-type PendingAdd struct{ call pending }
+type PendingAdd struct {
+	call    pending
+	wrapped *wrappedAdd // nil without middleware
+}
 
 // Wait returns what [Queue.Add] would have returned.
-func (p *PendingAdd) Wait() (string, error) { return p.call.wait() }
+func (p *PendingAdd) Wait() (string, error) {
+	if p.wrapped == nil {
+		return p.call.wait()
+	}
+	added := p.wrapped.wait()
+	return added.EntryID, added.Err
+}
 
 // Done is closed once Wait no longer blocks.
-func (p *PendingAdd) Done() <-chan struct{} { return p.call.ending() }
+func (p *PendingAdd) Done() <-chan struct{} {
+	if p.wrapped == nil {
+		return p.call.ending()
+	}
+	return p.wrapped.done
+}
 
 // AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
 // failure. Even then it returns an outcome for each job.
@@ -91,6 +124,23 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 		}
 		all[i].job.failed = failed
 	}
+	if q.wrapsAdds() {
+		q.addManyWrapped(jobs, all, added)
+	} else {
+		q.submitMany(all, added, failed)
+	}
+	for i, each := range added {
+		if each.Err != nil && !errors.Is(each.Err, ErrNotSent) {
+			return added, fmt.Errorf("jobs[%d]: %w", i, each.Err)
+		}
+	}
+	if i := slices.IndexFunc(added, func(each Added) bool { return each.Err != nil }); i >= 0 {
+		err = fmt.Errorf("jobs[%d]: %w", i, added[i].Err) // a middleware has returned ErrNotSent by itself
+	}
+	return added, err
+}
+
+func (q *Queue[T]) submitMany(all []*pending, added []Added, failed *atomic.Bool) {
 	for started, ended := 0, 0; ended < len(all); ended++ {
 		if started < len(all) && started-ended <= addManyStep && !failed.Load() {
 			step := all[started:min(started+addManyStep, len(all))]
@@ -102,19 +152,26 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 		}
 		id, failure := all[ended].wait()
 		added[ended], all[ended] = Added{id, all[ended].job.isDuplicate, failure}, nil
-		if err == nil && failure != nil && failure != ErrNotSent {
-			err = fmt.Errorf("jobs[%d]: %w", ended, failure)
-		}
 	}
-	return added, err
 }
 
-// Cancel removes a delayed job that has not arrived, or ends a recurring one. It returns false if there is none.
+// Cancel removes a delayed job that has not arrived, or ends a recurring one, by what Add has returned. It returns
+// false if there is none. Use [Queue.Remove] for a job that has arrived or runs; a client logs that advice once.
 func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
+	cancelled, err := q.cancel(ctx, added)
+	if !cancelled && err == nil {
+		q.client.cancelHint.Do(func() {
+			slog.Warn("slotcast: Cancel has found no delayed or recurring job: "+useRemove, "queue", q.name, "job", added)
+		})
+	}
+	return cancelled, err
+}
+
+func (q *Queue[T]) cancel(ctx context.Context, added string) (bool, error) {
 	added, waits := strings.CutPrefix(added, laterPrefix)
 	entryID, index, err := splitEntry(added)
-	if err := cmp.Or(q.err, err); err != nil {
-		return false, err
+	if err != nil {
+		return false, cmp.Or(q.err, fmt.Errorf("%w: Cancel takes what Add has returned for a delayed job; %s", err, useRemove))
 	}
 	if err := q.declare(ctx); err != nil || !waits {
 		return false, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,8 @@ type attempt struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	done   atomic.Pointer[pb.JobOutcome] // the outcome with its result, if there is one
+
+	handling *Handling // nil without middleware
 
 	// These need the worker's lock.
 	progress           []byte
@@ -40,7 +43,7 @@ func (a *attempt) id() string {
 func (a *attempt) run() {
 	var handler func(context.Context) error
 	var outcome *pb.JobOutcome
-	err := errExited
+	err, isUnreadable := errExited, true
 	defer func() { a.finish(outcome) }()
 	defer func() {
 		switch {
@@ -48,34 +51,80 @@ func (a *attempt) run() {
 			outcome = released(0) // the handler may have returned early because of that, with the work undone
 		case err == nil:
 			outcome = cmp.Or(a.done.Load(), &pb.JobOutcome{Outcome: &pb.JobOutcome_Done{}})
-		case handler == nil:
+		case isUnreadable:
 			outcome = outcomeOf(Unrecoverable(err))
 		default:
 			outcome = outcomeOf(err)
 		}
-		if _, later := find[retryLater](err); err == nil || later {
-			return
-		}
-		if report := a.worker.options.OnFailure; report != nil && handler != nil {
-			a.log("slotcast: OnFailure has failed", catch(func() error {
-				report(err, a.id(), int(a.Delivery))
-				return nil
-			}))
-		} else if a.ctx.Err() == nil {
-			a.log("slotcast: a job has failed", err)
+		if err != nil {
+			a.report(err, isUnreadable)
 		}
 	}()
-	err = catch(func() (err error) {
-		if handler, err = a.worker.bind(a); err != nil {
-			return err
-		}
+	wrap := a.worker.client.middleware.Handle
+	if wrap != nil {
+		a.handling = a.describe()
+	}
+	unreadable := catch(func() (err error) {
+		handler, err = a.worker.bind(a)
+		return err
+	})
+	if isUnreadable = unreadable != nil; isUnreadable {
+		handler = func(context.Context) error { return Unrecoverable(unreadable) }
+	}
+	err = catch(func() error {
 		ctx := a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields))
 		if a.Timeout != nil {
 			a.start()
 			defer a.stop()
 		}
+		if wrap != nil {
+			return a.handleWithin(ctx, wrap, handler)
+		}
 		return handler(ctx)
 	})
+}
+
+func (a *attempt) describe() *Handling {
+	job := &Handling{
+		Queue: a.worker.queueName(a.Queue), Group: cmp.Or(a.worker.options.Group, workersGroup),
+		ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Fields: map[string]string{},
+	}
+	for _, field := range slices.Backward(a.Fields) {
+		if name := string(field.Name); !slices.Contains(ownFields, name) {
+			job.Fields[name] = string(field.Value)
+		}
+	}
+	return job
+}
+
+// handleWithin shows the middleware that a cancelled attempt is no success, even if its handler returns nil.
+func (a *attempt) handleWithin(ctx context.Context, wrap wrapper[Handling], handler func(context.Context) error) error {
+	var cause error
+	err := around(ctx, wrap, a.handling, func(ctx context.Context) error {
+		if err := handler(ctx); err != nil {
+			return err
+		}
+		cause = context.Cause(a.ctx)
+		return cause
+	})
+	if cause != nil && wraps(err, cause) {
+		return nil
+	}
+	return err
+}
+
+// report logs an error, unless OnFailure takes it or it only repeats a cancellation.
+func (a *attempt) report(err error, isUnreadable bool) {
+	switch onFailure := a.worker.options.OnFailure; {
+	case IsRetryLater(err):
+	case onFailure != nil && !isUnreadable:
+		a.log("slotcast: OnFailure has failed", catch(func() error {
+			onFailure(err, a.id(), int(a.Delivery))
+			return nil
+		}))
+	case a.ctx.Err() == nil || !wraps(err, context.Canceled) && !wraps(err, ErrLeaseLost):
+		a.log("slotcast: a job has failed", err)
+	}
 }
 
 // start tells the node that the handler begins, and with it the job's time limit.
@@ -105,13 +154,16 @@ func (a *attempt) log(message string, err error) {
 		return
 	}
 	facts := []any{"queue", a.Queue, "job", a.id(), "delivery", a.Delivery, "error", reasonOf(err)}
-	if panicked, _ := find[*PanicError](err); panicked != nil {
-		facts = append(facts, "stack", string(panicked.Stack))
+	if _, isCause := err.(*leaseEnd); !isCause && err != ErrLeaseLost {
+		facts = append(facts, "stack", FailureOf(err).String())
 	}
 	slog.Error(message, facts...)
 }
 
 func (a *attempt) setResult(result any) {
+	if a.handling != nil {
+		a.handling.Result = result
+	}
 	if !a.KeepResult {
 		return
 	}

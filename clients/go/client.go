@@ -21,8 +21,9 @@ type Options struct {
 	TLS        *tls.Config // nil means no TLS, or the system's authorities with slotcasts://
 	User       string      // "default" if there is only a password
 	Password   string
-	Database   int        // 0 to 15, in a cluster without slots
-	Propagator Propagator // carries trace contexts from producers to handlers
+	Database   int         // 0 to 15, in a cluster without slots
+	Propagator Propagator  // carries trace contexts from producers to handlers
+	Middleware *Middleware // wraps the adding and handling of jobs; see [Chain]
 }
 
 // Client is the connection to a cluster.
@@ -31,9 +32,11 @@ type Client struct {
 	producers  *producers
 	directory  *directory
 	propagator Propagator
+	middleware Middleware
 	appenders  *appenders
 	backlog    backlog
 	waits      chan struct{} // has an element for each call of JobService.Wait
+	cancelHint sync.Once
 
 	mu        sync.Mutex // orders the start of a consumer and Close
 	closing   context.Context
@@ -51,6 +54,7 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 	}
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
 	c.directory, c.appenders, c.waits = newDirectory(), newAppenders(), make(chan struct{}, waitsMax)
+	c.middleware = orZero(orZero(options).Middleware)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()

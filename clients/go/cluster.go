@@ -59,7 +59,7 @@ func (v *clusterVersion) learn(told uint32) {
 
 func (v *clusterVersion) isKnown() bool { return v.plusOne.Load() > 0 }
 
-func (v *clusterVersion) hasBatches() bool { return v.plusOne.Load() > batchesVersion }
+func (v *clusterVersion) isAtLeast(version int64) bool { return v.plusOne.Load() > version }
 
 type guide struct {
 	address  string

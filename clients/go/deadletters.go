@@ -38,7 +38,12 @@ type DeadLettersOptions struct {
 // DeadLetters lists dead letters with their histories: oldest first, and partition by partition. [Queue.List] has
 // their data as a T. The options may be nil.
 func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions) ([]DeadLetter, error) {
-	o, from, first := orZero(options), "-", 0
+	return q.workers().DeadLetters(ctx, options)
+}
+
+// DeadLetters is [Queue.DeadLetters] for this group.
+func (g *Group[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions) ([]DeadLetter, error) {
+	q, o, from, first := g.queue, orZero(options), "-", 0
 	if o.Count < 0 {
 		return nil, invalid("Count is negative")
 	}
@@ -50,7 +55,7 @@ func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions)
 		from, first = "("+entryID, index
 	}
 	count := cmp.Or(o.Count, 100)
-	stream, partitions, err := q.findDeadLetters(ctx)
+	stream, partitions, err := g.findDeadLetters(ctx)
 	switch {
 	case err != nil:
 		return nil, err
@@ -61,7 +66,7 @@ func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions)
 	}
 	var letters []DeadLetter
 	for i := first; i < len(partitions) && len(letters) < count; i, from = i+1, "-" {
-		if stream, err = q.client.deadLetterKey(ctx, partitions[i]); err != nil {
+		if stream, err = q.client.deadLetterKey(ctx, partitions[i], g.name); err != nil {
 			return nil, err
 		}
 		more, err := q.client.readDeadLetters(ctx, stream, from, count-len(letters), entrySuffix(i))
@@ -89,10 +94,19 @@ func (q *Queue[T]) Redrive(ctx context.Context) (int, error) { return q.RedriveN
 
 // RedriveN is Redrive for at most n dead letters.
 func (q *Queue[T]) RedriveN(ctx context.Context, n int) (int, error) {
+	return q.workers().RedriveN(ctx, n)
+}
+
+// Redrive is [Queue.Redrive] for this group.
+func (g *Group[T]) Redrive(ctx context.Context) (int, error) { return g.RedriveN(ctx, math.MaxInt) }
+
+// RedriveN is Redrive for at most n dead letters.
+func (g *Group[T]) RedriveN(ctx context.Context, n int) (int, error) {
+	q := g.queue
 	if n < 0 {
 		return 0, invalid("the number of dead letters is negative")
 	}
-	stream, partitions, err := q.findDeadLetters(ctx)
+	stream, partitions, err := g.findDeadLetters(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -102,20 +116,40 @@ func (q *Queue[T]) RedriveN(ctx context.Context, n int) (int, error) {
 			return 0, err
 		}
 		return redrive(n, int(as[int64](length)), func(most int) (int, error) {
-			count, err := q.client.write(ctx, "XGROUP", "REDRIVE", q.name, workersGroup, "COUNT", min(most, redriveCount))
+			count, err := q.client.write(ctx, "XGROUP", "REDRIVE", q.name, g.name, "COUNT", min(most, redriveCount))
 			return int(as[int64](count)), err
 		})
 	}
-	info, err := q.Describe(ctx)
+	dead, err := g.countDead(ctx, partitions)
 	if err != nil {
 		return 0, err
 	}
-	return redrive(n, info.Dead, func(most int) (int, error) {
+	return redrive(n, dead, func(most int) (int, error) {
 		var response pb.JobServiceRedriveResponse
-		request := &pb.JobServiceRedriveRequest{Queue: q.name, Count: uint32(min(most, redriveCallCount))}
+		request := &pb.JobServiceRedriveRequest{Queue: q.name, Group: g.name, Count: uint32(min(most, redriveCallCount))}
 		err := q.call(ctx, "Redrive", request, &response)
 		return int(response.Count), err
 	})
+}
+
+// countDead asks each partition for a further group, since nodes of release 0.4 do not describe those.
+func (g *Group[T]) countDead(ctx context.Context, partitions []string) (dead int, _ error) {
+	if g.name == workersGroup {
+		info, err := g.queue.Describe(ctx)
+		return info.Dead, err
+	}
+	for _, partition := range partitions {
+		stream, err := g.queue.client.deadLetterKey(ctx, partition, g.name)
+		if err != nil {
+			return 0, err
+		}
+		length, err := g.queue.client.Do(ctx, "XLEN", stream)
+		if err != nil {
+			return 0, err
+		}
+		dead += int(as[int64](length))
+	}
+	return dead, nil
 }
 
 func redrive(wanted, dead int, move func(most int) (int, error)) (done int, err error) {
@@ -132,24 +166,25 @@ func redrive(wanted, dead int, move func(most int) (int, error)) (done int, err 
 }
 
 // findDeadLetters returns their stream, or else the keys of the partitions. Reads would not notice stale keys.
-func (q *Queue[T]) findDeadLetters(ctx context.Context) (stream string, partitions []string, err error) {
+func (g *Group[T]) findDeadLetters(ctx context.Context) (stream string, partitions []string, err error) {
+	q := g.queue
 	if err := q.declare(ctx); err != nil {
 		return "", nil, err
 	}
-	if stream, err = q.client.deadLetterKey(ctx, q.name); !hasCode(err, "WRONGTYPE") {
+	if stream, err = q.client.deadLetterKey(ctx, q.name, g.name); !hasCode(err, "WRONGTYPE") {
 		return stream, nil, err
 	}
 	found, err := q.locateAfter(ctx, err)
 	return "", found.keys, err
 }
 
-func (c *Client) deadLetterKey(ctx context.Context, stream string) (string, error) {
-	settings, err := c.Do(ctx, "XINFO", "SETTINGS", stream, workersGroup)
+func (c *Client) deadLetterKey(ctx context.Context, stream, group string) (string, error) {
+	settings, err := c.Do(ctx, "XINFO", "SETTINGS", stream, group)
 	if err != nil && !isMissing(err) {
 		return "", err
 	}
 	key := as[string](as[map[string]any](settings)["deadletter"])
-	return cmp.Or(key, companion(stream, "dead:"+workersGroup)), nil
+	return cmp.Or(key, companion(stream, "dead:"+group)), nil
 }
 
 func deadLetterOf(id string, values []any, suffix string) DeadLetter {

@@ -26,18 +26,38 @@ var (
 	// ErrLeaseLost is the [context.Cause] of a handler's context when another consumer may have its entry.
 	ErrLeaseLost = errors.New("slotcast: the lease is lost")
 	// ErrJobTimeout is that cause when the job has reached its time limit. It wraps ErrLeaseLost.
-	ErrJobTimeout = fmt.Errorf("%w: timeout", ErrLeaseLost)
+	ErrJobTimeout error = &leaseEnd{"slotcast: the job has reached its time limit"}
 	// ErrJobRemoved is that cause when the job was removed. It wraps ErrLeaseLost.
-	ErrJobRemoved = fmt.Errorf("%w: the job was removed", ErrLeaseLost)
+	ErrJobRemoved error = &leaseEnd{"slotcast: the job was removed"}
+	// ErrShutdownTimeout is that cause when a worker or consumer has closed without waiting longer. It wraps ErrLeaseLost.
+	ErrShutdownTimeout error = &leaseEnd{"slotcast: the handler has outlasted the ShutdownTimeout of a close"}
 	// ErrJobUnknown means that the queue has no state for an ID.
 	ErrJobUnknown = errors.New("slotcast: the job is unknown: it was removed, forgotten or never added")
-	// ErrJobDead means that an awaited job has failed for good. The text has the reason.
+	// ErrJobDead means that an awaited job has failed for good. It comes as a [*DeadJobError].
 	ErrJobDead = errors.New("slotcast: the job is dead")
 	// ErrResultDropped means that an awaited job is done, but its result could not be stored. The text says why.
 	ErrResultDropped = errors.New("slotcast: the job is done, but its result was dropped")
 	// ErrNotSent means that [Queue.AddMany] has left a job out, because another one failed.
 	ErrNotSent = errors.New("slotcast: the job was not sent")
 )
+
+// leaseEnd is an ErrLeaseLost whose text tells only what has happened.
+type leaseEnd struct{ text string }
+
+func (e *leaseEnd) Error() string { return e.text }
+
+func (e *leaseEnd) Unwrap() error { return ErrLeaseLost }
+
+// DeadJobError tells why an awaited job is dead. It wraps [ErrJobDead], and its fields are those of [JobInfo].
+type DeadJobError struct {
+	Reason   string
+	Failure  *Failure
+	Attempts []Attempt
+}
+
+func (e *DeadJobError) Error() string { return ErrJobDead.Error() + ": " + e.Reason }
+
+func (e *DeadJobError) Unwrap() error { return ErrJobDead }
 
 // ReplyError is an error that a node answered.
 type ReplyError struct {

@@ -29,11 +29,16 @@ const (
 
 const statePrefix = "JOB_STATE_"
 
+func (s JobState) wire() pb.JobState {
+	return pb.JobState(pb.JobState_value[statePrefix+strings.ToUpper(string(s))])
+}
+
 // JobInfo is what the broker knows of a job or a schedule. What it does not know is zero.
 type JobInfo[T any] struct {
 	ID      string // the one from Add, if any
 	EntryID string // changes when the job arrives, dies or is retried
 	State   JobState
+	Group   string // whose view this is
 	Order   string
 	Every   Schedule // of a schedule
 
@@ -46,6 +51,8 @@ type JobInfo[T any] struct {
 	Progress   json.RawMessage // as the worker sent it
 	Result     json.RawMessage // likewise
 	Error      string          // the reason of the last failure. If the job is done: why its result was dropped.
+	Failure    *Failure        // the error of the last failed attempt; nil if it had none, as after a time limit
+	Attempts   []Attempt       // the latest failed ones, oldest first
 
 	AddedAt, DueAt, StartedAt, EndedAt time.Time
 }
@@ -53,25 +60,18 @@ type JobInfo[T any] struct {
 // Get returns the job that was added with an ID, or [ErrJobUnknown]. Like Wait, Retry and Remove, it also takes the ID
 // of an entry, as from Add, AddMany or a handler's Job.
 func (q *Queue[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
-	var response pb.JobServiceGetResponse
-	err := q.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: q.name, Job: byID(id)}, &response)
-	if err != nil || response.Job == nil {
-		return JobInfo[T]{}, cmp.Or(err, ErrJobUnknown)
-	}
-	return infoOf[T](response.Job), nil
+	return q.workers().Get(ctx, id)
 }
 
 // List yields the jobs with a state, and fetches them page by page. An error ends it. Of the jobs that are done, only
 // those with an ID are known.
 func (q *Queue[T]) List(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
-	return func(yield func(JobInfo[T], error) bool) {
-		which := &pb.JobServiceListRequest_State{State: pb.JobState(pb.JobState_value[statePrefix+strings.ToUpper(string(state))])}
-		if which.State == pb.JobState_JOB_STATE_UNSPECIFIED {
-			yield(JobInfo[T]{}, invalid("%q is not the state of a job", state))
-			return
-		}
-		q.list(ctx, &pb.JobServiceListRequest{Queue: q.name, Which: which}, yield)
-	}
+	return q.workers().List(ctx, state)
+}
+
+// ListNewest is List for dead or done jobs, in the reverse order of their end.
+func (q *Queue[T]) ListNewest(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
+	return q.workers().ListNewest(ctx, state)
 }
 
 // Schedules yields the recurring jobs, as List does.
@@ -101,38 +101,28 @@ func (q *Queue[T]) list(ctx context.Context, request *pb.JobServiceListRequest, 
 }
 
 // Retry lets a dead or delayed job run now. It returns false if there is no such job with this ID.
-func (q *Queue[T]) Retry(ctx context.Context, id string) (bool, error) { return q.retry(ctx, byID(id)) }
+func (q *Queue[T]) Retry(ctx context.Context, id string) (bool, error) {
+	return q.workers().Retry(ctx, id)
+}
 
 // RetryEntry is Retry by the EntryID of a [JobInfo], for a job without an ID.
 func (q *Queue[T]) RetryEntry(ctx context.Context, entryID string) (bool, error) {
-	return q.retry(ctx, byEntry(entryID))
+	return q.workers().RetryEntry(ctx, entryID)
 }
 
 // Remove deletes a job and frees its ID. A running job is cancelled. It returns false if the job is unknown.
 func (q *Queue[T]) Remove(ctx context.Context, id string) (bool, error) {
-	return q.remove(ctx, byID(id))
+	return q.workers().Remove(ctx, id)
 }
 
 // RemoveEntry is Remove by the EntryID of a [JobInfo], for a job without an ID.
 func (q *Queue[T]) RemoveEntry(ctx context.Context, entryID string) (bool, error) {
-	return q.remove(ctx, byEntry(entryID))
+	return q.workers().RemoveEntry(ctx, entryID)
 }
 
 // RemoveSchedule ends a recurring job. It returns false if none has this name.
 func (q *Queue[T]) RemoveSchedule(ctx context.Context, name string) (bool, error) {
-	return q.remove(ctx, &pb.JobSelector{By: &pb.JobSelector_Schedule{Schedule: name}})
-}
-
-func (q *Queue[T]) retry(ctx context.Context, job *pb.JobSelector) (bool, error) {
-	var response pb.JobServiceRetryResponse
-	err := q.call(ctx, "Retry", &pb.JobServiceRetryRequest{Queue: q.name, Job: job}, &response)
-	return response.Retried, err
-}
-
-func (q *Queue[T]) remove(ctx context.Context, job *pb.JobSelector) (bool, error) {
-	var response pb.JobServiceRemoveResponse
-	err := q.call(ctx, "Remove", &pb.JobServiceRemoveRequest{Queue: q.name, Job: job}, &response)
-	return response.Removed, err
+	return q.workers().remove(ctx, &pb.JobSelector{By: &pb.JobSelector_Schedule{Schedule: name}})
 }
 
 func byID(id string) *pb.JobSelector { return &pb.JobSelector{By: &pb.JobSelector_Id{Id: id}} }
@@ -145,6 +135,7 @@ func infoOf[T any](job *pb.Job) JobInfo[T] {
 		State:      JobState(strings.ToLower(strings.TrimPrefix(job.State.String(), statePrefix))),
 		Every:      Schedule{Name: job.Schedule, Cron: job.Rule},
 		Deliveries: int(job.Deliveries), Worker: job.Worker, Progress: job.Progress, Result: job.Result, Error: job.Error,
+		Group: cmp.Or(job.Group, workersGroup), Failure: storedFailure(job), Attempts: storedAttempts(job),
 		AddedAt: timeOf(job.AddTime), DueAt: timeOf(job.DueTime), StartedAt: timeOf(job.StartTime), EndedAt: timeOf(job.EndTime),
 	}
 	if interval, err := time.ParseDuration(job.Rule + "ms"); err == nil {

@@ -79,7 +79,7 @@ func (l *lane) pump(now time.Time) {
 
 // cut makes a batch of the oldest waiting calls, and returns false if none may be sent yet.
 func (l *lane) cut(now time.Time) bool {
-	a, isChained := l.appender, l.appender.client.cluster.version.hasBatches()
+	a, isChained := l.appender, l.appender.client.cluster.version.isAtLeast(batchesVersion)
 	for len(l.waiting) > 0 && l.dropIfEnded(l.waiting[0], now) {
 		l.shift(1)
 	}

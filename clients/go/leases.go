@@ -95,7 +95,7 @@ func (c *consumer) abandon() {
 	for id, d := range c.held {
 		if !d.settling {
 			c.release(d)
-			d.cancel(ErrLeaseLost)
+			d.cancel(ErrShutdownTimeout)
 			ids = append(ids, id)
 		}
 	}

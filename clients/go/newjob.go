@@ -75,8 +75,8 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	if o.KeepResult {
 		args = append(args, "keep-result", 1)
 	}
-	// Each start has another trace, and other fields would replace the schedule.
-	if o.Every == (Schedule{}) {
+	// Each start has another trace, and other fields would replace the schedule. With middleware, addFields adds it.
+	if o.Every == (Schedule{}) && !q.wrapsAdds() {
 		args = append(args, q.client.traceFields(p.ctx, args[headWords:])...)
 	}
 	words, err := encode(args)

@@ -3,12 +3,17 @@ package slotcast
 import (
 	"errors"
 	"fmt"
+	"iter"
+	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
 	"slotcast/internal/pb"
 )
+
+const errorsSearchedMax = 1 << 16
 
 var errExited = errors.New("the handler has called runtime.Goexit")
 
@@ -31,13 +36,20 @@ type retryLater time.Duration
 
 func (e retryLater) Error() string { return fmt.Sprint("slotcast: retry in ", time.Duration(e)) }
 
-// PanicError is the failure of a handler that panicked.
+// IsRetryLater tells whether the error of a handler comes from [RetryLater], and so is no failure.
+func IsRetryLater(err error) bool {
+	_, isLater := find[retryLater](err)
+	_, isFinal := find[unrecoverable](err)
+	return isLater && !isFinal
+}
+
+// PanicError is the failure of a handler or middleware that panicked.
 type PanicError struct {
 	Value any
 	Stack []byte
 }
 
-func (e *PanicError) Error() string { return fmt.Sprint("panic: ", e.Value) }
+func (e *PanicError) Error() string { return "panic: " + format("%v", e.Value) }
 
 func catch(f func() error) (err error) {
 	defer func() {
@@ -48,10 +60,66 @@ func catch(f func() error) (err error) {
 	return f()
 }
 
-// find is errors.AsType for an error that may be a nil pointer, whose methods panic.
+// within yields an error and those below it, in the order of errors.Is. Unlike that, it ends despite a cycle.
+func within(err error, below func(error) []error) iter.Seq[error] {
+	return func(yield func(error) bool) {
+		isSeen := map[error]bool{}
+		for rest, steps := []error{err}, 0; len(rest) > 0 && steps < errorsSearchedMax; steps++ {
+			each := rest[len(rest)-1]
+			if rest = rest[:len(rest)-1]; each == nil {
+				continue
+			}
+			if reflect.ValueOf(each).Kind() == reflect.Pointer {
+				if isSeen[each] {
+					continue
+				}
+				isSeen[each] = true
+			}
+			if !yield(each) {
+				return
+			}
+			more := below(each)
+			for _, cause := range slices.Backward(more[:min(len(more), max(errorsSearchedMax-len(rest), 0))]) {
+				rest = append(rest, cause)
+			}
+		}
+	}
+}
+
+// wrappedBy survives an error that is a nil pointer, whose methods panic.
+func wrappedBy(err error) []error {
+	defer func() { _ = recover() }()
+	switch err := err.(type) {
+	case interface{ Unwrap() error }:
+		return []error{err.Unwrap()}
+	case interface{ Unwrap() []error }:
+		return err.Unwrap()
+	}
+	return nil
+}
+
+// find is errors.AsType for any error of a user.
 func find[E error](err error) (found E, ok bool) {
 	defer func() { _ = recover() }()
-	return errors.AsType[E](err)
+	for each := range within(err, wrappedBy) {
+		if match, ok := each.(E); ok {
+			return match, true
+		}
+		if custom, ok := each.(interface{ As(any) bool }); ok && custom.As(&found) {
+			return found, true
+		}
+	}
+	return found, false
+}
+
+// wraps tells whether the target is within any error of a user.
+func wraps(err, target error) bool {
+	for each := range within(err, wrappedBy) {
+		if each == target {
+			return true
+		}
+	}
+	return false
 }
 
 func released(delay time.Duration) *pb.JobOutcome {
@@ -61,12 +129,12 @@ func released(delay time.Duration) *pb.JobOutcome {
 // outcomeOf takes the error of a handler.
 func outcomeOf(err error) *pb.JobOutcome {
 	if _, ok := find[unrecoverable](err); ok {
-		return &pb.JobOutcome{Outcome: &pb.JobOutcome_Rejected{Rejected: reasonOf(err)}}
+		return &pb.JobOutcome{Outcome: &pb.JobOutcome_Rejected{Rejected: reasonOf(err)}, Failure: FailureOf(err).wire()}
 	}
 	if delay, ok := find[retryLater](err); ok {
 		return released(time.Duration(delay))
 	}
-	return &pb.JobOutcome{Outcome: &pb.JobOutcome_Failed{Failed: reasonOf(err)}}
+	return &pb.JobOutcome{Outcome: &pb.JobOutcome_Failed{Failed: reasonOf(err)}, Failure: FailureOf(err).wire()}
 }
 
 // reasonOf adds the error's type to a text of one word, unless that type says nothing either.
@@ -74,7 +142,7 @@ func reasonOf(err error) string {
 	if marked, ok := err.(unrecoverable); ok {
 		err = marked.error
 	}
-	text, kind := shorten(fmt.Sprint(err)), fmt.Sprintf("%T", err) // Sprint catches the panic of a nil pointer
+	text, kind := shorten(format("%v", err)), fmt.Sprintf("%T", err)
 	switch {
 	case text == "":
 		return shorten(kind)

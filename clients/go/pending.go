@@ -207,6 +207,16 @@ func (b *backlog) take(ctx context.Context, share int) error {
 	}
 }
 
+// takeBriefly is take for a call with middleware, which may itself wait for the backlog. It returns what it has taken.
+func (b *backlog) takeBriefly(ctx context.Context, share int) (int, error) {
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	if err := b.take(ctx, share); err != nil {
+		return 0, err
+	}
+	return share, nil
+}
+
 func (b *backlog) release(shares int) {
 	b.bytes.Add(-int64(shares))
 	b.mu.Lock()

@@ -45,8 +45,9 @@ type QueueSettings struct {
 // QueueInfo has the settings of a queue, and the numbers of its jobs by state.
 type QueueInfo struct {
 	JobCounts
-	Settings   *QueueSettings  // nil until a worker or Configure has set the queue up
-	Partitions []PartitionInfo // nil for a plain queue
+	Settings     *QueueSettings  // nil until a worker or Configure has set the queue up
+	Partitions   []PartitionInfo // nil for a plain queue
+	DeadOfGroups map[string]int  // how many dead jobs each further group has
 }
 
 // JobCounts are the numbers of jobs by state.
@@ -74,6 +75,12 @@ func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
 	info := QueueInfo{JobCounts: countsOf(response.Counts)}
 	for _, each := range response.Partitions {
 		info.Partitions = append(info.Partitions, PartitionInfo{countsOf(each.Counts), each.Key})
+	}
+	if len(response.DeadOfGroups) > 0 {
+		info.DeadOfGroups = map[string]int{}
+	}
+	for group, dead := range response.DeadOfGroups {
+		info.DeadOfGroups[group] = int(dead)
 	}
 	if s := response.Settings; s != nil {
 		info.Settings = &QueueSettings{

@@ -55,7 +55,7 @@ func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
 		case err != nil || job == nil:
 			return cmp.Or(err, ErrJobUnknown)
 		case job.State == pb.JobState_JOB_STATE_DEAD:
-			return fmt.Errorf("%w: %s", ErrJobDead, job.Error)
+			return &DeadJobError{job.Error, storedFailure(job), storedAttempts(job)}
 		case job.State != pb.JobState_JOB_STATE_DONE:
 		case job.Error != "":
 			return fmt.Errorf("%w: %s", ErrResultDropped, job.Error)

@@ -122,6 +122,7 @@ func Work[T any](
 		return err
 	}
 	w := &worker{client: queues[0].client, options: o, open: open, slot: queues[0].slot()}
+	w.queueName = func(label string) string { return byName[label].name }
 	w.bind = func(a *attempt) (func(context.Context) error, error) {
 		q := byName[a.Queue]
 		job := Job[T]{ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Queue: q.name, attempt: a}
@@ -130,6 +131,9 @@ func Work[T any](
 		}
 		if err := q.validate(job.Data); err != nil {
 			return nil, fmt.Errorf("the data is not valid: %w", err)
+		}
+		if a.handling != nil {
+			a.handling.Data = job.Data
 		}
 		return func(ctx context.Context) error { return handler(ctx, job) }, nil
 	}

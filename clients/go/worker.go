@@ -17,9 +17,10 @@ import (
 
 // worker lives from the start of Work to its end. workcall.go has its calls, and attempt.go its jobs.
 type worker struct {
-	client  *Client
-	options WorkOptions
-	bind    func(*attempt) (handler func(context.Context) error, _ error) // reads the data of a job
+	client    *Client
+	options   WorkOptions
+	bind      func(*attempt) (handler func(context.Context) error, _ error) // reads the data of a job
+	queueName func(label string) string
 
 	taking              context.Context // ends when the shutdown begins
 	wakeSend, wakeDrain signal
@@ -69,8 +70,12 @@ func (w *worker) run(ctx context.Context) (err error) {
 		if err = w.client.cluster.follow(calling, w.slot, call); err == errRelocated {
 			err = w.client.cluster.follow(calling, w.slot, call)
 		}
+		cause := ErrLeaseLost // nothing renews it any more
+		if err != nil {
+			cause = &leaseEnd{fmt.Sprint("slotcast: the worker has stopped: ", err)}
+		}
 		for _, a := range w.attempts() {
-			a.cancel(ErrLeaseLost) // nothing renews it any more
+			a.cancel(cause)
 		}
 	})
 	<-w.taking.Done()
@@ -103,7 +108,10 @@ func (w *worker) drain() time.Duration {
 		case <-w.wakeDrain:
 		case <-timeout:
 			for _, a := range w.attempts() {
-				a.cancel(ErrLeaseLost)
+				if a.ctx.Err() == nil {
+					a.cancel(ErrShutdownTimeout)
+					a.log("slotcast: a job is cancelled", ErrShutdownTimeout)
+				}
 				a.finish(released(0))
 			}
 		}

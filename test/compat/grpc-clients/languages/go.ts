@@ -24,6 +24,8 @@ const HOME = join(tmpdir(), `slotcast-go-${userInfo().uid}`)
 
 export const GO_CLIENT = join(import.meta.dirname, '../../../../clients/go')
 const EXAMPLE = `${directory('go')}main.go`
+/** Its version is that of the library's OpenTelemetry. The latest one could ask for another gRPC, or a newer Go. */
+const OTLP_EXPORTER = 'go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp@v1.45.0'
 
 export const go: Language = {
   name: 'go',
@@ -35,9 +37,14 @@ export const go: Language = {
   jobCommands: () => ({ go: [buildGo(join(import.meta.dirname, '../go/jobs/main.go'))] }),
 }
 
+/** The program that sends its spans to an OTLP endpoint. */
+export function tracesCommand(): string[] {
+  return [buildGo(join(import.meta.dirname, '../go/traces/main.go'), [OTLP_EXPORTER])]
+}
+
 /** Builds the program with this one source file. @returns the path of the executable */
-export function buildGo(main: string): string {
-  const module = goModule(main)
+export function buildGo(main: string, pinned: readonly string[] = []): string {
+  const module = goModule(main, pinned)
   const executable = join(module, 'main')
   if (!existsSync(executable)) {
     // Another test may be running the executable by the time that this one is done.
@@ -49,13 +56,13 @@ export function buildGo(main: string): string {
 }
 
 /** Makes a module of this one source file, by the commands of docs/go.md. @returns its directory */
-export function goModule(main: string): string {
+export function goModule(main: string, pinned: readonly string[] = []): string {
   const client = makeOnce(clientCopy(), draft => cpSync(GO_CLIENT, draft, { recursive: true }))
   return makeOnce(moduleOf(main), draft => {
     cpSync(main, join(draft, 'main.go'))
     runIn(draft, ['go', 'mod', 'init', 'program'])
     const use = ['-require', 'slotcast@v0.0.0', '-replace', `slotcast=${client}`]
-    runIn(draft, ['go', 'mod', 'edit', ...use])
+    runIn(draft, ['go', 'mod', 'edit', ...use, ...pinned.map(each => `-require=${each}`)])
     runIn(draft, ['go', 'mod', 'tidy'])
   })
 }

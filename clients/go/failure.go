@@ -1,0 +1,187 @@
+package slotcast
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"slotcast/internal/pb"
+)
+
+// These bound only what is sent. The broker decides what it keeps.
+const (
+	causesMax       = 8
+	failureBytesMax = 8000
+	cutMark         = "\n[…]\n"
+)
+
+// Failure describes the error of a handler, in any language.
+type Failure struct {
+	Type      string // "panic" for a panic
+	Message   string
+	Stack     string         // in Go, the frames of a panic, or of an error that prints them with %+v
+	Causes    []FailureCause // the nearest first
+	Truncated bool           // some text or some causes were left out
+}
+
+// FailureCause is an error that has led to a [Failure].
+type FailureCause struct{ Type, Message, Stack string }
+
+// Attempt is a failed attempt of a job.
+type Attempt struct {
+	Worker             string
+	StartedAt, EndedAt time.Time // StartedAt is zero if it is not known
+	Reason             string
+}
+
+// String prints the whole failure, with its stacks and causes. It is empty for nil.
+func (f *Failure) String() string {
+	if f == nil {
+		return ""
+	}
+	lines := []string{FailureCause{f.Type, f.Message, f.Stack}.text()}
+	for _, cause := range f.Causes {
+		lines = append(lines, "Caused by: "+cause.text())
+	}
+	if f.Truncated {
+		lines = append(lines, "(truncated)")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (c FailureCause) text() string {
+	head := c.Type + c.Message
+	if c.Type != "" && c.Message != "" {
+		head = c.Type + ": " + c.Message
+	}
+	return strings.TrimRight(head+"\n"+c.Stack, "\n")
+}
+
+// FailureOf describes an error as a worker reports it, and keeps nil. The causes are the errors that it wraps or joins.
+func FailureOf(err error) *Failure {
+	if err == nil {
+		return nil
+	}
+	f := &Failure{}
+	var parts []FailureCause
+	for each := range within(err, causesOf) {
+		if _, isMark := each.(unrecoverable); isMark {
+			continue
+		}
+		if len(parts) > causesMax {
+			f.Truncated = true
+			break
+		}
+		part := describe(each)
+		parts = append(parts, FailureCause{f.fit(part.Type), f.fit(part.Message), f.fit(part.Stack)})
+	}
+	if len(parts) > 0 {
+		f.Type, f.Message, f.Stack = parts[0].Type, parts[0].Message, parts[0].Stack
+		f.Causes = append(f.Causes, parts[1:]...)
+	}
+	return f
+}
+
+// causesOf also looks into a panic, whose value errors.Is and errors.As do not see.
+func causesOf(err error) []error {
+	if panicked, _ := err.(*PanicError); panicked != nil {
+		return []error{as[error](panicked.Value)}
+	}
+	return wrappedBy(err)
+}
+
+func describe(err error) FailureCause {
+	if panicked, _ := err.(*PanicError); panicked != nil {
+		return FailureCause{"panic", format("%v", panicked.Value), panicFrames(string(panicked.Stack))}
+	}
+	message := format("%v", err)
+	return FailureCause{fmt.Sprintf("%T", err), message, printedFrames(err, message)}
+}
+
+// format is Sprintf, which survives a method that panics, but not one that does so with such a value again.
+func format(verb string, value any) (text string) {
+	defer func() {
+		if recover() != nil {
+			text = "(printing it has panicked)"
+		}
+	}()
+	return fmt.Sprintf(verb, value)
+}
+
+// panicFrames leaves out the header of a stack, and the frames that have caught the panic.
+func panicFrames(stack string) string {
+	if _, below, ok := strings.Cut(stack, "\npanic("); ok {
+		if lines := strings.SplitN(below, "\n", 3); len(lines) == 3 {
+			stack = lines[2]
+		}
+	}
+	return strings.TrimRight(stack, "\n")
+}
+
+// printedFrames picks the places in source files out of what %+v prints, each with the line of its function.
+func printedFrames(err error, message string) string {
+	if _, ok := err.(fmt.Formatter); !ok {
+		return ""
+	}
+	text := format("%+v", err)
+	if causes := wrappedBy(err); len(causes) == 1 {
+		text = strings.TrimPrefix(text, format("%+v", causes[0])) // those frames are listed with the cause
+	}
+	var frames strings.Builder
+	above := ""
+	for line := range strings.Lines(strings.Replace(text, message, "", 1)) {
+		if strings.Contains(line, ".go:") || strings.Contains(line, ".s:") {
+			frames.WriteString(above + line)
+			above = ""
+		} else if above = line; strings.Trim(line, ": \t\n") == "" {
+			above = ""
+		}
+	}
+	return strings.TrimRight(frames.String(), "\n")
+}
+
+// fit returns valid UTF-8, which is the head and the tail of a text that is too long.
+func (f *Failure) fit(text string) string {
+	if len(text) > failureBytesMax {
+		half := (failureBytesMax - len(cutMark)) / 2
+		head, tail := half, len(text)-half
+		for range utf8.UTFMax - 1 {
+			if !utf8.RuneStart(text[head]) {
+				head--
+			}
+			if !utf8.RuneStart(text[tail]) {
+				tail++
+			}
+		}
+		text, f.Truncated = text[:head]+cutMark+text[tail:], true
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
+}
+
+func (f *Failure) wire() *pb.JobFailure {
+	failure := &pb.JobFailure{Type: f.Type, Message: f.Message, Stack: f.Stack, Truncated: f.Truncated}
+	for _, cause := range f.Causes {
+		failure.Causes = append(failure.Causes, &pb.JobFailureCause{Type: cause.Type, Message: cause.Message, Stack: cause.Stack})
+	}
+	return failure
+}
+
+func storedFailure(job *pb.Job) *Failure {
+	stored := job.GetFailure()
+	if stored == nil {
+		return nil
+	}
+	f := &Failure{Type: stored.Type, Message: stored.Message, Stack: stored.Stack, Truncated: stored.Truncated}
+	for _, cause := range stored.Causes {
+		f.Causes = append(f.Causes, FailureCause{cause.Type, cause.Message, cause.Stack})
+	}
+	return f
+}
+
+func storedAttempts(job *pb.Job) (attempts []Attempt) {
+	for _, each := range job.GetAttempts() {
+		attempts = append(attempts, Attempt{each.Worker, timeOf(each.StartTime), timeOf(each.EndTime), each.Reason})
+	}
+	return attempts
+}

@@ -1,0 +1,144 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+
+	"google.golang.org/protobuf/proto"
+
+	"slotcast/internal/pb"
+)
+
+// Further groups and the order of their end are known to JobService from this cluster version on.
+const groupViewsVersion = 15
+
+// Group is one group's view of the jobs of a queue. Its methods are those of [Queue], which has the view of "workers".
+type Group[T any] struct {
+	queue *Queue[T]
+	name  string
+}
+
+// Group sends nothing. If the name is empty, the group's methods say so.
+func (q *Queue[T]) Group(name string) *Group[T] {
+	if name == "" {
+		refusing := *q
+		refusing.err = cmp.Or(q.err, errNoGroup)
+		q = &refusing
+	}
+	return &Group[T]{q, name}
+}
+
+func (q *Queue[T]) workers() *Group[T] { return q.Group(workersGroup) }
+
+// Get is [Queue.Get] for this group.
+func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
+	var response pb.JobServiceGetResponse
+	err := g.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: g.queue.name, Job: byID(id), Group: g.wire()}, &response)
+	if err != nil || response.Job == nil {
+		return JobInfo[T]{}, cmp.Or(err, ErrJobUnknown)
+	}
+	return infoOf[T](response.Job), nil
+}
+
+// List is [Queue.List] for this group. A further group has no jobs that are done.
+func (g *Group[T]) List(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
+	return g.list(ctx, state, false)
+}
+
+// ListNewest is [Queue.ListNewest] for this group.
+func (g *Group[T]) ListNewest(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
+	return g.list(ctx, state, true)
+}
+
+// Retry is [Queue.Retry] for this group. The other groups do not get the job again.
+func (g *Group[T]) Retry(ctx context.Context, id string) (bool, error) { return g.retry(ctx, byID(id)) }
+
+// RetryEntry is Retry by the EntryID of a [JobInfo], for a job without an ID.
+func (g *Group[T]) RetryEntry(ctx context.Context, entryID string) (bool, error) {
+	return g.retry(ctx, byEntry(entryID))
+}
+
+// Remove is [Queue.Remove] for this group. For a further group, it deletes only that group's dead job.
+func (g *Group[T]) Remove(ctx context.Context, id string) (bool, error) {
+	return g.remove(ctx, byID(id))
+}
+
+// RemoveEntry is Remove by the EntryID of a [JobInfo], for a job without an ID.
+func (g *Group[T]) RemoveEntry(ctx context.Context, entryID string) (bool, error) {
+	return g.remove(ctx, byEntry(entryID))
+}
+
+func (g *Group[T]) list(ctx context.Context, state JobState, newestFirst bool) iter.Seq2[JobInfo[T], error] {
+	return func(yield func(JobInfo[T], error) bool) {
+		which := &pb.JobServiceListRequest_State{State: state.wire()}
+		var err error
+		switch {
+		case which.State == pb.JobState_JOB_STATE_UNSPECIFIED:
+			err = invalid("%q is not the state of a job", state)
+		case !newestFirst:
+			err = g.check(ctx)
+		case state != JobDead && state != JobDone:
+			err = invalid("only dead and done jobs can be listed newest first, and not those that are %s", state)
+		default:
+			err = g.queue.needViews(ctx, "listing the newest jobs first")
+		}
+		if err != nil {
+			yield(JobInfo[T]{}, err)
+			return
+		}
+		request := &pb.JobServiceListRequest{Queue: g.queue.name, Which: which, Group: g.wire(), NewestFirst: ifSet(newestFirst)}
+		g.queue.list(ctx, request, yield)
+	}
+}
+
+func (g *Group[T]) retry(ctx context.Context, job *pb.JobSelector) (bool, error) {
+	var response pb.JobServiceRetryResponse
+	err := g.call(ctx, "Retry", &pb.JobServiceRetryRequest{Queue: g.queue.name, Job: job, Group: g.wire()}, &response)
+	return response.Retried, err
+}
+
+func (g *Group[T]) remove(ctx context.Context, job *pb.JobSelector) (bool, error) {
+	var response pb.JobServiceRemoveResponse
+	err := g.call(ctx, "Remove", &pb.JobServiceRemoveRequest{Queue: g.queue.name, Job: job, Group: g.wire()}, &response)
+	return response.Removed, err
+}
+
+func (g *Group[T]) wire() *string {
+	if g.name == workersGroup {
+		return nil
+	}
+	return &g.name
+}
+
+func (g *Group[T]) call(ctx context.Context, method string, request, response proto.Message) error {
+	if err := g.check(ctx); err != nil {
+		return err
+	}
+	return g.queue.call(ctx, method, request, response)
+}
+
+func (g *Group[T]) check(ctx context.Context) error {
+	if g.name == workersGroup {
+		return nil
+	}
+	return g.queue.needViews(ctx, fmt.Sprintf("finding the jobs of the group %q", g.name))
+}
+
+// needViews keeps a request from nodes of release 0.4, which would ignore its group or order.
+func (q *Queue[T]) needViews(ctx context.Context, what string) error {
+	if q.err != nil || q.client.cluster.version.isAtLeast(groupViewsVersion) {
+		return q.err
+	}
+	// Any answer tells the version, even a refusal.
+	_, err := q.client.Do(ctx, "PING")
+	switch {
+	case q.client.cluster.version.isAtLeast(groupViewsVersion):
+		return nil
+	case err != nil && !hasCode(err, "NOPERM"):
+		return err
+	}
+	text := fmt.Sprintf("ERR %s needs cluster version %d (release 0.5): upgrade all nodes", what, groupViewsVersion)
+	return newReplyError("ERR", text, "NOT_UPGRADED")
+}

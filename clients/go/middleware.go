@@ -1,0 +1,105 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+)
+
+var (
+	errNoNext    = errors.New("slotcast: a middleware has returned nil without calling next")
+	errNextAgain = errors.New("slotcast: a middleware has called next twice, or after its return")
+)
+
+// Middleware wraps the adding of jobs, their handling, or both. Use [Chain] for more than one.
+//
+// Each function calls next once, and returns its error or another one. A second call does nothing and returns an error.
+// Returning nil without a call fails the add or the attempt, and so does a panic, as a [*PanicError].
+type Middleware struct {
+	// Add runs for each valid job of Add, AddAsync, AddMany and Run. Its next returns once the job is stored or has
+	// failed, and returning nil does not hide that failure.
+	//
+	// For AddAsync and AddMany it runs in a goroutine of its own. The caller waits until next is called, so the jobs
+	// keep their order.
+	Add func(ctx context.Context, job *Adding, next func(context.Context) error) error
+	// Handle runs around each attempt, in the goroutine of the handler, which gets the context that is given to next.
+	// Its error counts as the handler's. If the attempt was cancelled and the handler returns nil, next returns the cause.
+	Handle func(ctx context.Context, job *Handling, next func(context.Context) error) error
+}
+
+// Adding is a job on its way into a queue. Only a change of Fields has an effect.
+type Adding struct {
+	Queue   string
+	Data    any // the T of the queue
+	Options AddOptions
+	// Fields takes at most 60 further fields of the entry, as UTF-8. A recurring job stores none.
+	Fields map[string]string
+
+	// These are set once next has succeeded.
+	EntryID   string
+	Duplicate bool
+}
+
+// Handling is one attempt of a job. Changing it has no effect on the handler.
+type Handling struct {
+	Queue, Group string
+	Data         any    // the T of the queue. If the data is unreadable, it is nil and next returns why.
+	ID           string // the one from Add, or else EntryID
+	EntryID      string
+	Delivery     int               // 1 at first
+	Fields       map[string]string // the further fields of the entry
+
+	// Result is set once next has succeeded, if the handler was made by [Returning].
+	Result any
+}
+
+// Chain joins middleware into one, with the first as the outermost. It skips nil.
+func Chain(list ...*Middleware) *Middleware {
+	joined := &Middleware{}
+	for _, each := range list {
+		if each != nil {
+			joined.Add, joined.Handle = nest(joined.Add, each.Add), nest(joined.Handle, each.Handle)
+		}
+	}
+	return joined
+}
+
+type wrapper[J any] = func(context.Context, *J, func(context.Context) error) error
+
+func nest[J any](outer, inner wrapper[J]) wrapper[J] {
+	if outer == nil {
+		return inner
+	}
+	if inner == nil {
+		return outer
+	}
+	return func(ctx context.Context, job *J, next func(context.Context) error) error {
+		return around(ctx, outer, job, func(ctx context.Context) error { return around(ctx, inner, job, next) })
+	}
+}
+
+// around runs the work at most once within a wrapper. The work never outlasts it, even if the wrapper has left it to
+// another goroutine.
+func around[J any](ctx context.Context, wrap wrapper[J], job *J, work func(context.Context) error) error {
+	var once sync.Once
+	var hasEnded atomic.Bool
+	workErr := errNoNext
+	next := func(ctx context.Context) error {
+		err := errNextAgain
+		once.Do(func() {
+			workErr = errExited
+			err = catch(func() error { return work(ctx) })
+			workErr = err
+			hasEnded.Store(true)
+		})
+		return err
+	}
+	err := catch(func() error { return wrap(ctx, job, next) })
+	if hasEnded.Load() {
+		return err
+	}
+	once.Do(func() {})
+	return cmp.Or(err, workErr)
+}
