@@ -3,7 +3,6 @@ package slotcast
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -129,13 +128,12 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 	} else {
 		q.submitMany(all, added, failed)
 	}
-	for i, each := range added {
-		if each.Err != nil && !errors.Is(each.Err, ErrNotSent) {
-			return added, fmt.Errorf("jobs[%d]: %w", i, each.Err)
-		}
+	first := slices.IndexFunc(added, func(each Added) bool { return each.Err != nil && !wraps(each.Err, ErrNotSent) })
+	if first < 0 {
+		first = slices.IndexFunc(added, func(each Added) bool { return each.Err != nil })
 	}
-	if i := slices.IndexFunc(added, func(each Added) bool { return each.Err != nil }); i >= 0 {
-		err = fmt.Errorf("jobs[%d]: %w", i, added[i].Err) // a middleware has returned ErrNotSent by itself
+	if first >= 0 {
+		err = fmt.Errorf("jobs[%d]: %w", first, added[first].Err)
 	}
 	return added, err
 }

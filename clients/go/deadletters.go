@@ -3,8 +3,11 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"math"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"slotcast/internal/pb"
@@ -27,6 +30,52 @@ type DeadLetter struct {
 	At         time.Time
 	Consumer   string // who had it last
 	History    string // a line for each of the last failures
+
+	failure, times string // as stored, so that letters stay comparable
+}
+
+// Failure returns the error of the last attempt, or nil if it had none.
+func (d DeadLetter) Failure() *Failure {
+	if d.failure == "" {
+		return nil
+	}
+	var f Failure
+	if json.Unmarshal([]byte(d.failure), &f) != nil {
+		return &Failure{Stack: d.failure}
+	}
+	f.Causes = append([]FailureCause(nil), f.Causes...)
+	return &f
+}
+
+// A line of History has the worker, the end and the reason. A worker's name may have spaces.
+var historyLine = regexp.MustCompile(`^(.*?) (\d{13}) (.*)$`)
+
+// Attempts returns the latest failed attempts, oldest first.
+func (d DeadLetter) Attempts() (attempts []Attempt) {
+	lines, times := strings.Split(d.History, "\n"), strings.Fields(d.times)
+	for i, line := range lines {
+		parts := historyLine.FindStringSubmatch(line)
+		if parts == nil {
+			continue
+		}
+		attempt := Attempt{Worker: parts[1], EndedAt: timeIn(parts[2]), Reason: parts[3]}
+		if i < len(times) {
+			start, _, _ := strings.Cut(times[i], "-")
+			attempt.StartedAt = timeIn(start)
+		}
+		if i == len(lines)-1 {
+			attempt.Reason = d.Reason // it has kept its line breaks
+		}
+		attempts = append(attempts, attempt)
+	}
+	return attempts
+}
+
+func timeIn(unixMilli string) time.Time {
+	if ms, _ := strconv.ParseInt(unixMilli, 10, 64); ms > 0 {
+		return time.UnixMilli(ms).UTC()
+	}
+	return time.Time{}
 }
 
 // DeadLettersOptions are those of [Queue.DeadLetters].
@@ -216,5 +265,7 @@ func deadLetterOf(id string, values []any, suffix string) DeadLetter {
 		At:         time.UnixMilli(at),
 		Consumer:   get(notes, "@consumer"),
 		History:    get(notes, "@history"),
+		failure:    get(notes, "@failure"),
+		times:      get(notes, "@times"),
 	}
 }

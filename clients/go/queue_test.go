@@ -192,6 +192,7 @@ func TestAShutdownWithATimeoutPassesJobsOn(t *testing.T) {
 	stop()
 	check(t, next(t, ended))
 	is(t, context.Cause(ctx), ErrLeaseLost)
+	is(t, context.Cause(ctx), ErrShutdownTimeout)
 	equal(t, next(t, collect(t, q, options)).Delivery, 1)
 }
 

@@ -23,7 +23,7 @@ var (
 type wrappedAdd struct {
 	client *Client
 	call   *pending
-	job    Adding
+	job    *Adding
 
 	isAsync   bool          // it takes a share of the backlog until its middleware has returned
 	submitted chan struct{} // nil unless it has a goroutine, as is done
@@ -34,7 +34,7 @@ type wrappedAdd struct {
 func (q *Queue[T]) wrapsAdds() bool { return q.client != nil && q.client.middleware.Add != nil }
 
 func (q *Queue[T]) wrap(p *pending, data T, o AddOptions) *wrappedAdd {
-	job := Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}
+	job := &Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}
 	return &wrappedAdd{client: q.client, call: p, job: job}
 }
 
@@ -62,7 +62,7 @@ func (w *wrappedAdd) run() {
 	c, p, name, recurs := w.client, w.call, w.job.Queue, w.job.Options.Every != Schedule{}
 	share, stored := 0, Added{Err: errNoNext}
 	defer func() {
-		if w.job = (Adding{}); share > 0 {
+		if w.job = nil; share > 0 {
 			c.backlog.release(share)
 		}
 	}()
@@ -82,7 +82,7 @@ func (w *wrappedAdd) run() {
 		return p.wait()
 	}
 	w.added.Err = errExited
-	err := around(p.ctx, c.middleware.Add, &w.job, func(ctx context.Context) error {
+	err := around(p.ctx, c.middleware.Add, w.job, func(ctx context.Context) error {
 		if stored.EntryID, stored.Err = store(ctx); stored.Err == nil {
 			stored.Duplicate = p.job.isDuplicate
 			w.job.EntryID, w.job.Duplicate = stored.EntryID, stored.Duplicate
@@ -136,7 +136,10 @@ func (q *Queue[T]) addManyWrapped(jobs []NewJob[T], all []*pending, added []Adde
 	ended := 0
 	collect := func(leave int) {
 		for ; len(started) > leave; ended++ {
-			added[ended], started[0], started = started[0].wait(), nil, started[1:]
+			if added[ended] = started[0].wait(); added[ended].Err != nil {
+				started[0].call.job.failed.Store(true) // the middleware may fail a job that is stored
+			}
+			started[0], started = nil, started[1:]
 		}
 	}
 	for i, p := range all {

@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { IS_FULL } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
-import { buildGo } from './languages/go.ts'
+import { buildGo, GO_CLIENT, go, runIn } from './languages/go.ts'
 import { javaCommand } from './languages/java.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 import { installTypescript } from './languages/typescript.ts'
@@ -23,12 +23,27 @@ const FILES = [...PAGE.matchAll(/```\w+\n((?:\/\/|#) (\S+)\n.*?)```/gs)]
 
 /** Each makes a command of a file of the page. */
 const RUNNERS = {
-  typescript: { extension: 'mjs', commandOf: path => [process.execPath, path] },
-  python: { extension: 'py', commandOf: path => [CLIENT_PYTHON, path] },
-  go: { extension: 'go', commandOf: path => [buildGo(path)] },
+  typescript: { ending: '.mjs', commandOf: path => [process.execPath, path] },
+  python: { ending: '.py', commandOf: path => [CLIENT_PYTHON, path] },
+  go: { ending: '/main.go', commandOf: path => [buildGo(path)] },
   // A JVM reports SIGTERM in its status, even after its shutdown hooks.
-  java: { extension: 'java', commandOf: javaCommand, status: 143 },
+  java: { ending: '.java', commandOf: javaCommand, status: 143 },
 }
+
+test('the Go files of the page make one module, by its commands', { skip: go.missing() }, t => {
+  const module = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))
+  t.after(() => rmSync(module, { recursive: true }))
+  const files = FILES.filter(file => file[2].endsWith('.go'))
+  assert.equal(files.length, 2)
+  for (const [, text, name] of files) {
+    mkdirSync(dirname(join(module, name)), { recursive: true })
+    writeFileSync(join(module, name), text)
+  }
+  const [, install] = /`(go mod init .*?)`/.exec(PAGE)
+  runIn(module, ['sh', '-c', install.replace('CHECKOUT/clients/go', GO_CLIENT)])
+  runIn(module, ['go', 'vet', './...'])
+  assert.doesNotMatch(runIn(module, ['go', 'list', '-deps', './...']), /opentelemetry/)
+})
 
 test('the programs of the page work together', { timeout: 600_000 }, async t => {
   const names = chosenLanguages(t).map(({ name }) => name)
@@ -37,9 +52,10 @@ test('the programs of the page work together', { timeout: 600_000 }, async t => 
   const scratch = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))
   t.after(() => rmSync(scratch, { recursive: true }))
   const programOf = (language, role) => {
-    const { extension, commandOf } = RUNNERS[language]
-    const [, text, name] = FILES.find(file => file[2].toLowerCase() === `${role}.${extension}`)
+    const { ending, commandOf } = RUNNERS[language]
+    const [, text, name] = FILES.find(file => file[2].toLowerCase() === role + ending)
     const path = join(language === 'typescript' ? installTypescript() : scratch, name)
+    mkdirSync(dirname(path), { recursive: true })
     writeFileSync(path, text.replace('127.0.0.1:7101', cluster.seeds[0]))
     return { command: commandOf(path), mail: /\w+@example\.com/.exec(text)?.[0] }
   }
