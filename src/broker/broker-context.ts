@@ -20,6 +20,7 @@ import type { NodeExport } from './export/node-export.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
 import type { RunningWorkers } from './jobs/running-workers.ts'
 import type { MemoryParts } from './memory/memory-parts.ts'
+import type { ShortageOf } from './memory/shortage.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
 import type { ShardsContext } from './ports.ts'
@@ -110,6 +111,7 @@ export interface BrokerContext extends ShardsContext {
   readonly startedAt: Ms
   /** What holds the `used` bytes of memory, by default those of now. */
   readonly memoryParts: (used?: number) => MemoryParts
+  readonly shortageOf: ShortageOf
   /** Closes `session` after the replies that it has got. */
   kill(session: Session, reason: string): void
   /** Lets `session` try its held command again. */

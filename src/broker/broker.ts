@@ -49,6 +49,7 @@ import { RunningWorkers } from './jobs/running-workers.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
 import type { Census } from './memory/data-census.ts'
 import { memoryParts, nodeCensus } from './memory/memory-parts.ts'
+import { shortages } from './memory/shortage.ts'
 import { NoSlots } from './no-slots/no-slots.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { ChannelOwners } from './pubsub/channel-owners.ts'
@@ -203,6 +204,7 @@ export class Broker {
       shards: () => this.#shards(),
       ledShards: this.#ledShards,
       memoryParts: memoryParts(ports, this.census),
+      shortageOf: shortages(ports, settings, this.census),
       ...{ queues: this.queues, runningWorkers: new RunningWorkers(ports) },
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
       wake: this.#wake,

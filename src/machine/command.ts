@@ -256,6 +256,8 @@ export interface CommandFunctions<A> {
   withSlots?(argv: Argv): ErrorReply | null
   /** See `CommandInfo`. */
   moreKeys?(argv: Argv): readonly number[]
+  /** See `CommandInfo`. */
+  readonly hides?: (args: readonly string[]) => (arg: number) => boolean
   /**
    * Returns the command with what only a leader may compute, or an error; null: no change. Called before the command is
    * proposed or queued.
@@ -266,6 +268,11 @@ export interface CommandFunctions<A> {
     calendar: Calendar,
     clock: Pick<Clock, 'now'>,
   ): Argv | ErrorReply | null
+  /**
+   * Returns the command without the optional data that there is no room for; null: no change. Called before the command
+   * is proposed or queued.
+   */
+  lean?(argv: Argv, shortage: () => Shortage | null): Argv | null
   /**
    * Returns the command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas
@@ -317,3 +324,6 @@ export function isError(value: unknown): value is ErrorReply {
     typeof value === 'object' && value !== null && (value as { kind?: unknown }).kind === 'error'
   )
 }
+
+/** `full`: there is no room for optional data; `groups`: there is none in groups, whose memory cannot move to disk. */
+export type Shortage = 'full' | 'groups'

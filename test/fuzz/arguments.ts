@@ -373,6 +373,15 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     counted1,
     fc.constantFrom<ArgvBuilder>([], ['FORCE'], ['RETRYCOUNT', '4']),
     fc.constantFrom<ArgvBuilder>([], [], [], ['DELAY', '5'], ['REASON', 'why'], ['OWNER', 'ann']),
+    maybe(
+      fc.constantFrom('FAILURE', 'FINALFAILURE'),
+      fc.constantFrom(
+        '{"type":"E","causes":[{"stack":"at f"},7]}',
+        '{"stack":',
+        '',
+        'at f\n'.repeat(1000),
+      ),
+    ),
   ),
   xreadgroup: words(
     'GROUP',

@@ -455,6 +455,10 @@ export class Dispatcher {
     return this.#gate.isPaused(request) ? null : this.#held.hold(request, slot)
   }
 
+  #lean({ command, argv }: Request, shard: Shard): Argv {
+    return command.spec.lean?.(argv, () => this.#context.shortageOf(shard)) ?? argv
+  }
+
   #propose(request: Request, shard: Shard, grows: boolean): Reply | null {
     const { session, argv, command, position } = request
     const { writeRefusal } = shard.machine.load
@@ -469,6 +473,7 @@ export class Dispatcher {
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)
     if (isError(bounded)) return this.#badArguments(command, bounded)
+    if (command.spec.lean !== undefined) bounded = this.#lean(request, shard)
     if (command.announces)
       bounded = this.#context.runningWorkers.join(argv, parsed as Announcement, shard.replica)
     if (command.spec.bounded !== undefined) {

@@ -38,7 +38,7 @@ export class LongJobs {
   note({ name: consumer }: Consumer): void {
     const group = this.#group
     const id = group.pending.id()
-    const since = this.#stream.queue?.startedAt(group, id)
+    const since = this.#stream.queue?.renewals.startedAt(group, id)
     // Without a renewal its lease is the limit.
     if (since === undefined || since === group.timeHere()) return
     const usual =

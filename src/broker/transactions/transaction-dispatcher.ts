@@ -37,7 +37,7 @@ import type { Watch } from './watch.ts'
 
 type TransactionContext = Pick<
   BrokerContext,
-  'ports' | 'scripts' | 'monitors' | 'meter' | 'readTimes' | 'writeTimes'
+  'ports' | 'scripts' | 'monitors' | 'meter' | 'readTimes' | 'writeTimes' | 'shortageOf'
 >
 
 /** Whether EXEC has to wait for the replies to earlier commands. */
@@ -112,7 +112,10 @@ export class TransactionDispatcher {
     // every replica when the transaction is applied.
     const parsed = nodeCommand === null ? spec.parse?.(argv) : undefined
     const isWrong = isError(parsed)
-    const prepared = isWrong ? argv : this.#gate.prepared(spec, parsed, argv)
+    const lean = spec.lean?.(argv, () =>
+      this.#context.shortageOf(this.#router.replicaOf(Math.max(0, slot))),
+    )
+    const prepared = lean ?? (isWrong ? argv : this.#gate.prepared(spec, parsed, argv))
     if (isError(prepared)) return prepared
     if (transaction.isFull(prepared.end - prepared.start)) return refusals.transactionTooLarge
     // No replica parses the words of EVAL.

@@ -163,10 +163,10 @@ export class KeyspaceShared {
     this.level = entry.level
     this.listener = null
     this.isAsked = false
-    const { bytes, isShort } = this.growth
+    const { bytes, isShort, extraBytes } = this.growth
     this.growth.begin(entry)
     write()
-    this.growth.begin({ bytes, isShort })
+    this.growth.begin({ bytes, isShort, extraBytes })
     ;[this.now, this.index, this.level, this.listener, this.isAsked] = own
   }
 

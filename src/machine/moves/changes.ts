@@ -13,7 +13,7 @@ import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { UNBOUNDED } from '../../base/grant.ts'
-import { DELIVERY_LEVEL, ELASTIC_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
+import { DELIVERY_LEVEL, ELASTIC_LEVEL, FAILURES_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Slot } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
@@ -61,6 +61,7 @@ export function noteWrite(
   }
   if (at.level >= UNDO_LEVEL) writer.varint(Math.max(0, at.taking.matchLeft))
   if (grant !== 0) writer.varint(growth.bytes)
+  if (at.level >= FAILURES_LEVEL) writer.varint(growth.extraBytes)
   writer.raw(argv.buffer, argv.start, argv.end)
   endFrame(writer, from)
 }
@@ -77,6 +78,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   if (level >= UNDO_LEVEL) room.matchLeft = reader.count()
   const grant =
     (flags & GRANT) === 0 ? UNBOUNDED : { bytes: reader.count(), isShort: (flags & SHORT) !== 0 }
+  const extraBytes = level >= FAILURES_LEVEL ? reader.count() : 0
   const end = parseMultibulk(scratch, frame, frame.length - reader.left, frame.length)
   assert(end === frame.length, 'a noted command is whole')
   const spec = machineTable.find(scratch)
@@ -100,8 +102,8 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   }
   keyspace.pack()
   const { growth } = keyspace.shared
-  const own = { bytes: growth.bytes, isShort: growth.isShort }
-  growth.begin(grant)
+  const own = { bytes: growth.bytes, isShort: growth.isShort, extraBytes: growth.extraBytes }
+  growth.begin({ ...grant, extraBytes })
   keyspace.shared.asSource(at, blockEntries, () => spec.apply?.(keyspace, args, at))
   growth.begin(own)
 }

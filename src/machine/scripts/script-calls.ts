@@ -6,6 +6,7 @@ import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import {
   BACKLOG_LEVEL,
+  FAILURES_LEVEL,
   JOBS_LEVEL,
   REDIS_8_LEVEL,
   SERVER_ALIAS_LEVEL,
@@ -262,8 +263,10 @@ export class ScriptCalls implements ScriptHost {
     return slot === NO_SLOT ? withoutKeys : otherSlot
   }
 
-  #run(command: ResolvedCommand, argv: Argv, meter: Meter): Reply {
+  #run(command: ResolvedCommand, given: Argv, meter: Meter): Reply {
     const { spec } = command
+    const isFull = this.#conditions.full !== null && this.#at.level >= FAILURES_LEVEL
+    const argv = (isFull ? spec.lean?.(given, () => 'full') : null) ?? given
     const unseenWork = this.#memory === null ? command.unseenWork : command.closeWork
     if (spec === select) return this.#select(argv)
     if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish, meter)

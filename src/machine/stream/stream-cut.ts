@@ -149,6 +149,7 @@ export class StreamCut implements Cut, GroupGuard {
   /** Cuts of groups that were about to change before they were written; null: the group is written. */
   readonly #early = new Map<Referring, Cut | null>()
   readonly #parts: Cut
+  readonly #level: Level
   readonly #runs: readonly Run[]
   /** After `inline`: the runs, and the lowest ID that is not written yet. */
   #inlined: { readonly runs: Runs; from: StreamId } | null = null
@@ -157,6 +158,7 @@ export class StreamCut implements Cut, GroupGuard {
   constructor(stream: Cuttable, runs: readonly Run[], level: Level) {
     this.#source = stream.groups
     this.#runs = runs
+    this.#level = level
     this.#parts = cutOf(this.#write(stream, level))
   }
 
@@ -171,7 +173,7 @@ export class StreamCut implements Cut, GroupGuard {
   }
 
   beforeGroup(group: Referring): void {
-    if (!this.#early.has(group)) this.#early.set(group, group.cut())
+    if (!this.#early.has(group)) this.#early.set(group, group.cut(this.#level))
   }
 
   close(): void {
@@ -209,7 +211,7 @@ export class StreamCut implements Cut, GroupGuard {
       const { writer } = yield
       writer.u8(PART_GROUP_NAME)
       writer.latin1(name)
-      const cut = this.#early.get(group) ?? group.cut()
+      const cut = this.#early.get(group) ?? group.cut(level)
       this.#early.set(group, null)
       yield* partsOfCut(PART_GROUP, cut)
     }

@@ -33,6 +33,7 @@ type Conditions = {
   /** What was left of its entry's grant. */
   readonly bytes: number
   readonly isShort: boolean
+  readonly extraBytes: number
 }
 
 /** Its bytes are those of an entry or of a script's command, which never change. */
@@ -93,6 +94,7 @@ function conditionsOf(at: ApplyContext, { number, shared }: Keyspace): Condition
     matchLeft: at.taking.matchLeft,
     bytes: shared.growth.bytes,
     isShort: shared.growth.isShort,
+    extraBytes: shared.growth.extraBytes,
   }
 }
 
@@ -110,7 +112,8 @@ function stillHold(last: Conditions, at: ApplyContext, { number, shared }: Keysp
     last.takingLeft === at.taking.left &&
     last.matchLeft === at.taking.matchLeft &&
     last.bytes === shared.growth.bytes &&
-    last.isShort === shared.growth.isShort
+    last.isShort === shared.growth.isShort &&
+    last.extraBytes === shared.growth.extraBytes
   )
 }
 

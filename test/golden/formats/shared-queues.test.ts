@@ -17,7 +17,9 @@ test('the options of groups, lasting records and the trail of jobs have not chan
     'XADD q DELAY 500 * data 1',
     'XREADGROUP GROUP workers w STREAMS q >',
     'XREADGROUP GROUP search w STREAMS q >',
-    'XNACK q workers FATAL IDS 1 2-0 REASON why',
+    'XNACK q workers FATAL IDS 1 2-0 REASON why FAILURE stack',
+    'XCLAIM q search w RENEW 1-0 1 ""',
+    'XNACK q search FAIL IDS 1 2-0 FAILURE stack',
     'XJOB REMOVE q ID j1',
     'XGROUP SETID q search 0',
   ]) {

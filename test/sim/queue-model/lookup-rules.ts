@@ -1,5 +1,6 @@
 // The rules on ids and on finding a job (docs/jobs.md, "Adding jobs" and "States and results").
 
+import type { JobInfo } from '../../../src/broker/jobs/replies.ts'
 import {
   CLOCK_MS,
   certainChangesOf,
@@ -25,7 +26,7 @@ import {
   WORKERS,
 } from './history.ts'
 
-type Found = { readonly state: string; readonly data: Uint8Array | null | undefined }
+type Found = Pick<JobInfo, 'state' | 'data' | 'error' | 'failure' | 'attempts'>
 
 const NEEDS_ID = 'JOB_NEEDS_ID'
 
@@ -98,6 +99,10 @@ function faultOfRead(queue: QueueHistory, call: Call, job: Job): string | null {
   if (certainChangesOf(queue, job, 'remove').some(removal => removal.end < call.begin))
     return queue.seeksOf(WORKERS).length > 0 || !call.byId ? null : 'is found after its removal'
   if (found.data && String(found.data) !== `${job.number}`) return `has the data ${found.data}`
+  if (found.failure && found.failure.message !== found.error)
+    return 'has the stack of another attempt'
+  if (found.attempts?.some(({ startedAt, endedAt }) => startedAt > endedAt))
+    return 'has an attempt that ends before it starts'
   if (found.state === 'done' && !mayBeDone(queue, job, call.end)) return 'is done too early'
   return state === null || state === found.state ? null : `is ${found.state}, but it is ${state}`
 }

@@ -1,5 +1,7 @@
 // A worker whose handler takes its time, fails and gives jobs back, and all goes into the history.
 
+import type { Outcome } from '../../../src/broker/jobs/work/frames.ts'
+import { encodeFailure } from '../../../src/machine/stream/delivery/failure.ts'
 import type { Cluster } from '../cluster.ts'
 import { done, RELEASED, SimWorker } from '../job-callers.ts'
 import type { Prng } from '../prng.ts'
@@ -8,6 +10,13 @@ import type { Attempt, QueueHistory, Settings, Worker } from './history.ts'
 
 /** A worker that has not drained by then is killed. */
 const DRAIN_US = 1_500_000
+
+/** The error repeats the reason, so that a lookup can tell whether they belong to the same attempt. */
+function failureOf(kind: 'failed' | 'rejected', reason: string): Outcome {
+  const stack = '    at handler\n'.repeat(20)
+  const error = { type: 'Error', message: reason, stack, causes: [], truncated: false }
+  return { kind, reason, failure: encodeFailure(error) }
+}
 
 export type WorkerPlan = {
   readonly group: string
@@ -168,8 +177,8 @@ export class WorkerProcess {
   #drawOutcome() {
     if (!this.#prng.chance(this.#plan.failing)) return done()
     return this.#prng.pick([
-      { kind: 'failed', reason: 'the handler has failed' },
-      { kind: 'rejected', reason: 'the handler has given up' },
+      failureOf('failed', 'the handler has failed'),
+      failureOf('rejected', 'the handler has given up'),
       { kind: 'released', delayMs: this.#prng.pick([0, 200, 1_500]) },
     ])
   }

@@ -2,7 +2,7 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import { isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
+import { isFailover, isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import { BULK_JOBS, type QueueLink } from './link.ts'
@@ -12,7 +12,7 @@ const COMMANDS_MAX = 32
 const ACKS_MAX = 1_000
 const ACK_BYTES_SOFT_MAX = 256 * 1024
 
-type Item = { readonly attempt: Attempt; readonly outcome: Outcome; readonly settled: () => void }
+type Item = { readonly attempt: Attempt; outcome: Outcome; readonly settled: () => void }
 
 export function isAck({ kind }: Outcome): boolean {
   return kind === 'done' || kind === 'doneWithoutResult'
@@ -101,11 +101,22 @@ export class OutcomeSender {
           reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
         if (delay === null) this.#settle(items)
         else {
+          if (reply.kind === 'error' && !isFailover(reply)) this.#dropStacks(items)
           commands.after(delay, () => this.#send(items))
           if (isBulk) link.host.proceed()
         }
       },
     )
+  }
+
+  /** A quota or an overloaded node has refused them, and their size must not make that happen again. */
+  #dropStacks(items: readonly Item[]): void {
+    for (const item of items) {
+      const { outcome } = item
+      if (outcome.kind !== 'failed' && outcome.kind !== 'rejected') continue
+      this.bytes -= outcome.failure?.length ?? 0
+      item.outcome = { kind: outcome.kind, reason: outcome.reason }
+    }
   }
 
   /**

@@ -150,7 +150,13 @@ function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, R
   if (job === null) return NULL
   const { fields, notes } = job
   const { room } = at
-  room.item(JOB_BYTES + job.id.length + job.result.length + job.error.length)
+  room.item(
+    JOB_BYTES +
+      (job.group === WORKERS ? 0 : job.group.length) +
+      job.id.length +
+      job.result.length +
+      job.error.length,
+  )
   if (fields !== null) room.entry(fields.bounds)
   return mapOf({
     id: nameReply(job.id),
@@ -168,6 +174,7 @@ function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, R
     schedule: nameReply(notes?.get('@name') ?? ''),
     rule: nameReply(notes?.get('@rule') ?? ''),
     fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
+    ...(job.group === WORKERS ? null : { group: nameReply(job.group) }),
     ...storyReply(job.story, at),
     ...more,
   })

@@ -3,7 +3,7 @@
 //
 // The arguments are parsed in `apply`, because a missing group comes first.
 
-import type { Argv } from '../../../base/argv.ts'
+import { Argv } from '../../../base/argv.ts'
 import {
   DELIVERY_LEVEL,
   FAILURES_LEVEL,
@@ -13,7 +13,7 @@ import {
 } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
-import { type ApplyContext, isError } from '../../command.ts'
+import { type ApplyContext, isError, type Shortage } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -68,6 +68,10 @@ const FAILURES_MAX = 10_000
 const NAMES_BYTES_MAX = 64 * 1024 * 1024
 const transactionFull = fail('ERR this transaction has no room for more dead letters')
 
+/** The second option keeps the failure only in a dead letter. */
+const FAILURE_OPTIONS: readonly string[] = ['FAILURE', 'FINALFAILURE']
+
+const FIRST_OPTION = 4
 const MODES = ['SILENT', 'FAIL', 'FATAL'] as const
 type Mode = (typeof MODES)[number]
 
@@ -86,7 +90,8 @@ type More = {
   reason: string | null
   owner: string | null
   delivery: Half | null
-  failure: Buffer | null
+  /** The words that name a failure. The last one counts. */
+  failures: number[]
 }
 
 /** Parses the option at word i, which has a value. @returns false: it is another word */
@@ -100,7 +105,8 @@ function parseMore(argv: Argv, i: number, more: More, level: Level): boolean | E
   } else if (level >= JOBS_LEVEL && argv.is(i, 'DELIVERY')) {
     more.delivery = parseInteger(argv, i + 1)
     if (more.delivery === null) return notInteger
-  } else if (level >= FAILURES_LEVEL && argv.is(i, 'FAILURE')) more.failure = argv.bytes(i + 1)
+  } else if (level >= FAILURES_LEVEL && FAILURE_OPTIONS.some(name => argv.is(i, name)))
+    more.failures.push(i)
   else return false
   return true
 }
@@ -113,8 +119,8 @@ function parseXnack(argv: Argv, level: Level): XnackArgs | ErrorReply {
   let count = 0
   let retryCount: Half | null = null
   let force = false
-  const options: More = { delay: null, reason: null, owner: null, delivery: null, failure: null }
-  for (let i = 4; i < argv.count; i += 1) {
+  const options: More = { delay: null, reason: null, owner: null, delivery: null, failures: [] }
+  for (let i = FIRST_OPTION; i < argv.count; i += 1) {
     const more = i + 1 < argv.count
     if (argv.is(i, 'IDS') && more && first === 0) {
       const value = parseInteger(argv, i + 1)
@@ -224,18 +230,21 @@ function failuresBytes(
   return bytes
 }
 
-function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
+function nackManaged(step: DeliveryStep, managed: Managed, args: Nack, argv: Argv): Reply {
   const { group } = managed
   const { now } = step.at
-  const { delay, reason, failure } = args.more
+  const { delay, reason, failures } = args.more
   const cause = args.mode === 'FATAL' ? 'rejected' : 'nack'
   const refusal = args.mode === 'SILENT' ? null : refusalOf(step, managed, args, cause)
   if (refusal !== null) return refusal
-  const error = failure === null || args.mode === 'SILENT' ? '' : storedFailure(failure)
+  const word = args.mode === 'SILENT' ? undefined : failures.at(-1)
+  const finalError = word === undefined ? '' : storedFailure(argv.bytes(word + 1))
+  const retryError = word !== undefined && argv.is(word, 'FAILURE') ? finalError : ''
   let count = 0
   for (const id of args.ids) {
     const deliveries = deliveriesOf(step, group, args, id)
     if (deliveries === null) continue
+    const error = isFinal(managed.management, cause, deliveries) ? finalError : retryError
     if (!group.pending.seek(id)) {
       step.state.shared.growth.take(PENDING_BYTES)
       group.releaseNew(id, deliveries)
@@ -268,9 +277,9 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (!growth.has(forced)) return growth.refuse()
   const managed = managedOf(argv.latin1(2), group)
   if (managed !== null)
-    return nackManaged(stepOn(state, key, stream, at), managed, nackOf(group, args))
-  const { delay, reason, failure } = args.more
-  if (failure !== null) return failureNeedsSettings
+    return nackManaged(stepOn(state, key, stream, at), managed, nackOf(group, args), argv)
+  const { delay, reason, failures } = args.more
+  if (failures.length > 0) return failureNeedsSettings
   if (hasMore(args.more))
     return delay === null && reason === null ? ownerNeedsSettings : needsSettings
   growth.take(forced)
@@ -288,15 +297,33 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   return integer(released)
 }
 
+/** A node without room drops the stack, never the failure. */
+function lean(argv: Argv, shortage: () => Shortage | null): Argv | null {
+  const args = parseXnack(argv, FAILURES_LEVEL)
+  const options = new Set(isError(args) ? [] : args.more.failures)
+  const lack = options.size === 0 ? null : shortage()
+  if (lack === null) return null
+  const words: (string | Buffer)[] = []
+  for (let i = 0; i < argv.count; i += 1)
+    if (!options.has(i)) words.push(argv.bytes(i))
+    else if (lack === 'groups') words.push('FINALFAILURE')
+    else i += 1
+  const leaner = Argv.from(words)
+  leaner.database = argv.database
+  return leaner
+}
+
 export const xnack = command('xnack', {
   parse: asIs,
   forecast: forecastIds,
   level(argv) {
-    const args = parseXnack(argv, FAILURES_LEVEL)
-    if (isError(args)) return FIRST_LEVEL
-    if (args.more.failure !== null) return FAILURES_LEVEL
-    if (!hasMore(args.more)) return FIRST_LEVEL
+    const args = parseXnack(argv, JOBS_LEVEL)
+    if (isError(args) || !hasMore(args.more)) return FIRST_LEVEL
     return args.more.delivery === null ? DELIVERY_LEVEL : JOBS_LEVEL
   },
+  lean,
+  // A user who may monitor a node may have no right to read its queues.
+  hides: words => i =>
+    i > FIRST_OPTION && FAILURE_OPTIONS.includes(words[i - 1]?.toUpperCase() ?? ''),
   apply: applyXnack,
 })

@@ -7,7 +7,8 @@ import { isError } from '../../command.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
-import { noteDeath, noteProgress } from '../jobs/tracking.ts'
+import { JOB_FIELDS } from '../jobs/format.ts'
+import { noteDeath, noteProgress, startOf } from '../jobs/tracking.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
@@ -15,7 +16,7 @@ import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
 import { backoffAfter } from './group-settings.ts'
 import type { Management } from './management.ts'
-import { bytesOfWords, withNotes } from './notes.ts'
+import { bytesOfWords, findValue, withNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
 import { isSuperseded } from './seeking.ts'
 import { settle } from './settle.ts'
@@ -88,7 +89,7 @@ export function attemptAt(
   const owner = group.pending.seek(id) ? group.ownerHere() : null
   const consumer = owner?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
   const knowsStart = owner !== null && step.at.level >= FAILURES_LEVEL
-  const startedAt = knowsStart ? (step.stream.queue?.startedAt(group, id) ?? group.timeHere()) : 0
+  const startedAt = knowsStart ? startOf(step.stream, group, id) : 0
   return attemptOf(consumer ?? '', at, reason ?? cause, Math.min(startedAt, at))
 }
 
@@ -183,7 +184,8 @@ export function failEntry(
   let letter = withNotes(entry, notes)
   // The entry stays in its stream, so a transaction could copy it again and again.
   step.at.taking.entry(letter.bounds)
-  if (step.at.level >= FAILURES_LEVEL) {
+  const isJob = findValue(entry, JOB_FIELDS.data) >= 0
+  if (step.at.level >= FAILURES_LEVEL && (isJob || error !== '')) {
     const extras = { '@times': timesNote(attempts), '@failure': error }
     for (const [name, text] of Object.entries(extras))
       if (text !== '' && growth.takesExtra(text.length)) notes.set(name, text)

@@ -42,19 +42,23 @@ export function newGrowthTally(): GrowthTally {
   return { bytes: 0, refusals: 0, spareBytes: Number.POSITIVE_INFINITY }
 }
 
+/** A grant, or what was left of it for a write that runs again. */
+export type GrantLeft = Grant & { readonly extraBytes?: number | undefined }
+
 export class Growth implements Grant {
   /** What is left. */
   bytes = Number.POSITIVE_INFINITY
   isShort = false
   /** What is left for extras. */
-  #extraBytes = EXTRAS_BYTES_MAX
+  extraBytes = EXTRAS_BYTES_MAX
   /** Not part of the state. */
   tally = newGrowthTally()
 
-  begin({ bytes, isShort }: Grant): void {
+  begin({ bytes, isShort, extraBytes }: GrantLeft): void {
     this.bytes = bytes
     this.isShort = isShort
-    this.#extraBytes = isShort ? 0 : Math.min(bytes * EXTRAS_SHARE, EXTRAS_BYTES_MAX)
+    this.extraBytes =
+      extraBytes ?? (isShort ? 0 : Math.min(Math.floor(bytes * EXTRAS_SHARE), EXTRAS_BYTES_MAX))
   }
 
   /** Whether `bytes` fit. */
@@ -67,10 +71,10 @@ export class Growth implements Grant {
     return !this.isShort && bytes <= this.bytes
   }
 
-  /** Takes `bytes` for an extra, such as a stack, if they fit. Extras leave the grant whole, so they displace nothing. */
+  /** Takes `bytes` for an extra, such as a stack, if they fit. It leaves the grant whole, and displaces nothing. */
   takesExtra(bytes: number): boolean {
-    if (bytes > this.#extraBytes) return false
-    this.#extraBytes -= bytes
+    if (bytes > this.extraBytes) return false
+    this.extraBytes -= bytes
     this.tally.bytes += bytes
     return true
   }

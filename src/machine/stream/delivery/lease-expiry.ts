@@ -1,8 +1,9 @@
 // What happens when a lease ends: its entry fails, and is retried or becomes a dead letter.
 
-import { UNDO_LEVEL } from '../../../base/level.ts'
+import { FAILURES_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { noteRenewal } from '../jobs/tracking.ts'
 import { failEntry, type Managed, REFUSED_RETRY_MS, restamp } from './failing.ts'
 import { park } from './last-attempt.ts'
 import { firstLease, futureLease } from './leases.ts'
@@ -38,7 +39,9 @@ export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | '
       if (by === 'reader') return
       lacksMemory(step)
     }
-    restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
+    const since = Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease)
+    if (at.level >= FAILURES_LEVEL && group.pending.seek(id)) noteRenewal(step, group, id, since)
+    restamp(group, id, since)
     if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
   }
 }

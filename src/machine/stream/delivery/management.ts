@@ -5,8 +5,10 @@
 //   failing  := 2, histories
 //   finished := 3, histories
 //   detailed := 4, histories, each followed by its starts and its error     (replaces `failing` from level 15 on)
+//   renewals := 5, rows                                                     (from level 15 on)
 
 import type { Reader } from '../../../base/bytes.ts'
+import { FAILURES_LEVEL, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import {
@@ -31,6 +33,7 @@ import {
 import { NO_DEBT, type TokenDebt } from './delivery-rate.ts'
 import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
 import { LANE_WORDS, Lanes } from './lanes.ts'
+import { RENEWAL_WORDS, Renewals } from './renewals.ts'
 
 /** `pausedUntil` of a group that is paused until it is told to go on. */
 export const FOR_EVER: Ms = Number.MAX_SAFE_INTEGER
@@ -41,6 +44,7 @@ const LANES = 1
 const FAILING = 2
 const FINISHED = 3
 const DETAILED = 4
+const RENEWALS = 5
 
 export class Management {
   settings: GroupSettings
@@ -52,6 +56,8 @@ export class Management {
   /** null without ORDERBY. */
   lanes: Lanes | null = null
   attempts = new Attempts()
+  /** null: no lease was renewed. The queue's state has the renewals of the group `workers`. */
+  renewals: Renewals | null = null
   /** No consumer can be forgotten before. Only a leader raises it, so it is not part of the state. */
   forgetsAt: Ms = 0
   #filter: { readonly pattern: string; readonly glob: Glob } | null = null
@@ -85,7 +91,8 @@ export class Management {
 
   memoryBytes(): number {
     const { bytes, failing } = this.attempts
-    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + bytes + failing.errorBytes
+    const rows = (this.lanes?.memoryBytes() ?? 0) + (this.renewals?.memoryBytes() ?? 0)
+    return OVERHEAD_BYTES + rows + bytes + failing.errorBytes
   }
 
   copy(): Management {
@@ -95,16 +102,19 @@ export class Management {
     copy.searchedTo = this.searchedTo
     copy.lanes = this.lanes?.copy() ?? null
     copy.attempts = this.attempts.copy()
+    copy.renewals = this.renewals?.copy() ?? null
     return copy
   }
 
-  cut(): Cut {
-    return cutOf(this.#parts())
+  /** @param level of its reader, which gets no newer parts */
+  cut(level: Level): Cut {
+    return cutOf(this.#parts(level >= FAILURES_LEVEL))
   }
 
-  *#parts(): SnapshotParts {
+  *#parts(withDetails: boolean): SnapshotParts {
     const { settings, pausedUntil, debt, searchedTo, lanes } = this
     const rows = lanes?.cut()
+    const renewals = withDetails ? this.renewals?.cut() : undefined
     const failing = this.attempts.failing.all()
     const finished = this.attempts.finished.all()
     const { writer } = yield
@@ -114,9 +124,11 @@ export class Management {
     writeId(writer, searchedTo)
     for (const word of lanes?.secret ?? []) writer.u32(word)
     if (rows !== undefined) yield* partsOfRows(LANES, rows)
-    if (failing.some(hasDetails)) yield* partsOfList(DETAILED, failing, writeDetailedHistory)
+    if (withDetails && failing.some(hasDetails))
+      yield* partsOfList(DETAILED, failing, writeDetailedHistory)
     else yield* partsOfList(FAILING, failing, writeHistory)
     yield* partsOfList(FINISHED, finished, writeHistory)
+    if (renewals !== undefined) yield* partsOfRows(RENEWALS, renewals)
   }
 }
 
@@ -137,24 +149,29 @@ function readHead(reader: Reader): Management | string {
  *
  * @param before    the result for the part before; null: this is the first one
  * @param pending   the group's pending entries
- * @param mayRepeat lanes may have repeated entries, as they can from SHARED_QUEUES_LEVEL on
+ * @param isShared  what level 15 brings is known: repeated entries in lanes, detailed histories, and renewals
  * @returns what was read so far, or what is wrong
  */
 export function readManagement(
   reader: Reader,
   before: Management | null,
   pending: Rows,
-  mayRepeat: boolean,
+  isShared: boolean,
 ): Management | string {
   const tag = reader.u8()
   if (before === null) return tag === HEAD ? readHead(reader) : 'the settings of a group come first'
   const { lanes, attempts } = before
   if (tag === LANES && lanes !== null) {
     const adopt = (id: StreamId, words: readonly number[]) =>
-      lanes.adopt(id, words, pending.seek(id), mayRepeat)
+      lanes.adopt(id, words, pending.seek(id), isShared)
     return readRows(reader, LANE_WORDS, adopt) ?? before
   }
-  const isDetailed = tag === DETAILED && mayRepeat
+  if (tag === RENEWALS && isShared) {
+    const renewals = before.renewals ?? new Renewals()
+    before.renewals = renewals
+    return readRows(reader, RENEWAL_WORDS, (id, words) => renewals.adopt(id, words)) ?? before
+  }
+  const isDetailed = tag === DETAILED && isShared
   if (tag !== FAILING && tag !== FINISHED && !isDetailed)
     return `part ${tag} of a group is unknown here`
   const histories = tag === FINISHED ? attempts.finished : attempts.failing

@@ -66,6 +66,6 @@ export function acknowledge(
 /** For the queue monitor. The job is under the cursor. */
 function noteDuration({ stream, at }: DeliveryStep, group: Group, id: StreamId): void {
   if (group.ownerHere() === null) return
-  const took = at.now - (stream.queue?.startedAt(group, id) ?? group.timeHere())
+  const took = at.now - (stream.queue?.renewals.startedAt(group, id) ?? group.timeHere())
   group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * SLOW_JOB_DECAY))
 }

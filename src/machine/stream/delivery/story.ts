@@ -4,6 +4,8 @@
 //   @history  a line for each attempt: consumer, end and reason
 //   @times    `start-end` for each of those lines, separated by spaces      (from FAILURES_LEVEL on)
 //   @failure  the error as JSON (failure.ts)                                (from FAILURES_LEVEL on)
+//
+// An entry that is no job and has no error gets only the first.
 
 import {
   ATTEMPT_TEXT_MAX,

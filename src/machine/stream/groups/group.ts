@@ -7,6 +7,7 @@
 // Names are latin1 text, so that their order by code units is the order of their bytes.
 
 import { assert } from '../../../base/assert.ts'
+import { LEVELS, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cut } from '../../encoding/part.ts'
 import type { RateMeter } from '../../queue-monitor/rate-meter.ts'
@@ -457,6 +458,7 @@ export class Group implements Referring {
     if (this.management !== null) {
       this.management.lanes?.remove(id)
       this.management.attempts.failing.delete(id)
+      this.management.renewals?.forget(id)
     }
     return isPending
   }
@@ -494,14 +496,14 @@ export class Group implements Referring {
   }
 
   /** The group as of now, to be written while it changes. */
-  cut(): Cut {
+  cut(level: Level = LEVELS.max): Cut {
     const { lastId, entriesRead } = this
     const facts = { lastId, entriesRead, nextRelease: this.#nextRelease }
     return new GroupCut(
       facts,
       this.#consumers.values(),
       this.pending.cut(),
-      this.management?.cut() ?? null,
+      this.management?.cut(level) ?? null,
     )
   }
 }

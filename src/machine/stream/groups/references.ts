@@ -7,6 +7,7 @@
 // entry is pending. It is built once asking has taken about as long as that, if the node has the memory, and is then
 // kept up to date. It is derived from the groups, so it is not part of snapshots, and replicas may differ in it.
 
+import type { Level } from '../../../base/level.ts'
 import type { Cut } from '../../encoding/part.ts'
 import { isBefore } from '../block.ts'
 import { highWord, lowWord, Rows, TIMED_WORDS } from '../rows.ts'
@@ -36,7 +37,7 @@ export interface Referring extends Advancing {
   /** Whether the entry is one of these. */
   refersTo(id: StreamId): boolean
   settle(id: StreamId): boolean
-  cut(): Cut
+  cut(level?: Level): Cut
 }
 
 /** A block of entries, which can only grow at its end. */

@@ -175,7 +175,7 @@ function removeEntry(queue: JobQueue, { location, entryId }: JobLocation, at: Ap
   if (location === 'queue' && group?.refersTo(entryId)) {
     // A running job stays pending, so that the next one of its order waits for its handler.
     if (group.pending.seek(entryId) && group.ownerHere() !== null)
-      queueStateOf(step.stream).noteRemoval(group, entryId)
+      queueStateOf(step.stream).renewals.noteRemoval(group, entryId)
     else settle(step, group, entryId)
   }
   if (location === 'queue') removeFromFurtherGroups(step, entryId)

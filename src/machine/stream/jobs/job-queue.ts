@@ -17,6 +17,7 @@ import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
 import { type JobState, jobIdOf, WORKERS } from './format.ts'
 import { keyAt, readRecord } from './queue-keys.ts'
 import { type JobLocation, type JobRecord, newRecord } from './record.ts'
+import { startOf } from './tracking.ts'
 
 /** An `id` as latin1 text, or the location of an entry. */
 export type JobSelector = string | JobLocation
@@ -29,6 +30,8 @@ export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
   readonly fields: EntryFields | null
   readonly dueAt: Ms
   readonly story: Story
+  /** The group whose view this is. */
+  readonly group: string
   /** The notes of an entry in a companion stream. */
   readonly notes?: Notes
 }
@@ -52,6 +55,7 @@ export function endedJobOf(id: string, record: JobRecord): FoundJob | null {
     fields: null,
     dueAt: 0,
     story: NO_STORY,
+    group: WORKERS,
   }
 }
 
@@ -115,6 +119,7 @@ export class JobQueue {
       fields,
       dueAt: 0,
       story: NO_STORY,
+      group: this.groupName,
       ...standing,
     }
   }
@@ -131,14 +136,14 @@ export class JobQueue {
     return isNew || group.refersTo(id) ? { state: 'waiting' } : null
   }
 
-  #pendingHere({ queue }: Stream, group: Group, id: StreamId): Standing {
+  #pendingHere(stream: Stream, group: Group, id: StreamId): Standing {
     const deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
     const story = group.management?.attempts.failing.get(id) ?? NO_STORY
     const last = story.attempts.at(-1)
     const past = { deliveries, story, error: last?.reason ?? '', worker: last?.consumer ?? '' }
     const owner = group.ownerHere()
     if (owner !== null) {
-      const startedAt = queue?.startedAt(group, id) ?? group.timeHere()
+      const startedAt = startOf(stream, group, id)
       return { ...past, state: 'running', worker: owner.name, startedAt }
     }
     const dueAt = group.retryAtHere()

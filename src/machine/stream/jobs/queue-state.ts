@@ -13,7 +13,7 @@ import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfList, partsOfRows, readList, readRows } from '../../encoding/tagged-parts.ts'
 import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
-import type { Group } from '../groups/group.ts'
+import { RENEWAL_WORDS, Renewals } from '../delivery/renewals.ts'
 import type { Groups } from '../groups/groups.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -38,12 +38,6 @@ const PIN_BITS: Readonly<Record<string, number>> = {
 }
 const PINNED_MAX = 127
 
-const STARTED_AT = ID_WORDS
-const RENEWED_AT = ID_WORDS + 2
-const IS_REMOVED = ID_WORDS + 4
-const WORDS = ID_WORDS + 5
-/** Rows of jobs that left without an ack are dropped when they outnumber the pending ones by this. */
-const STALE_ROWS_MAX = 16
 const OVERHEAD_BYTES = 192
 
 const HEAD = 0
@@ -71,8 +65,8 @@ export class QueueState {
   removed = new Rows(ID_WORDS)
   latestDone = new LatestDone()
   #pinned = 0
-  /** A renewal overwrites the time of a delivery, which is kept here. A row holds while `RENEWED_AT` is that time. */
-  #renewals = new Rows(WORDS)
+  /** When the running jobs of `workers` have started. */
+  renewals = new Renewals()
 
   /** The managed groups that a worker has joined. A change makes a new map, so cuts and copies can share it. */
   #groups: ReadonlyMap<string, GroupOptions> = NO_GROUPS
@@ -134,46 +128,17 @@ export class QueueState {
     for (const setting of WORKER_SETTINGS) this.#pinned &= ~bitOf(setting)
   }
 
-  /** When the leased entry `id`, which is under the cursor of `group`, was delivered. */
-  startedAt(group: Group, id: StreamId): Ms {
-    const rows = this.#renewals
-    const time = group.timeHere()
-    return rows.seek(id) && rows.wide(RENEWED_AT) === time ? Number(rows.wide(STARTED_AT)) : time
-  }
-
-  /** To be called before the lease of `id`, which is under the cursor, begins again at `time`. */
-  noteRenewal(group: Group, id: StreamId, time: Ms): void {
-    const rows = this.#renewals
-    const startedAt = this.startedAt(group, id)
-    if (rows.size > 2 * group.pending.size + STALE_ROWS_MAX) {
-      for (rows.first(); rows.valid; )
-        if (group.pending.seek(rows.id())) rows.next()
-        else rows.remove()
-      group.pending.seek(id)
-    }
-    if (rows.place(id)) rows.setWord(IS_REMOVED, 0)
-    rows.setWide(STARTED_AT, startedAt)
-    rows.setWide(RENEWED_AT, time)
-  }
-
-  /** The job under the cursor was removed while it ran. Its worker may finish one that was only trimmed. */
-  noteRemoval(group: Group, id: StreamId): void {
-    this.noteRenewal(group, id, group.timeHere())
-    this.#renewals.setWord(IS_REMOVED, 1)
-  }
-
   isRemoved(id: StreamId): boolean {
-    if (this.removed.seek(id)) return true
-    return this.#renewals.seek(id) && this.#renewals.word(IS_REMOVED) === 1
+    return this.removed.seek(id) || this.renewals.isRemoved(id)
   }
 
   noteDone(id: StreamId): void {
     this.doneCount = Math.min(this.doneCount + 1, Number.MAX_SAFE_INTEGER)
-    if (this.#renewals.seek(id)) this.#renewals.remove()
+    this.renewals.forget(id)
   }
 
   memoryBytes(): number {
-    const rows = rowsBytes(this.#renewals.size, WORDS) + rowsBytes(this.removed.size, ID_WORDS)
+    const rows = this.renewals.memoryBytes() + rowsBytes(this.removed.size, ID_WORDS)
     return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES + this.latestDone.memoryBytes()
   }
 
@@ -184,7 +149,7 @@ export class QueueState {
     copy.latestDone = this.latestDone.copy()
     copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
-    copy.#renewals = this.#renewals.copy()
+    copy.renewals = this.renewals.copy()
     copy.#groups = this.#groups
     return copy
   }
@@ -197,7 +162,7 @@ export class QueueState {
   *#parts(level: Level): SnapshotParts {
     const removed = this.removed.cut()
     const head = [this.timeout, this.#pinned, this.doneCount]
-    const rows = this.#renewals.cut()
+    const rows = this.renewals.cut()
     const groups = [...this.#groups]
     const done = this.latestDone.items()
     const { writer } = yield
@@ -230,7 +195,9 @@ export class QueueState {
       return readList(reader, () => before.latestDone.read(reader)) ?? before
     if (tag !== (before === null ? HEAD : RENEWALS)) return 'a queue begins with its head'
     if (before !== null)
-      return readRows(reader, WORDS, (id, words) => before.#adopt(id, words)) ?? before
+      return (
+        readRows(reader, RENEWAL_WORDS, (id, words) => before.renewals.adopt(id, words)) ?? before
+      )
     const queue = new QueueState()
     queue.timeout = reader.count()
     queue.#pinned = reader.count()
@@ -253,13 +220,6 @@ export class QueueState {
 
   #adoptRemoved(id: StreamId): string | null {
     return this.removed.place(id) ? null : 'a job is removed once'
-  }
-
-  #adopt(id: StreamId, words: readonly number[]): string | null {
-    const rows = this.#renewals
-    rows.place(id)
-    for (const [i, word] of words.entries()) rows.setWord(ID_WORDS + i, word)
-    return typeof rows.wide(STARTED_AT) === 'number' ? null : 'a job has started at a time'
   }
 }
 

@@ -1,13 +1,15 @@
 // Keeps a job's record up to date in the log entry that moves or ends the job. A record changes only if it names that
 // very entry, since a later job may have its `id`.
 
-import { JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { FAILURES_LEVEL, JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
+import { Renewals } from '../delivery/renewals.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import type { Stream } from '../stream.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import { doneJobBytes } from './latest-done.ts'
@@ -76,7 +78,18 @@ export function noteArrival(
 
 /** To be called before a renewal, with the cursor of `group` on the entry. */
 export function noteRenewal(scope: Scope, group: Group, id: StreamId, time: Ms): void {
-  if (hasJobs(scope, group)) queueStateOf(scope.stream).noteRenewal(group, id, time)
+  const { management } = group
+  if (hasJobs(scope, group)) queueStateOf(scope.stream).renewals.note(group, id, time)
+  else if (management !== null && scope.at.level >= FAILURES_LEVEL) {
+    management.renewals ??= new Renewals()
+    management.renewals.note(group, id, time)
+  }
+}
+
+/** When the leased entry `id`, which is under the cursor of `group`, was delivered. */
+export function startOf(stream: Stream, group: Group, id: StreamId): Ms {
+  const holder = stream.groups.is(WORKERS, group) ? stream.queue : group.management
+  return holder?.renewals?.startedAt(group, id) ?? group.timeHere()
 }
 
 /** A pending job has made progress, or with '' waits until `from` for its next attempt. */
@@ -142,7 +155,7 @@ function noteEnd(
   { consumer, reason }: DeliveryAttempt,
 ): void {
   const hasRoom = spares(step, consumer.length + reason.length)
-  record.startedAt = queueStateOf(step.stream).startedAt(group, record.entryId)
+  record.startedAt = queueStateOf(step.stream).renewals.startedAt(group, record.entryId)
   record.endedAt = step.at.now
   record.deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
   record.worker = hasRoom ? consumer : ''

@@ -9,7 +9,7 @@ import type { JobOutcome, JobServiceWorkRequest } from '../../../gen/slotcast/v1
 import { prefixed } from '../../../grpc/grpc-message.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
-import { encodeFailure } from '../../../machine/stream/delivery/failure.ts'
+import { encodeFailure, FAILURE_BYTES_MAX } from '../../../machine/stream/delivery/failure.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import type { ServerCall } from '../call.ts'
 import type { ClientStream } from '../client-stream.ts'
@@ -19,6 +19,7 @@ import { msOf, settingsOf } from './messages.ts'
 
 /** The call is not read while so many bytes of outcomes are on their way. */
 const OUTCOME_BYTES_MAX = 2 * 1024 * 1024
+const STACKS_QUOTA_SHARE = 1 / 4
 
 /** Each frame is copied at once. */
 const writer = new ProtobufWriter()
@@ -73,9 +74,11 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
       this.#work = work
     }
     const outcomes = []
+    let stacks = this.#stacksAllowed()
     for (const { token, outcome, failure } of frame.outcomes) {
       if (outcome === undefined) return fail('ERR an outcome must say how the job has ended')
-      outcomes.push({ token, outcome: outcomeOf(outcome, failure) })
+      if (failure !== undefined) stacks -= 1
+      outcomes.push({ token, outcome: outcomeOf(outcome, stacks < 0 ? undefined : failure) })
     }
     const started = frame.started.map(({ token, elapsed }) => ({
       token,
@@ -83,6 +86,13 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
     }))
     this.#work?.receive({ ...frame, started, outcomes })
     return null
+  }
+
+  /** How many more stacks the call may hold. Beyond its user's quota on memory, the failures would be refused. */
+  #stacksAllowed(): number {
+    const quota = this.#call.account.user?.quotas.memory ?? 0
+    if (quota === 0) return Number.POSITIVE_INFINITY
+    return (quota * STACKS_QUOTA_SHARE - (this.#work?.outcomeBytes ?? 0)) / FAILURE_BYTES_MAX
   }
 
   get isFull(): boolean {

@@ -124,7 +124,7 @@ async function startPartitioned(stage: Stage, producer: Client, consumer: Client
 /** Removes each job after its end, so that no record expires after the last check. */
 function startWaits(stage: Stage, producer: Client, consumer: Client, name: string) {
   const queue = producer.queue<number>(name)
-  let [added, handled] = [0, 0]
+  let [added, handled, stacks] = [0, 0, 0]
   const worker = consumer.queue<number>(name).work(async job => {
     await job.progress(job.data)
     handled = Math.max(handled, job.data)
@@ -139,7 +139,13 @@ function startWaits(stage: Stage, producer: Client, consumer: Client, name: stri
     if (dies) await assert.rejects(queue.wait(id), { message: `job ${id} is dead: not ${id}` })
     else assert.equal(await queue.wait(id), -added)
     assert.equal(handled, added)
-    assert.equal((await queue.get(id))?.state, dies ? 'dead' : 'done')
+    const { state, failure } = (await queue.get(id)) ?? assert.fail(`job ${id} is unknown`)
+    assert.equal(state, dies ? 'dead' : 'done')
+    // A node whose disk is full drops the stack.
+    if (failure !== undefined) {
+      assert.equal(failure.message, `not ${id}`)
+      stacks += 1
+    }
     do await queue.remove(id).catch(error => assert.equal(error.code, 'INDOUBT', error))
     while ((await queue.get(id)) !== undefined)
   })
@@ -148,7 +154,8 @@ function startWaits(stage: Stage, producer: Client, consumer: Client, name: stri
     const done = added - Math.floor(added / 5)
     const { counts } = await queue.describe()
     assert.deepEqual(counts, { delayed: 0, waiting: 0, running: 0, done, dead: 0, schedules: 0 })
-    return `${added} waits in ${name}`
+    assert.ok(stacks > 0 || added < 10, 'dead jobs keep their stacks')
+    return `${added} waits in ${name}, ${stacks} with a stack`
   }
 }
 

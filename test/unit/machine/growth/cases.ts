@@ -77,6 +77,17 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   xnack: [
     (i, size) => ['XNACK', 's', 'all', 'FAIL', 'IDS', 1, id(i, size)],
     (i, size) => ['XNACK', 'q', 'g', i % 2 ? 'FAIL' : 'FATAL', 'IDS', 1, id(i, size)],
+    (i, size) => [
+      'XNACK',
+      'q',
+      'g',
+      i % 2 ? 'FAIL' : 'FATAL',
+      'IDS',
+      1,
+      id(i, size),
+      'FAILURE',
+      'at f\n'.repeat(50),
+    ],
   ],
   xpending: [(i, size) => ['XPENDING', 's', 'all', id(i, size), '+', 3]],
   xclaim: [(i, size) => ['XCLAIM', 's', 'all', 'd', 0, id(i, size)]],
