@@ -17,6 +17,7 @@ const options = { skip: java.missing(), timeout: 600_000 }
 const LOGGED_ONCE = [
   /has failed\s+java\.lang\.IllegalStateException: cannot charge\s+at Logging\./g,
   /Caused by: java\.io\.IOException: connection reset/g,
+  /UnrecoverableException: fails late/g,
   /has failed: FailureChecks\$Unreadable/g,
   /without the result that its producer has asked for.*start the worker with serve/g,
   /its result is null.*must be started with serve/g,

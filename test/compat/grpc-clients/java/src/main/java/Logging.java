@@ -8,6 +8,7 @@ import static checks.Expect.until;
 import io.slotcast.Slotcast;
 import io.slotcast.jobs.AddOptions;
 import io.slotcast.jobs.JobException;
+import io.slotcast.jobs.UnrecoverableException;
 import io.slotcast.jobs.WorkOptions;
 import io.slotcast.jobs.Worker;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.logging.Logger;
 
 public final class Logging {
   private Logging() {}
@@ -42,6 +44,18 @@ public final class Logging {
       queue.add("hangs", AddOptions.builder().id("last").build());
       until("the last job runs", () -> begun.contains("last"));
       worker.close(Duration.ZERO);
+    }
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> failDuringShutdown(args[0], args[1] + "-late")));
+  }
+
+  private static void failDuringShutdown(String address, String name) {
+    until("the JDK's logging has ended", () -> Logger.getLogger("").getHandlers().length == 0);
+    try (var client = Slotcast.builder(address).deadline(WAIT).connect()) {
+      var queue = client.queue(name, Integer.class);
+      queue.work(job -> {
+        throw new UnrecoverableException("fails late");
+      });
+      fails(JobException.class, "dead", () -> queue.run(1, Void.class, WAIT));
     }
   }
 }

@@ -38,6 +38,21 @@ public final class Log {
 
   private void fallBack(Level level, String format, @Nullable Object[] arguments) {
     var line = MessageFormatter.arrayFormat(format, arguments);
-    System.getLogger(name).log(level, line.getMessage(), line.getThrowable());
+    if (level == Level.DEBUG || !isShuttingDown()) {
+      System.getLogger(name).log(level, line.getMessage(), line.getThrowable());
+      return;
+    }
+    // The JDK's logging drops its handlers in a shutdown hook, while workers may still finish their jobs in another.
+    System.err.println(level + ": " + line.getMessage());
+    if (line.getThrowable() != null) line.getThrowable().printStackTrace();
+  }
+
+  private static boolean isShuttingDown() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
+      return false;
+    } catch (IllegalStateException inProgress) {
+      return true;
+    }
   }
 }
