@@ -18,6 +18,8 @@ export type ErrorReply = {
   /** Code and text as in RESP, without the dash: `WRONGTYPE Operation against ...`. */
   readonly text: string
   readonly redirect?: Redirect
+  /** What a parser says below SHARED_QUEUES_LEVEL. A script must get the same text on every replica. */
+  readonly former?: ErrorReply
   /** When the same command may succeed, in ms. Absent: it depends on the code. */
   readonly retryMs?: number
   /** Whether the error names a limit that Redis does not have. A script that fails after it is undone. */

@@ -107,9 +107,18 @@ export function isLater(argv: Argv, level: Level): boolean {
   return isOfFunctions(argv) || isRedis8Name(argv.latin1(0).toLowerCase())
 }
 
+/** Whether `argv` is XJOB with more words than builds below SHARED_QUEUES_LEVEL take. */
+function hasJobOptions(argv: Argv): boolean {
+  if (argv.count <= 5 || !argv.is(0, 'XJOB')) return false
+  return argv.is(1, 'LIST')
+    ? argv.count > 6
+    : ['GET', 'REMOVE', 'RETRY'].some(name => argv.is(1, name))
+}
+
 /** The command in `argv`, or why no script of `level` can call it. */
 export function findCallable(argv: Argv, level: Level = LEVELS.max): ResolvedCommand | ErrorReply {
   if (isLater(argv, level)) return unknown
+  if (level < SHARED_QUEUES_LEVEL && hasJobOptions(argv)) return wrongCount
   const hash = nameHash(argv, 0)
   const known = byHash.get(hash)
   const isKnown = known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv)

@@ -6,10 +6,12 @@ import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import {
   BACKLOG_LEVEL,
+  DELIVERY_LEVEL,
   FAILURES_LEVEL,
   JOBS_LEVEL,
   REDIS_8_LEVEL,
   SERVER_ALIAS_LEVEL,
+  SHARED_QUEUES_LEVEL,
   UNDO_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
@@ -230,7 +232,10 @@ export class ScriptCalls implements ScriptHost {
     if (misplaced !== null) return misplaced
     // Earlier builds find a syntax error in the options for jobs, and so must this one.
     const needed = command.level?.(argv) ?? 0
-    if (needed > this.#at.level && needed !== JOBS_LEVEL) return notUpgraded
+    // With the options of SHARED_QUEUES_LEVEL too, a command does below that level what earlier builds do.
+    const isAsBefore =
+      needed === JOBS_LEVEL || (needed === SHARED_QUEUES_LEVEL && this.#at.level >= DELIVERY_LEVEL)
+    if (needed > this.#at.level && !isAsBefore) return notUpgraded
     // As in Redis, a script that has written goes on: half of it would be worse than some more data.
     const grows = full !== null && this.writes === 0 && command.addsData
     return grows && spec.isThere?.(this.#runner.keyspace, argv, this.#at.level) !== true
@@ -276,7 +281,7 @@ export class ScriptCalls implements ScriptHost {
     if (meter.isSpent) return notRun
     const older = this.#at.level < JOBS_LEVEL ? spec.parseBeforeJobs : undefined
     const args = (older ?? command.parse)?.(argv)
-    if (isError(args)) return args
+    if (isError(args)) return this.#at.level < SHARED_QUEUES_LEVEL ? (args.former ?? args) : args
     if (unseenWork !== null) {
       const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND
       meter.add(this.#memory === null ? counted(estimate) : estimate)

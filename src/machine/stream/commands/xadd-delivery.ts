@@ -1,7 +1,7 @@
 // The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK and JOB (docs/delivery.md).
 
 import { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, JOBS_LEVEL, type Level } from '../../../base/level.ts'
+import { DELIVERY_LEVEL, JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
@@ -13,9 +13,9 @@ import { type Delayed, scheduleIn } from '../delivery/delaying.ts'
 import { fieldsOf } from '../delivery/notes.ts'
 import {
   type Calendar,
-  INTERVAL_MIN,
   intervalOf,
   isValidInterval,
+  spelledIntervalOf,
   TIME_MAX,
 } from '../delivery/recurrence.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
@@ -26,6 +26,7 @@ import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
+import { badCron, badInterval, tooLongRule } from './rule-errors.ts'
 
 const ACKS_MAX = 100
 /** Most bytes of a recurring entry's name, and of its rule. */
@@ -36,9 +37,6 @@ const twice = fail(
 )
 const tooManyAcks = fail(`ERR ACK may stand at most ${ACKS_MAX} times`)
 const badName = fail(`ERR the name of EVERY must have 1 to ${TEXT_BYTES_MAX} bytes`)
-const badRule = fail(
-  `ERR the rule of EVERY must be at least ${INTERVAL_MIN} ms, or five cron fields and perhaps a time zone, with a time to come`,
-)
 const tooLarge = fail(`ERR a recurring entry has at most ${limits.recurringBytesMax} bytes`)
 const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
 const skipAlone = fail('ERR syntax error, SKIP needs EVERY')
@@ -110,6 +108,19 @@ export class XaddDelivery {
     return this.rememberMs !== null || this.#skips ? JOBS_LEVEL : DELIVERY_LEVEL
   }
 
+  /** Whether the rule is an interval with a unit. Below SHARED_QUEUES_LEVEL that is a cron rule without a time. */
+  get hasUnit(): boolean {
+    return this.#every !== null && spelledIntervalOf(this.#every.rule) !== null
+  }
+
+  #everyAt(level: Level): Delayed['every'] {
+    const every = this.#every
+    const ms = every === null || level < SHARED_QUEUES_LEVEL ? null : spelledIntervalOf(every.rule)
+    return every !== null && ms !== null && isValidInterval(ms)
+      ? { ...every, rule: String(ms) }
+      : every
+  }
+
   parse(argv: Argv, i: number, [name]: DeliveryOption): ErrorReply | null {
     if (name === 'JOB' || name === 'SKIP') return this.#parseOfJobs(argv, i, name)
     if (name === 'ACK') return this.#parseAck(argv, i)
@@ -141,10 +152,10 @@ export class XaddDelivery {
 
   #parseEvery(argv: Argv, i: number): ErrorReply | null {
     if (argv.length(i + 1) === 0 || argv.length(i + 1) > TEXT_BYTES_MAX) return badName
-    if (argv.length(i + 2) > TEXT_BYTES_MAX) return badRule
+    if (argv.length(i + 2) > TEXT_BYTES_MAX) return tooLongRule(TEXT_BYTES_MAX)
     const rule = argv.latin1(i + 2)
     const interval = intervalOf(rule)
-    if (interval !== null && !isValidInterval(interval)) return badRule
+    if (interval !== null && !isValidInterval(interval)) return badInterval(interval)
     this.#when = 'EVERY'
     this.#every = { name: argv.latin1(i + 1), rule }
     return null
@@ -168,8 +179,10 @@ export class XaddDelivery {
   prepared(argv: Argv, calendar: Calendar, now: Ms, from = 2): Argv | ErrorReply | null {
     const rule = this.#every?.rule
     if (rule === undefined || intervalOf(rule) !== null) return null
+    const spelled = spelledIntervalOf(rule)
+    if (spelled !== null) return isValidInterval(spelled) ? null : badInterval(spelled)
     const first = calendar.next(rule, now)
-    if (first === null) return badRule
+    if (first === null) return badCron(rule, calendar, now)
     if (this.#first !== null) return null
     // The leader plans it after it is applied, if the command has no room for more words.
     if (argv.count + 2 > limits.argsMax) return null
@@ -184,15 +197,20 @@ export class XaddDelivery {
   }
 
   /** The entry of a command with DELAY, AT or EVERY. */
-  delayed(argv: Argv, firstField: number, now: Ms): Delayed {
+  delayed(argv: Argv, firstField: number, at: ApplyContext): Delayed {
     const fields = fieldsOf(argv, firstField)
-    const schedule = { every: this.#every, skips: this.#skips, hasFirst: this.#first !== null }
-    return { key: argv.latin1(1), fields, at: this.dueAt(now), ttl: this.ttl, ...schedule }
+    const schedule = {
+      every: this.#everyAt(at.level),
+      skips: this.#skips,
+      hasFirst: this.#first !== null,
+    }
+    return { key: argv.latin1(1), fields, at: this.dueAt(at), ttl: this.ttl, ...schedule }
   }
 
-  dueAt(now: Ms): Ms {
-    if (this.#every === null) return this.#when === 'AT' ? this.#time : now + this.#time
-    const interval = intervalOf(this.#every.rule)
+  dueAt({ now, level }: ApplyContext): Ms {
+    const every = this.#everyAt(level)
+    if (every === null) return this.#when === 'AT' ? this.#time : now + this.#time
+    const interval = intervalOf(every.rule)
     return this.#first ?? (interval === null ? UNPLANNED : now + interval)
   }
 

@@ -4,7 +4,7 @@
 // at once.
 
 import type { Argv } from '../../../base/argv.ts'
-import { FIRST_LEVEL } from '../../../base/level.ts'
+import { FIRST_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
@@ -308,7 +308,7 @@ function appendLater(
 ): Reply {
   const later = targetOf({ state, at, budget: new TaskBudget() }, key)
   if (isError(later)) return later
-  const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at.now))
+  const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at))
   if (isError(id)) return id
   if (args.producer > 0) remember(later.stream, args, id, at.now)
   trimAndReschedule(later)
@@ -353,7 +353,7 @@ function applyWithDelivery(
 function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: ApplyContext): Reply {
   const [argv, delivery] = [args.argv as Argv, args.delivery as XaddDelivery]
   const id = jobIdOf(fieldsOf(argv, args.firstField))
-  const dueAt = delivery.isDelayed ? delivery.dueAt(at.now) : null
+  const dueAt = delivery.isDelayed ? delivery.dueAt(at) : null
   const job = { key: argv.key(1), id, rememberMs, dueAt }
   return addOnce(state, job, at, () => applyWithDelivery(state, args, delivery, at))
 }
@@ -411,7 +411,10 @@ export const xadd = command('xadd', {
     if (xaddArgs.delivery !== null) optionsBytes = 0
     return parseXadd(argv, false, false)
   },
-  level: argv => deliveryOf(argv)?.level ?? FIRST_LEVEL,
+  level(argv) {
+    const delivery = deliveryOf(argv)
+    return delivery?.hasUnit ? SHARED_QUEUES_LEVEL : (delivery?.level ?? FIRST_LEVEL)
+  },
   moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? NO_KEYS,
   prepared: (args, argv, calendar, clock) =>
     args.delivery?.prepared(argv, calendar, clock.now()) ?? null,

@@ -1,4 +1,4 @@
-// The rules of XADD EVERY: an interval in ms, or five cron fields with an optional time zone.
+// The rules of XADD EVERY: an interval, or five cron fields with an optional time zone.
 //
 // Only a leader evaluates cron rules, because the time-zone tables of replicas may differ. It writes the result into
 // the log (commands/due.ts).
@@ -19,6 +19,20 @@ export interface Calendar {
 /** @returns null: the rule is no number, so it is a cron rule */
 export function intervalOf(rule: string): Ms | null {
   return /^-?\d+$/.test(rule) ? Number(rule) : null
+}
+
+const UNIT_MS: Readonly<Record<string, Ms>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+}
+
+/** Reads an interval with a unit, such as `5m`. A schedule stores it in ms. @returns null: the rule is none */
+export function spelledIntervalOf(rule: string): Ms | null {
+  const [, count, unit = ''] = /^(\d+)(ms|s|m|h|d)$/.exec(rule) ?? []
+  return count === undefined ? null : Number(count) * (UNIT_MS[unit] as Ms)
 }
 
 export function isValidInterval(interval: Ms): boolean {

@@ -58,3 +58,11 @@ test('no script can call what only leaders propose', () => {
   ])
     assert.deepEqual(run(EXTENTS_LEVEL, CALL, words), run(EXTENTS_LEVEL, CALL, ['NONE']))
 })
+
+test('below cluster version 15, a script gets what earlier builds say about rules and options for jobs', () => {
+  const call = (line: string): string => JSON.stringify(run(14, CALL, line.split(' ')))
+  assert.match(call('XADD q EVERY tick 5 * data 1'), /must be at least 100 ms, or five cron/)
+  assert.match(call('XGROUP REDRIVE q g CURSOR 0'), /syntax error/)
+  assert.match(call('XJOB GET q ID a GROUP g'), /Wrong number of args/)
+  assert.match(call('XADD q EVERY tick 5m * data 1'), /^"\d+-0"$/)
+})
