@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { connect } from '../../src/client/index.ts'
@@ -14,6 +15,12 @@ import { type Environment, NO_TERMINAL, Program, run, SLOTCAST, Terminal } from 
 import { ask } from './slotcast-process.ts'
 
 const HOSTILE = "evil\x1b]0;title\x07\u202e '$(reboot)"
+const FAILURE = JSON.stringify({
+  type: 'Error',
+  message: 'cannot charge',
+  stack: `at a\nat ${HOSTILE}`,
+  causes: [{ type: 'IOError', message: 'reset' }],
+})
 const PEER_SECRET = 'planted-peer-secret-of-enough-length'
 const JOIN_TOKEN = 'planted-join-token-of-enough-length'
 
@@ -350,10 +357,17 @@ async function jobs({ ctl, json, command }: Bench): Promise<void> {
   await take()
   await ctl('pending pdf workers', /RUNNING\n\S+ +w1 +\d+s +1 +\d+s\n$/)
   await ctl('wait-job pdf a --timeout 10ms', /state +running/, 10)
-  await words(`XNACK pdf workers FATAL IDS 1 ${entry} REASON`, HOSTILE)
+  await words(`XNACK pdf workers FATAL IDS 1 ${entry} REASON`, HOSTILE, 'FAILURE', FAILURE)
   await ctl(`entry pdf ${entry}`, /group workers: dead letter, deliveries 1.*\n.*evil/)
   await ctl('entry pdf 5-5', /group workers: not pending, outcome unknown\n$/)
   await ctl('jobs pdf dead', /\ndead:\S+ +a +1 +w1 .*evil.* 12345678901234567890\n$/)
+  const stack =
+    /\n {2}Error: cannot charge\n {6}at a\n {6}at evil.*\n {2}Caused by: IOError: reset\n/
+  await Promise.all([
+    ctl('job pdf a', new RegExp(`${stack.source}\\nFailed attempts\\n.*\\n.*Z +\\S+s +w1 +evil`)),
+    ctl('dead-letters pdf', stack),
+    eventually(async () => /\npdf +0 +0 +0 +1 .*, 1 dead\n/.test(await ctl('queues pdf'))),
+  ])
   await ctl('retry-job pdf a')
   await take()
   await words(`XACK pdf workers ${(await json('job pdf a')).entry}`)
@@ -396,7 +410,29 @@ async function partitions({ ctl, json, command }: Bench): Promise<void> {
   await ctl(`dead-letters wide workers --after ${after}`, /^\S+@2: was "?1-0@2/)
   await ctl('configure wide workers --pause', /until resumed.*leased +1\n.*dead letters +3\n/s)
   await ctl(`remove-job wide dead:${after} --by entry`)
-  assert.deepEqual(await json('redrive wide workers'), { redriven: 2, left: 0 })
+  assert.deepEqual(await json('redrive wide'), { redriven: 2, left: 0 })
+  // The partitions die out of their order, each in a later millisecond.
+  for (const key of [keys[1], keys[2], keys[0]]) {
+    await command('XREADGROUP', 'GROUP', 'a', 'w', 'COUNT', '1', 'STREAMS', key, '>')
+    await command('XNACK', key, 'a', 'FATAL', 'IDS', '1', '1-0')
+    await sleep(5)
+  }
+  const first = await json('jobs wide dead --group a --count 2')
+  const [second] = await Promise.all([
+    json(`jobs wide dead --group a --after ${first.next}`),
+    ctl('jobs wide', /\nDead jobs of further groups\n +a +3\n/),
+    ctl('jobs wide dead --group none', /has no group 'none'/, 1),
+  ])
+  const dead = [...first.jobs, ...second.jobs].map(({ entry }) => entry)
+  assert.deepEqual(
+    dead.map(entry => entry.at(-1)),
+    ['0', '2', '1'],
+  )
+  await Promise.all([
+    ctl(`retry-job wide ${dead[0]} --by entry --group a`),
+    ctl(`remove-job wide ${dead[1]} --by entry --group a`),
+    ctl(`job wide ${dead[2]} --by entry --group a`, /state +dead\ngroup +a\n/),
+  ])
   await ctl('seek wide replay 1970-01-01T00:00:00.002Z', /^Created the group replay/)
   for (const key of keys) {
     const read = await command('XREADGROUP', 'GROUP', 'replay', 'w', 'STREAMS', key, '>')

@@ -7,7 +7,7 @@ import { withChoices } from '../flag-values.ts'
 import { CLUSTER_SECTIONS, TIMEOUT } from './cluster-rows.ts'
 import { addContextCommands } from './commands/context-commands.ts'
 import type { ControlFlags } from './flags.ts'
-import { JOB_SECTION } from './job-rows.ts'
+import { JOB_QUEUES_SECTION, JOB_SECTION } from './job-rows.ts'
 import { endOnClosedPipe } from './output/output.ts'
 import { QUEUE_SECTIONS } from './queue-rows.ts'
 import type { Flag, Section } from './section.ts'
@@ -16,6 +16,7 @@ import { addAddressFlags, targetOf } from './target.ts'
 const EXAMPLES = `
 Examples:
   slotcast ctl health                      what is wrong, and the command that fixes it
+  slotcast ctl queues
   slotcast ctl streams 'orders*' --sort lag
   slotcast ctl groups orders
   slotcast ctl add orders item=book count=2
@@ -43,6 +44,7 @@ export function addControlCommands(program: Command): void {
   ctl.commandsGroup('Queues:')
   for (const section of QUEUE_SECTIONS) addSection(ctl, section)
   ctl.commandsGroup('Jobs:')
+  addSection(ctl, JOB_QUEUES_SECTION)
   addSection(ctl, JOB_SECTION)
   ctl.commandsGroup('Cluster:')
   for (const section of CLUSTER_SECTIONS) addSection(ctl, section)

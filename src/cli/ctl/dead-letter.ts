@@ -2,6 +2,10 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { Field, StreamEntry } from '../../gen/slotcast/v1/stream.ts'
+import {
+  decodeFailure,
+  type Failure as HandlerFailure,
+} from '../../machine/stream/delivery/failure.ts'
 
 /** The end of one delivery. `time` is in ISO 8601; null: unknown. */
 export type Failure = {
@@ -19,6 +23,8 @@ export type DeadLetter = Failure & {
   readonly originalId: string
   readonly deliveries: number
   readonly history: readonly Failure[]
+  /** The error of the last delivery, if the consumer has sent one. */
+  readonly failure: HandlerFailure | null
   /** `base64` has the bytes of a value that is not UTF-8. */
   readonly fields: readonly (Field & { readonly base64?: string })[]
 }
@@ -34,6 +40,7 @@ export function deadLetterOf({ id, fields }: StreamEntry): DeadLetter | null {
   if (!Number.isInteger(own) || own < 0) return null
   const notes = new Map(fields.slice(own).map(({ name, value }) => [name.toString(), value]))
   const note = (name: string): string => notes.get(name)?.toString() ?? ''
+  const failure = notes.get('@failure')
   return {
     id,
     stream: note('@key'),
@@ -44,6 +51,7 @@ export function deadLetterOf({ id, fields }: StreamEntry): DeadLetter | null {
     reason: note('@reason'),
     deliveries: Number(note('@deliveries')),
     history: note('@history').split('\n').filter(Boolean).map(failureOf),
+    failure: failure?.length ? decodeFailure(failure) : null,
     fields: fields
       .slice(0, own)
       .map(field =>

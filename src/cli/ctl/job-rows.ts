@@ -4,18 +4,42 @@ import type { Flag, Section } from './section.ts'
 import { parseMs } from './values.ts'
 
 const BY: Flag = ['--by <kind>', 'what <job> is (default: id)', ['id', 'entry', 'schedule']]
+const GROUP: Flag = ['--group <name>', 'a further group of the queue (default: workers)']
+
+export const JOB_QUEUES_SECTION: Section = {
+  load: async () => (await import('./commands/queue-commands.ts')).QUEUE_COMMANDS,
+  rows: [
+    [
+      'queues [pattern]',
+      "queues of jobs: waiting, running, delayed and dead jobs, rate and workers\n\nExample: slotcast ctl queues 'mail*' --sort dead",
+      [
+        '--sort <figure>',
+        'largest first (default: name)',
+        ['name', 'waiting', 'running', 'delayed', 'dead', 'rate'],
+      ],
+      ['--count <n>', 'how many (default: 100)'],
+      ['--after <cursor>', 'the cursor that the previous page printed'],
+    ],
+  ],
+}
 
 export const JOB_SECTION: Section = {
   load: async () => (await import('./commands/keyed-commands.ts')).KEYED_COMMANDS,
   rows: [
     [
       'jobs <queue> [state]',
-      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules.\nExits with 10 if the counts lack partitions that do not answer.',
+      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules. Dead and done jobs come newest first.\nExits with 10 if the counts lack partitions that do not answer.',
       ['--count <n>', 'how many (default: 100)'],
       ['--after <cursor>', 'the cursor that the previous page printed'],
       ['--partitions', 'also the counts and the key of each partition'],
+      GROUP,
     ],
-    ['job <queue> <job>', 'one job: state, data, progress, result, error and times', BY],
+    [
+      'job <queue> <job>',
+      'one job: state, data, progress, result, times, error with its stack, and attempts',
+      BY,
+      GROUP,
+    ],
     [
       'add-job <queue> <json>',
       `add a job\n\nExample: slotcast ctl add-job mail '{"to": "ann"}' --id welcome-ann`,
@@ -34,11 +58,12 @@ export const JOB_SECTION: Section = {
         text => parseMs('--timeout', text),
       ],
     ],
-    ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY],
+    ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY, GROUP],
     [
       'remove-job <queue> <job>',
       'delete a job or a schedule, cancel its handler, and free its id',
       BY,
+      ['--group <name>', 'delete only the dead job of this further group'],
     ],
     [
       'configure-queue <queue>',

@@ -80,14 +80,14 @@ Examples:
       ],
       ['entry <stream> <id>', 'what has happened to an entry in each group'],
       [
-        'dead-letters <stream> <group>',
-        'the dead letters of a group, oldest first, with reason and history\n\nThe partitions of a queue are listed in turn.',
+        'dead-letters <stream> [group]',
+        'the dead letters of a group, oldest first, with reason, history and stack\n\nThe default group is workers, which runs the jobs of a queue.\nThe partitions of a queue are listed in turn.',
         count(20),
         AFTER_ID,
       ],
       [
-        'redrive <stream> <group>',
-        'redeliver dead letters to their group',
+        'redrive <stream> [group]',
+        'redeliver dead letters to their group\n\nThe default group is workers, so `redrive mail` retries all dead jobs of the queue mail.',
         ['--count <n>', 'only the first n that dead-letters lists (default: all)'],
       ],
       [

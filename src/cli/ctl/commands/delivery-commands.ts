@@ -5,6 +5,7 @@ import { type Part, type Parts, sumOf } from '../../../api/parts.ts'
 import { entryIn, splitEntry } from '../../../base/partitions.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
 import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
+import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import type { AnyNode } from '../any-node.ts'
 import { isNotServed } from '../calls.ts'
 import { type DeadLetter, deadLetterOf } from '../dead-letter.ts'
@@ -45,9 +46,14 @@ export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   group: ofGroup(showGroup),
   pending: ofGroup(pending),
   'dead-letters': (flags, args) =>
-    withNames(flags, args, (cluster, names) => deadLetters(flags, cluster, names)),
+    withNames(flags, orWorkers(args), (cluster, names) => deadLetters(flags, cluster, names)),
   entry,
-  redrive: ofGroup(redrive),
+  redrive: (flags, args) => ofGroup(redrive)(flags, orWorkers(args)),
+}
+
+/** A queue of jobs needs no group. For another stream, the error names the command that lists its groups. */
+function orWorkers([stream = '', group = WORKERS]: readonly string[]): string[] {
+  return [stream, group]
 }
 
 function ofGroup(

@@ -3,16 +3,21 @@
 import { isUtf8 } from 'node:buffer'
 import { missingNames } from '../../../api/partial.ts'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
+import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { counted } from '../../../base/readable.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceGetRequest,
   type JobServiceListRequest,
+  type JobServiceListResponse,
   JobServiceService as service,
 } from '../../../gen/slotcast/v1/job_service.ts'
+import { STATUS } from '../../../grpc/grpc-status.ts'
+import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import { confirm } from '../../confirm.ts'
 import { AnyNode, isTransient } from '../any-node.ts'
-import { asOperational, CALL_MS, call, type Method } from '../calls.ts'
+import { asOperational, CALL_MS, call, codeOf, type Method } from '../calls.ts'
+import { clusterVersion } from '../cluster-version.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { refuse, show } from '../output/output.ts'
 import {
@@ -31,6 +36,9 @@ import { asDuration, isOff, parseCount, parseDuration } from '../values.ts'
 
 const LISTED = '100'
 const PAGE_MAX = 1_000
+const MORE_PAGES_MAX = 3
+/** The beginning of the cursors of a list that has the newest jobs first. */
+const NEWEST = 'newest:'
 /** A wait asks again after this time, so that a node that hangs is noticed. */
 const WAIT_SLICE_MS = 4_000
 /** A deletion visits every id and record. */
@@ -71,11 +79,39 @@ export function textOfName(name: Buffer): string {
   return isUtf8(name) ? name.toString() : refuse('the names of queues and jobs must be UTF-8')
 }
 
-function named({ flags, queue }: OnQueue, name: string): JobServiceGetRequest {
-  return { queue, job: { by: { $case: flags.by ?? 'id', value: parseText(name) } } }
+/** The further group that `--group` names, if any. Older nodes would ignore it, and act on `workers`. */
+async function furtherGroup({ flags, cluster, queue }: OnQueue): Promise<string | undefined> {
+  if (flags.group === '') refuse('--group must not be empty')
+  const group = flags.group === undefined ? WORKERS : parseText(flags.group)
+  if (group === WORKERS) return undefined
+  const version = await clusterVersion(cluster)
+  if (version === null) {
+    // Only a node that knows the option counts the dead jobs of further groups.
+    const { deadOfGroups } = await cluster.request(service.describe, { queue, allowPartial: true })
+    if (!Object.hasOwn(deadOfGroups, group))
+      refuse(
+        `${shownName(queue)} has no group ${shownName(group)}, or the cluster version is below ${SHARED_QUEUES_LEVEL}`,
+      )
+  } else if (version < SHARED_QUEUES_LEVEL)
+    refuse(
+      `--group needs cluster version ${SHARED_QUEUES_LEVEL}: see \`${flags.invocation} upgrade\`. Until then, use \`dead-letters\` and \`redrive\` with the group`,
+    )
+  return group
 }
 
-function refuseUnknown({ flags: { by = 'id' }, queue }: OnQueue, name: string): never {
+async function named(on: OnQueue, name: string): Promise<JobServiceGetRequest> {
+  const by = { $case: on.flags.by ?? 'id', value: parseText(name) }
+  return { queue: on.queue, job: { by }, group: await furtherGroup(on) }
+}
+
+function refuseUnknown(
+  { flags: { by = 'id', group = WORKERS }, queue }: OnQueue,
+  name: string,
+): never {
+  if (group !== WORKERS)
+    refuse(
+      `the group ${shownName(group)} of ${shownName(queue)} has no unfinished or dead job with the ${by} ${shownName(name)}`,
+    )
   const hint =
     by === 'id' && /\d{13}-\d+(@\d+)?$/.test(name) ? '. `job --by entry` takes an entry' : ''
   return refuse(
@@ -84,6 +120,7 @@ function refuseUnknown({ flags: { by = 'id' }, queue }: OnQueue, name: string): 
 }
 
 async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> {
+  if ((flags.group ?? WORKERS) !== WORKERS) refuse('--group needs a state, such as dead')
   const facts = jobQueueFacts(
     await cluster.request(service.describe, { queue, allowPartial: true }),
   )
@@ -91,16 +128,31 @@ async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> 
   if (facts.missing.length > 0) process.exitCode = EXIT_REFUSED
 }
 
-async function listJobs({ flags, cluster, queue }: OnQueue, state: string): Promise<void> {
+async function listJobs(on: OnQueue, state: string): Promise<void> {
+  const { flags, cluster, queue } = on
   if (flags.partitions) refuse('--partitions shows counts, and takes no state')
   const which =
     LISTS.get(state.toLowerCase()) ??
     refuse(`${shown(state)} is not one of ${[...LISTS.keys()].join(', ')}`)
   const pageSize = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
-  const request = { queue, which, pageSize, pageToken: flags.after ?? '', allowPartial: true }
-  const { jobs, nextPageToken: next, missing } = await cluster.request(service.list, request)
+  const group = await furtherGroup(on)
+  const request = {
+    queue,
+    which,
+    group,
+    pageSize,
+    pageToken: flags.after ?? '',
+    allowPartial: true,
+  }
+  const hasEnded = isWord(state, 'dead') || isWord(state, 'done')
+  const {
+    jobs,
+    nextPageToken: next,
+    missing,
+  } = (hasEnded ? await newestPage(cluster, request) : null) ??
+  (await cluster.request(service.list, request))
   const none = isWord(state, 'done')
-    ? 'None found. Only jobs with an id are remembered.'
+    ? `None found. Only ${group === undefined ? 'jobs with an id are' : 'the group workers has its done jobs'} remembered.`
     : 'None found.'
   const partial = markPartial(missing)
   show(
@@ -115,12 +167,37 @@ async function listJobs({ flags, cluster, queue }: OnQueue, state: string): Prom
   )
 }
 
+/** @returns null: the cluster is too old, or the cursor is from a list in the order of the stream */
+async function newestPage(
+  cluster: AnyNode,
+  request: JobServiceListRequest,
+): Promise<JobServiceListResponse | null> {
+  const after = request.pageToken
+  if (after !== '' && !after.startsWith(NEWEST)) return null
+  const ask = (pageToken: string, pageSize: number): Promise<JobServiceListResponse> =>
+    cluster.request(service.list, { ...request, pageToken, pageSize, newestFirst: true })
+  const page = await ask(after.slice(NEWEST.length), request.pageSize).catch((error: unknown) => {
+    if (after === '' && codeOf(error) === STATUS.INVALID_ARGUMENT) return null
+    throw error
+  })
+  if (page === null) return null
+  // A page may be short although more follow.
+  for (let left = MORE_PAGES_MAX; left > 0; left -= 1) {
+    if (page.jobs.length >= request.pageSize || page.nextPageToken === '') break
+    const more = await ask(page.nextPageToken, request.pageSize - page.jobs.length)
+    page.jobs = page.jobs.concat(more.jobs)
+    page.missing = page.missing.concat(more.missing)
+    page.nextPageToken = more.nextPageToken
+  }
+  return { ...page, nextPageToken: page.nextPageToken && NEWEST + page.nextPageToken }
+}
+
 function report({ flags }: OnQueue, job: Job): void {
   show(flags, jobFacts(job), () => printJob(job))
 }
 
 async function showJob(on: OnQueue, name: string): Promise<void> {
-  const { job } = await on.cluster.request(service.get, named(on, name))
+  const { job } = await on.cluster.request(service.get, await named(on, name))
   report(on, job ?? refuseUnknown(on, name))
 }
 
@@ -180,14 +257,19 @@ function changeOnce<Q, R>(on: OnQueue, method: Method<Q, R>, request: Q): Promis
 }
 
 async function retryJob(on: OnQueue, name: string): Promise<void> {
-  const outcome = await changeOnce(on, service.retry, named(on, name))
+  const outcome = await changeOnce(on, service.retry, await named(on, name))
   if (!outcome.retried)
     refuse(`no dead or delayed job has the ${on.flags.by ?? 'id'} ${shownName(name)}`)
   show(on.flags, outcome, () => 'The job is waiting for a worker.')
 }
 
 async function removeJob(on: OnQueue, name: string): Promise<void> {
-  const outcome = await changeOnce(on, service.remove, { ...named(on, name), beforeArrival: false })
+  const request = { ...(await named(on, name)), beforeArrival: false }
+  const outcome = await changeOnce(on, service.remove, request)
+  if (!outcome.removed && request.group !== undefined)
+    refuse(
+      `the group ${shownName(request.group)} has no dead job with the ${on.flags.by ?? 'id'} ${shownName(name)}. To remove a job for all groups, leave out --group`,
+    )
   if (!outcome.removed) refuseUnknown(on, name)
   show(on.flags, outcome, () => 'Removed.')
 }

@@ -1,12 +1,26 @@
-// `slotcast ctl streams` and `groups`. Any node answers them for the whole cluster.
+// `slotcast ctl queues`, `streams` and `groups`. Any node answers them for the whole cluster.
 
-import { AdminServiceService as admin } from '../../../gen/slotcast/v1/admin_service.ts'
+import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import {
+  type AdminServiceListQueuesResponse,
+  AdminServiceService as admin,
+} from '../../../gen/slotcast/v1/admin_service.ts'
+import { STATUS } from '../../../grpc/grpc-status.ts'
 import { AnyNode } from '../any-node.ts'
+import { codeOf } from '../calls.ts'
+import { clusterVersion } from '../cluster-version.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { withNames } from '../keyed.ts'
 import { findingFacts, groupsVerdict, missingNote, printFinding } from '../output/findings.ts'
-import { show } from '../output/output.ts'
-import { printGroups, printQueues, queueFacts, summaryFacts } from '../output/print-queues.ts'
+import { refuse, show } from '../output/output.ts'
+import {
+  jobQueueRowFacts,
+  printGroups,
+  printJobQueues,
+  printQueues,
+  queueFacts,
+  summaryFacts,
+} from '../output/print-queues.ts'
 import { shown } from '../output/untrusted.ts'
 import { parseName, shellWord, shownName } from '../shell-words.ts'
 import { parseCount } from '../values.ts'
@@ -17,8 +31,42 @@ const PAGE_MAX = 1_000
 const GROUPS_MAX = 10_000
 
 export const QUEUE_COMMANDS: Readonly<Record<string, ControlCommand>> = {
+  queues,
   streams,
   groups: (flags, args) => (args[0] === undefined ? troubledGroups(flags) : groupsOf(flags, args)),
+}
+
+async function queues(flags: ControlFlags, [pattern]: string[]): Promise<void> {
+  const { sort = 'name', after = '' } = flags
+  const count = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
+  const cluster = await AnyNode.at(flags.address)
+  const request = { match: parseName(pattern ?? ''), type: 'jobs', sort, count, after, keys: [] }
+  const page = await cluster.request(admin.listQueues, request).catch(async (error: unknown) => {
+    if (
+      codeOf(error) === STATUS.INVALID_ARGUMENT &&
+      ((await clusterVersion(cluster)) ?? 0) < SHARED_QUEUES_LEVEL
+    )
+      refuse(
+        `this node cannot list queues of jobs before it is upgraded. \`${flags.invocation} streams\` lists their streams, and \`${flags.invocation} jobs QUEUE\` counts the jobs of one`,
+      )
+    throw error
+  })
+  const { queues, total, next, missing } = page
+  const none =
+    pattern === undefined
+      ? 'There are no queues of jobs.'
+      : `No queue matches ${shown(pattern)}. In a pattern, * matches any characters.`
+  show(flags, { queues: queues.map(jobQueueRowFacts), total, next: next || null, missing }, () =>
+    [total === 0n ? none : printJobQueues(queues), ...moreNote(page), ...missingNote(missing)].join(
+      '\n',
+    ),
+  )
+}
+
+function moreNote({ queues, total, next }: AdminServiceListQueuesResponse): string[] {
+  return next === ''
+    ? []
+    : [`${queues.length} of ${total}. For more, add --after ${shellWord(next)}`]
 }
 
 async function streams(flags: ControlFlags, [pattern]: string[]): Promise<void> {
@@ -26,19 +74,16 @@ async function streams(flags: ControlFlags, [pattern]: string[]): Promise<void> 
   const count = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
   const cluster = await AnyNode.at(flags.address)
   const request = { match: parseName(pattern ?? ''), type, sort, count, after, keys: [] }
-  const { queues, total, next, missing } = await cluster.request(admin.listQueues, request)
+  const page = await cluster.request(admin.listQueues, request)
+  const { queues, total, next, missing } = page
   const none =
     pattern === undefined
       ? `There are no ${type === '' ? 'streams or lists' : `${type}s`}.`
       : `No ${type || 'stream or list'} matches ${shown(pattern)}. In a pattern, * matches any characters.`
   show(flags, { queues: queues.map(queueFacts), total, next: next || null, missing }, () =>
-    [
-      total === 0n ? none : printQueues(queues),
-      ...(next === ''
-        ? []
-        : [`${queues.length} of ${total}. For more, add --after ${shellWord(next)}`]),
-      ...missingNote(missing),
-    ].join('\n'),
+    [total === 0n ? none : printQueues(queues), ...moreNote(page), ...missingNote(missing)].join(
+      '\n',
+    ),
   )
 }
 

@@ -7,6 +7,7 @@ import type { StreamServiceEntryResponse } from '../../../gen/slotcast/v1/stream
 import { type DeadLetter, type Failure, isoTime } from '../dead-letter.ts'
 import { shownName } from '../shell-words.ts'
 import { durationText, msOf } from '../values.ts'
+import { failureLines } from './print-failure.ts'
 import { shown } from './untrusted.ts'
 
 /** A pause without an end is told as the largest Duration, which is 10,000 years. */
@@ -157,7 +158,7 @@ export function printEntry({ id, present, endsAt, groups }: EntryFacts): string 
 }
 
 export function printDeadLetter(letter: DeadLetter): string {
-  const { id, originalId, deliveries, reason, fields, history } = letter
+  const { id, originalId, deliveries, reason, fields, history, failure } = letter
   const more = fields.length - FIELDS_SHOWN
   return [
     `${id}: was ${shown(originalId)}, deliveries ${deliveries}, reason ${shown(reason)}`,
@@ -166,6 +167,7 @@ export function printDeadLetter(letter: DeadLetter): string {
       .map(({ name, value }) => `  ${shownName(name)} = ${shown(value)}`),
     ...(more > 0 ? [`  and ${more} more fields`] : []),
     ...history.map(printFailure),
+    ...(failure === null ? [] : failureLines(failure)),
   ].join('\n')
 }
 

@@ -3,12 +3,14 @@
 import { runningMsOf } from '../../../api/display.ts'
 import { type Job, jobStateToJSON } from '../../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../../gen/slotcast/v1/job_service.ts'
+import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import { isoTime } from '../dead-letter.ts'
 import { shownName } from '../shell-words.ts'
 import { msOf } from '../values.ts'
 import { columns } from './columns.ts'
 import { bytesJson } from './output.ts'
 import { line, msText, type Row } from './print-delivery.ts'
+import { failureLines } from './print-failure.ts'
 import { safeText } from './untrusted.ts'
 
 /** Longer values are cut. `--json` has them whole. */
@@ -26,6 +28,14 @@ export function jobFacts(job: Job) {
     state: jobStateToJSON(job.state).replace('JOB_STATE_', '').toLowerCase(),
     ...{ data, progress, result },
     error: job.error || null,
+    failure: job.failure ?? null,
+    attempts: job.attempts.map(({ worker, startTime, endTime, reason }) => ({
+      worker,
+      startedAt: msOf(startTime),
+      endedAt: msOf(endTime),
+      reason,
+    })),
+    group: job.group || WORKERS,
     order: job.order || null,
     deliveries: job.deliveries,
     worker: job.worker || null,
@@ -52,6 +62,7 @@ function textsOf(job: Job, bytesMax: number): Record<string, string> {
     schedule: name(job.schedule),
     rule: name(job.rule),
     state,
+    group: job.group === WORKERS ? '' : name(job.group),
     order: name(job.order),
     deliveries: `${job.deliveries || ''}`,
     worker: name(job.worker),
@@ -68,14 +79,30 @@ function textsOf(job: Job, bytesMax: number): Record<string, string> {
 
 export function printJob(job: Job): string {
   const rows = Object.entries(textsOf(job, VALUE_BYTES_MAX)).filter(([, text]) => text !== '')
-  return rows.map(row => line(row).trimStart()).join('\n')
+  return [
+    ...rows.map(row => line(row).trimStart()),
+    ...(job.failure === undefined ? [] : ['', 'Last error', ...failureLines(job.failure)]),
+    ...(job.attempts.length === 0 ? [] : ['', 'Failed attempts', ...attemptLines(job)]),
+  ].join('\n')
+}
+
+function attemptLines(job: Job): string[] {
+  const rows = jobFacts(job).attempts.map(({ worker, startedAt, endedAt, reason }) => [
+    isoTime(endedAt) ?? '-',
+    msText(endedAt === null ? null : runningMsOf(startedAt, endedAt)),
+    worker === '' ? '-' : shownName(worker),
+    safeText(reason) || '-',
+  ])
+  return columns(['ENDED', 'RAN>', 'WORKER', 'REASON'], rows)
+    .split('\n')
+    .map(text => `  ${text}`)
 }
 
 /** Jobs of one state. Columns that none of them fills are left out. */
 export function printJobs(jobs: readonly Job[]): string {
   const rows = jobs.map(job => textsOf(job, CELL_BYTES_MAX))
   const labels = Object.keys(rows[0] ?? {}).filter(
-    label => label !== 'state' && label !== 'added' && rows.some(row => row[label]),
+    label => !['state', 'group', 'added'].includes(label) && rows.some(row => row[label]),
   )
   return columns(
     labels.map(label => label.toUpperCase()),
@@ -83,9 +110,15 @@ export function printJobs(jobs: readonly Job[]): string {
   )
 }
 
-export function jobQueueFacts({ counts, settings, partitions }: JobServiceDescribeResponse) {
+export function jobQueueFacts({
+  counts,
+  deadOfGroups,
+  settings,
+  partitions,
+}: JobServiceDescribeResponse) {
   const figures = {
     counts,
+    deadOfGroups,
     partitions: partitions.map(({ key, counts, error }) => ({
       key,
       counts: error ? null : counts,
@@ -112,11 +145,14 @@ type QueueFacts = ReturnType<typeof jobQueueFacts>
 
 export function printJobQueue(facts: QueueFacts, withPartitions: boolean): string {
   const { counts, partitions, missing } = facts
+  const dead = Object.entries(facts.deadOfGroups).filter(([, count]) => count > 0n)
   return [
     missing.length === 0
       ? 'Jobs'
       : `Jobs (partial: no answer from ${missing.length} of ${partitions.length} partitions)`,
     ...Object.entries<bigint>({ ...counts }).map(line),
+    ...(dead.length === 0 ? [] : ['Dead jobs of further groups']),
+    ...dead.map(([group, count]) => line([`${shownName(group)} `, count])),
     ...settingsLines(facts),
     ...(withPartitions ? ['', printPartitions(facts)] : []),
   ].join('\n')

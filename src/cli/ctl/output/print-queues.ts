@@ -3,7 +3,7 @@
 import { partitionsText, stateText } from '../../../api/display.ts'
 import { bytesText } from '../../../base/readable.ts'
 import type { PendingDelivery } from '../../../gen/slotcast/v1/group_service.ts'
-import type { GroupSummary, Queue } from '../../../gen/slotcast/v1/queues.ts'
+import { type GroupSummary, type Queue, QueueJobs } from '../../../gen/slotcast/v1/queues.ts'
 import { shownName } from '../shell-words.ts'
 import { ageText, msOf, rateText } from '../values.ts'
 import { columns } from './columns.ts'
@@ -20,6 +20,43 @@ export function queueFacts(queue: Queue) {
     oldestAt: msOf(oldestAt),
     state: state || null,
   }
+}
+
+/** Dead letters do not change a state, but nobody should overlook them. */
+function stateWithDead({ state, deliveryRate, deadLetters }: Queue | GroupSummary): string {
+  return `${stateText(state, deliveryRate) || '-'}${deadLetters ? `, ${deadLetters} dead` : ''}`
+}
+
+export function jobQueueRowFacts({ key, jobs, partitions, missingPartitions, unlisted }: Queue) {
+  return { name: bytesJson(key), ...jobs, partitions, missingPartitions, unlisted }
+}
+
+export function printJobQueues(queues: readonly Queue[]): string {
+  const hasFurther = queues.some(({ jobs }) => jobs?.furtherDead)
+  const hasPartitions = queues.some(({ partitions }) => partitions > 0)
+  const rows = queues.map(queue => {
+    const jobs = queue.jobs ?? QueueJobs.create()
+    return [
+      shownName(queue.key),
+      ...[jobs.waiting, jobs.running, jobs.delayed, jobs.dead].map(String),
+      ...(hasFurther ? [`${jobs.furtherDead}`] : []),
+      rateText(jobs.rate),
+      `${jobs.workers}`,
+      jobQueueState(queue, jobs),
+      ...(hasPartitions ? [partitionsText(queue) ?? '-'] : []),
+    ]
+  })
+  const dead = hasFurther ? 'DEAD> DEAD-IN-GROUPS>' : 'DEAD>'
+  const head = `NAME WAITING> RUNNING> DELAYED> ${dead} JOBS/S> WORKERS> STATE`
+  return columns([...head.split(' '), ...(hasPartitions ? ['PARTITIONS'] : [])], rows)
+}
+
+function jobQueueState(queue: Queue, { paused, dead, furtherDead }: QueueJobs): string {
+  return stateWithDead({
+    ...queue,
+    state: paused ? 'paused' : queue.state,
+    deadLetters: dead + furtherDead,
+  })
 }
 
 /** @param nameMax longer names are cut */
@@ -41,8 +78,7 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       ofGroups(queue.groupCount),
       ofGroups(queue.lag),
       ofGroups(queue.pending),
-      (stateText(queue.state, queue.deliveryRate) || '-') +
-        (queue.deadLetters ? `, ${queue.deadLetters} dead` : ''),
+      stateWithDead(queue),
       ...(hasPartitions ? [partitionsText(queue) ?? '-'] : []),
     ]
   })
@@ -69,7 +105,7 @@ export function summaryFacts({ oldestPending, ...summary }: GroupSummary, invoca
 export function printGroups(groups: readonly GroupSummary[]): string {
   const rows = groups.map(group => [
     shownName(group.group),
-    stateText(group.state, group.deliveryRate),
+    stateWithDead(group),
     `${group.lag}`,
     `${group.pending}`,
     ageText(msOf(group.oldestPending)),

@@ -49,3 +49,21 @@ test('a long text is cut, and other languages stay readable', () => {
   assert.equal(shown('ä'.repeat(300)), `"${'ä'.repeat(256)}"... (600 bytes)`)
   assert.equal(shown(''), '""')
 })
+
+test('a failure is shown with its frames and causes, indented and without control characters', () => {
+  const failure = JSON.stringify({
+    type: 'KeyError',
+    message: `two\nlines${HOSTILE}`,
+    stack: `  File "a.py"\r\n    charge()\n`,
+    causes: [{ type: HOSTILE, message: 'reset', stack: `\tat B.run(${HOSTILE})` }],
+    truncated: true,
+  })
+  const found = letter(['@failure', failure], ['@notes', '1'])
+  assert.ok(found !== null)
+  const text = printDeadLetter(found)
+  assert.match(text, /^[\n -~]+$/)
+  assert.match(
+    text,
+    /\n {2}KeyError: two\n {4}lines.*\n {6}File "a.py"\n {8}charge\(\)\n {2}Caused by: .*: reset\n {6}at B.run.*\n {2}\(This error was too long/,
+  )
+})
