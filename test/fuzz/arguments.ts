@@ -60,6 +60,7 @@ const id = fc.oneof(
 )
 const ids = some(id)
 const job = fc.oneof(words('ENTRY', id), words('ID', digit))
+const ofGroup = fc.constantFrom<ArgvBuilder>([], [], ['GROUP', 'g'], ['GROUP', 'workers'])
 const queueSettings = fc.constantFrom(
   '{}',
   '{"leaseMs":10,"maxDeliveries":1,"timeoutMs":5}',
@@ -339,7 +340,12 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xgroup|createconsumer': words(stream, group, consumer),
   'xgroup|delconsumer': words(stream, group, consumer),
   'xgroup|destroy': words(stream, group),
-  'xgroup|redrive': words(stream, group, maybe('COUNT', '1')),
+  'xgroup|redrive': words(
+    stream,
+    group,
+    maybe('COUNT', '1'),
+    maybe('CURSOR', fc.constantFrom('0', '0-0.9999999999999-0')),
+  ),
   'xgroup|setid': words(
     stream,
     group,
@@ -363,8 +369,8 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     maybe('HELD', fc.constantFrom('0', '63'), fc.constantFrom('0', '0', '63')),
   ),
   'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
-  'xjob|remove': words(stream, job),
-  'xjob|retry': words(stream, job),
+  'xjob|remove': words(stream, job, ofGroup),
+  'xjob|retry': words(stream, job, ofGroup),
   xnack: words(
     stream,
     group,
@@ -465,8 +471,15 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xinfo|storage': words(stream),
   'xinfo|stream': words(stream, fc.constantFrom<ArgvBuilder>([], ['FULL'])),
   'xjob|describe': words(stream),
-  'xjob|get': words(stream, job),
-  'xjob|list': words(stream, fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
+  'xjob|get': words(stream, job, ofGroup),
+  'xjob|list': words(
+    stream,
+    fc.oneof(
+      words(fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
+      words(fc.constantFrom('dead', 'done'), '0', '3', 'NEWEST'),
+    ),
+    ofGroup,
+  ),
   'xjob|keys': words(stream, '0'),
   'xjob|partitions': words(stream),
   'xjob|running': words(stream, group, 'a', queueSettings, 'RUNS'),

@@ -120,7 +120,7 @@ test('every call reaches the jobs of all partitions, also at a node that has nev
   worker.finish(site.nth(worker, 21), done('7'))
   assert.equal(String(waited().result), '7')
   site.call('configure', { settings: { paused: true } })
-  assert.deepEqual([site.call('redrive', { count: 5 }), site.call('redrive')], [5, 13])
+  assert.deepEqual([site.call('redrive', { count: 5 }).count, site.call('redrive').count], [5, 13])
   assert.partialDeepStrictEqual(site.call('describe').counts, { waiting: 18, done: 1, dead: 0 })
 })
 

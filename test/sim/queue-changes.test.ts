@@ -22,7 +22,7 @@ for (const [name, outcome] of Object.entries({ ack: done(), nack: RELEASED, rene
 
 for (const [method, request, expected] of [
   ['seek', { group: 'audit', time: 0 }, null],
-  ['redrive', {}, 1],
+  ['redrive', {}, { count: 1, nextPageToken: '' }],
   ['delete', { group: 'search' }, true],
   ['cancel', { by: 'id', name: 'later' }, true],
 ] as const)
@@ -36,7 +36,7 @@ for (const [method, request, expected] of [
     assert.equal(site.redis('DEL q'), 1)
     site.pass(200)
     site.at = site.followers().find(node => node !== site.at)
-    assert.equal(site.call(method, request), expected)
+    assert.deepEqual(site.call(method, request), expected)
   })
 
 test('a DEL of the list during a configure leaves the partitions and their groups', () => {

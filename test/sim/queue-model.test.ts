@@ -14,6 +14,7 @@ const MUST_HAPPEN = [
   ...['faults', 'clock jumps', 'add', 'XADD', 'configure', 'describe', 'get', 'wait', 'retry'],
   ...['remove', 'cancel', 'redrive', 'seek', 'deleteGroup', 'delete', 'DEL', 'jobs duplicate'],
   'addBatch',
+  'list',
   ...['done', 'failed', 'rejected', 'released', 'timeout', 'crashed'].map(how => `attempts ${how}`),
 ]
 

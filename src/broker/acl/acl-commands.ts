@@ -53,6 +53,7 @@ export type AclCommand = {
   readonly keyPatterns: CommandSpec['keyPatterns']
   /** Null: it names none. Leaving a channel needs no right. */
   readonly channels: AclChannels | null
+  readonly onCompanion: CommandSpec['onCompanion']
   /** The commands whose rights it needs instead of its own. */
   readonly standsFor: ((argv: Argv) => readonly (readonly [AclCommand, Argv])[]) | undefined
 }
@@ -96,6 +97,7 @@ export class AclCommands {
       keys: keysOf(spec),
       moreKeys: spec.moreKeys,
       keyPatterns: spec.keyPatterns,
+      onCompanion: spec.onCompanion,
       channels: spec.channels ?? null,
       standsFor:
         standsFor &&

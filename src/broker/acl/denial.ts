@@ -43,6 +43,12 @@ export function aclDenial(
       .map(([other, words]) => aclDenial(user, other, words, true))
     return denials.find(denial => denial !== null) ?? null
   }
+  const denial = denialOfWords(user, command, argv)
+  const other = denial === null ? (command.onCompanion?.(argv) ?? null) : null
+  return other === null ? denial : denialOfWords(user, command, other)
+}
+
+function denialOfWords(user: User, command: AclCommand, argv: Argv): AclDenial | null {
   let word = user.root.refusedWord(command, argv)
   if (word === NOTHING) return null
   // As in Redis, the answer is about the selector that allows most.

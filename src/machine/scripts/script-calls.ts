@@ -230,9 +230,8 @@ export class ScriptCalls implements ScriptHost {
     const misplaced =
       (hasSlots ? command.withSlots?.(argv) : null) ?? this.#misplaced(command, argv)
     if (misplaced !== null) return misplaced
-    // Earlier builds find a syntax error in the options for jobs, and so must this one.
     const needed = command.level?.(argv) ?? 0
-    // With the options of SHARED_QUEUES_LEVEL too, a command does below that level what earlier builds do.
+    // Earlier builds do not know the options of these levels, and the command itself must answer as they do.
     const isAsBefore =
       needed === JOBS_LEVEL || (needed === SHARED_QUEUES_LEVEL && this.#at.level >= DELIVERY_LEVEL)
     if (needed > this.#at.level && !isAsBefore) return notUpgraded

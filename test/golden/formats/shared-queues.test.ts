@@ -29,3 +29,19 @@ test('the options of groups, lasting records and the trail of jobs have not chan
   leader.passUntil(leader.now + 600)
   assertFrozenSnapshot(leader.machine, 'shared-queues.hex')
 })
+
+test('the latest done jobs have not changed', () => {
+  const leader = new Leader()
+  leader.level = SHARED_QUEUES_LEVEL
+  for (const line of [
+    'XJOB JOIN q workers a {}',
+    ...[1, 2].map(n => `XADD q JOB 60000 ${n} data 1 id j${n}`),
+    'XREADGROUP GROUP workers w STREAMS q >',
+    'XACK q workers 2-0',
+    'XACK q workers 1-0',
+  ]) {
+    leader.now += 1
+    assert.doesNotMatch(String(leader.run(line)), /^!/, line)
+  }
+  assertFrozenSnapshot(leader.machine, 'latest-done.hex')
+})

@@ -1,5 +1,6 @@
 // The rules on ids and on finding a job (docs/jobs.md, "Adding jobs" and "States and results").
 
+import type { JobList } from '../../../src/broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../src/broker/jobs/replies.ts'
 import {
   CLOCK_MS,
@@ -135,7 +136,11 @@ function* checkLookup(queue: QueueHistory, call: Call): Generator<Violation> {
 function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
   const { method, group = WORKERS, result, tries } = call
   if (tries > 1) return null
-  if (method === 'redrive' && group === WORKERS && result === 0) {
+  if (
+    method === 'redrive' &&
+    group === WORKERS &&
+    (result as { count: number } | undefined)?.count === 0
+  ) {
     const dead = queue.jobs.find(
       job => job.attempts.length > 0 && stateOf(queue, job, call) === 'dead',
     )
@@ -150,6 +155,18 @@ function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
         end < call.begin && !others.some(each => overlaps(each, { begin, end: call.end })),
     )
   return isThere ? `deleteGroup has not found ${group}` : null
+}
+
+/** @returns what is wrong with a page that has the newest jobs first */
+function faultOfList({ method, isAcked, result, group }: Call): string | null {
+  if (method !== 'list' || !isAcked) return null
+  const { jobs } = result as JobList
+  if (new Set(jobs.map(({ entry }) => entry)).size < jobs.length) return 'a job is listed twice'
+  if (jobs.some(job => job.group !== group)) return `a job is not of ${group}`
+  // The records of done jobs may be older than their stream, and are then in no exact order.
+  const dead = jobs.filter(({ state }) => state === 'dead')
+  const late = dead.find((job, i) => job.endedAt > (dead[i - 1]?.endedAt ?? Infinity))
+  return late === undefined ? null : `${late.entry} comes after a job that died earlier`
 }
 
 /** A plain queue can get partitions unless it has entries or delayed jobs. */
@@ -169,7 +186,7 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
   if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
-  if (method === 'XINFO') return true
+  if (method === 'XINFO' || (method === 'list' && error?.reason === 'NOGROUP')) return true
   if (method === 'seek')
     return (
       !queue.isCreated(call) ||
@@ -199,6 +216,9 @@ export function* checkLookups(queue: QueueHistory): Generator<Violation> {
   }
   for (const call of queue.calls) {
     yield* checkLookup(queue, call)
+    const disorder = faultOfList(call)
+    if (disorder !== null)
+      yield { at: call.end, rule: 'the newest jobs come first', text: disorder }
     const overlooked = faultOfGroupCall(queue, call)
     if (overlooked !== null)
       yield { at: call.end, rule: 'a call reaches all of its queue', text: overlooked }

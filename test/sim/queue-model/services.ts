@@ -39,6 +39,7 @@ const STEP_TABLE = [
   ['configure', 0.8, 2],
   ['describe', 1, 3],
   ['get', 1, 4],
+  ['list', 0.6, 1.5],
   ['wait', 0.6, 1],
   ['retry', 0.6, 2],
   ['remove', 0.6, 1.5],
@@ -135,11 +136,12 @@ export class Services {
     configure: () => this.#awaits('owners') || this.#configure(),
     describe: () => this.#describe(this.#prng.pick([WORKERS, ...GROUPS])),
     get: () => this.#onAnyJob('get'),
+    list: () => this.#list(),
     wait: () => this.#onAnyJob('wait'),
     retry: () => this.#onAnyJob('retry', job => job.attempts.at(-1)?.outcome !== 'done'),
     remove: () => this.#onAnyJob('remove'),
     cancel: () => this.#onAnyJob('cancel', job => job.delayMs > 0),
-    redrive: () => this.call('redrive', { group: this.#prng.pick(GROUPS) }),
+    redrive: () => this.#redrive(),
     seek: () => this.#seek(),
     deleteGroup: () => this.call('deleteGroup', { group: this.#prng.pick(GROUPS.slice(1)) }),
     // DEL must meet the list, since it would delete the jobs of a plain queue.
@@ -364,6 +366,21 @@ export class Services {
       if (!call.isAcked || !field('lease')) return
       call.result = { settings: { leaseMs: field('lease'), maxDeliveries: field('maxdeliveries') } }
     })
+  }
+
+  #list(): void {
+    const prng = this.#prng
+    const [group, listed] = prng.chance(0.3) ? [WORKERS, 'done'] : [prng.pick(GROUPS), 'dead']
+    const call = this.#caller.begin(this.queue, 'list', { group })
+    const wire = { listed, newestFirst: true, pageSize: prng.pick([2, 100]) }
+    this.#caller.send(this.queue, call, `list ${listed} of ${group}`, { wire })
+  }
+
+  #redrive(): void {
+    const group = this.#prng.pick(GROUPS)
+    const call = this.#caller.begin(this.queue, 'redrive', { group })
+    const wire = this.#prng.chance(0.5) ? { pageToken: '' } : {}
+    this.#caller.send(this.queue, call, `redrive ${group} ${JSON.stringify(wire)}`, { wire })
   }
 
   #seek(): void {

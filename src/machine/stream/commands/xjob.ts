@@ -92,6 +92,18 @@ function parseOnQueue(argv: Argv, i: number): OnQueue | ErrorReply {
   return argv.length(i + 1) > limits.keyBytesMax ? syntaxError : { key, group: argv.latin1(i + 1) }
 }
 
+/** Rights are checked without the state, so the name that a dead-letter stream has by default stands for any other. */
+function onDeadLetters(argv: Argv): Argv | null {
+  const i = argv.count - 1
+  const hasGroup = i > NAMED_WORDS && argv.is(i - 1, 'GROUP')
+  if (!hasGroup || argv.length(2) + argv.length(i) > 2 * limits.keyBytesMax) return null
+  const group = argv.latin1(i)
+  const dead = group === WORKERS ? null : keyAt(argv.latin1(2), null, 'dead', group)
+  return dead === null
+    ? null
+    : Argv.from([argv.bytes(0), argv.bytes(1), Buffer.from(dead, 'latin1')])
+}
+
 function parseLocation(argv: Argv, i: number): JobLocation | null {
   if (argv.length(i) > LOCATION_BYTES_MAX) return null
   const [, location = 'queue', id = ''] = /^(?:(later|dead):)?(.*)$/.exec(argv.latin1(i)) ?? []
@@ -251,6 +263,7 @@ function reading<A extends OnQueue>(
   return command(name, {
     parse,
     level,
+    onCompanion: onDeadLetters,
     query(state, args, at) {
       const queue = open(state, args, at)
       return isError(queue) ? queue : read(queue, args, at)
@@ -277,6 +290,7 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
   return command(name, {
     parse: parseNamed,
     level: levelOfOptions(NAMED_WORDS),
+    onCompanion: onDeadLetters,
     forecast,
     apply(state, args, at) {
       const needed = args.group === undefined ? JOBS_LEVEL : SHARED_QUEUES_LEVEL

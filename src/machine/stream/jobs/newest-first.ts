@@ -19,7 +19,7 @@ import { KEYS_SCANNED_MAX, PAGE_BYTES_MAX, PageBudget, VISITS_MAX } from './list
 import { decodeRecordHead, recordKeyOf } from './record.ts'
 
 /** Records that one batch sorts. Each page decodes all of them. */
-export const BATCH_RECORDS_MAX = 5_000
+const BATCH_RECORDS_MAX = 5_000
 export const CURSOR_BYTES_MAX = 192
 const NUMBER_MAX = Number.MAX_SAFE_INTEGER
 

@@ -164,7 +164,7 @@ export class QueueState {
     const head = [this.timeout, this.#pinned, this.doneCount]
     const rows = this.renewals.cut()
     const groups = [...this.#groups]
-    const done = this.latestDone.items()
+    const done = this.latestDone.copy()
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
@@ -176,7 +176,7 @@ export class QueueState {
       out.varint(timeout === null ? 0 : timeout + 1)
     })
     yield* partsOfRows(REMOVED, removed)
-    yield* partsOfList(DONE, done, LatestDone.write)
+    yield* partsOfList(DONE, done.items(), LatestDone.write)
   }
 
   /**

@@ -143,7 +143,7 @@ export function noteDone(
       if (step.at.level < SHARED_QUEUES_LEVEL) return
       const { latestDone } = queueStateOf(step.stream)
       const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
-      latestDone.add({ endedAt: record.endedAt, entryId: record.entryId, id }, mayGrow)
+      latestDone.add(id, record.endedAt, entryId, mayGrow)
     })
   queueStateOf(step.stream).noteDone(entryId)
 }

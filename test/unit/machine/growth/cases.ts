@@ -103,10 +103,19 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xjob|drop': [() => ['XJOB', 'DROP', 'parts', 'END']],
   'xjob|keys': [() => ['XJOB', 'KEYS', 'q', '9007199254740991']],
   'xjob|partitions': [() => ['XJOB', 'PARTITIONS', 'q']],
-  'xjob|get': [() => ['XJOB', 'GET', 'q', 'ENTRY', '5-0']],
-  'xjob|list': [() => ['XJOB', 'LIST', 'q', 'waiting', '0', '5']],
+  'xjob|get': [
+    () => ['XJOB', 'GET', 'q', 'ENTRY', '5-0'],
+    () => ['XJOB', 'GET', 'q', 'ID', 'a', 'GROUP', 'g'],
+  ],
+  'xjob|list': [
+    () => ['XJOB', 'LIST', 'q', 'waiting', '0', '5'],
+    () => ['XJOB', 'LIST', 'q', 'dead', '0', '5', 'NEWEST', 'GROUP', 'g'],
+  ],
   'xjob|remove': [() => ['XJOB', 'REMOVE', 'q', 'ID', 'a']],
-  'xjob|retry': [() => ['XJOB', 'RETRY', 'q', 'ENTRY', '5-0']],
+  'xjob|retry': [
+    () => ['XJOB', 'RETRY', 'q', 'ENTRY', '5-0'],
+    () => ['XJOB', 'RETRY', 'q', 'ID', 'a', 'GROUP', 'g'],
+  ],
   'xjob|wait': [() => ['XJOB', 'WAIT', 'q', 'a', '1']],
   'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],
