@@ -88,8 +88,10 @@ def plain(value: object) -> object:
             return {"entryId": value.entry_id, "duplicate": value.duplicate}
         case slotcast.DeadLetter():
             return {"data": value.data, "reason": value.reason}
-        case slotcast.JobInfo(schedule=None):
-            return {name.replace("_at", "At"): plain(part) for name, part in dataclasses.asdict(value).items()}
+        case slotcast.Cause():
+            return dataclasses.asdict(value)
+        case slotcast.JobInfo(schedule=None) | slotcast.FailedAttempt():
+            return {name.replace("_at", "At"): plain(part) for name, part in vars(value).items()}
         case slotcast.JobInfo():
             rule = round(value.rule * 1000) if isinstance(value.rule, float) else value.rule
             return {"name": value.schedule, "rule": rule, "data": value.data, "dueAt": plain(value.due_at)}
