@@ -191,7 +191,7 @@ for (const version of variants(['4.2.0', '3.5.16']))
     await withCluster(async (cluster: LocalCluster, client, address: string) => {
       using shop = launch(
         ['shop.Shop', `--slotcast.address=${address}`],
-        /actuator|health|micrometer|opentelemetry|spring-(tx|jdbc|boot-jackson)|jackson-\w+-3/,
+        /actuator|health|micrometer|opentelemetry|spring-(tx|jdbc|web|boot-jackson)|jackson-\w+-3/,
       )
       await shop.prints(['sent ann.'])
       await t.test('calls generic, inherited and proxied methods', () => callsEachKind(client))
