@@ -1,6 +1,6 @@
 // A node of 384 MiB stays within its memory through a million failures with stacks of full size.
 //
-// SLOTCAST_FAILURES sets another number.
+// SLOTCAST_TEST_FAILURES sets another number.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -12,8 +12,8 @@ import { until } from '../support/until.ts'
 
 const MiB = 1024 * 1024
 const MEMORY = 384 * MiB
-const { SLOTCAST_FAILURES = '1000000' } = process.env
-const FAILURES = Number(SLOTCAST_FAILURES)
+const { SLOTCAST_TEST_FAILURES = '1000000' } = process.env
+const FAILURES = Number(SLOTCAST_TEST_FAILURES)
 /** Their bounds for stacks add up to more than the node has. */
 const QUEUES = 32
 /** The jobs of these wait a day for their retry, and so stay in memory. */

@@ -9,7 +9,7 @@ import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Census } from './data-census.ts'
 
 /** The part of `maxmemory` from which the groups of a node get no more stacks. Those cannot move to disk. */
-const GROUPS_SHARE_MAX = 1 / 4
+const GROUPS_SHARE_MAX = 1 / 8
 const COUNT_EVERY_MS: Ms = 100
 
 export type ShortageOf = (shard: Shard | undefined) => Shortage | null

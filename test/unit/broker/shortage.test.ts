@@ -7,7 +7,7 @@ import { noData } from '../../../src/broker/memory/data-census.ts'
 import { shortages } from '../../../src/broker/memory/shortage.ts'
 
 test('stacks give way in groups first, and everywhere on a full node or at an earlier level', () => {
-  const node = { now: 0, level: FAILURES_LEVEL, isFull: false, pending: 250, counts: 0 }
+  const node = { now: 0, level: FAILURES_LEVEL, isFull: false, pending: 125, counts: 0 }
   const ports = {
     clock: { monotonic: () => node.now },
     directory: { map: () => node },
@@ -21,7 +21,7 @@ test('stacks give way in groups first, and everywhere on a full node or at an ea
     Object.assign(node, change)
     return shortageOf(undefined)
   }
-  assert.deepEqual([after({}), after({ pending: 251 }), node.counts], [null, null, 1])
+  assert.deepEqual([after({}), after({ pending: 126 }), node.counts], [null, null, 1])
   assert.equal(after({ now: 100 }), 'groups')
   assert.equal(after({ isFull: true }), 'full')
   assert.equal(after({ now: 200, isFull: false, pending: 0 }), null)

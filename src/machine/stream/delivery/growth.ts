@@ -75,7 +75,6 @@ export class Growth implements Grant {
   takesExtra(bytes: number): boolean {
     if (bytes > this.extraBytes) return false
     this.extraBytes -= bytes
-    this.tally.bytes += bytes
     return true
   }
 
