@@ -149,3 +149,9 @@ export async function overflow(page: Page): Promise<number> {
     .locator('html, dialog')
     .evaluateAll(all => Math.max(...all.map(each => each.scrollWidth - each.clientWidth), 0))
 }
+
+export async function logIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel('User').fill(user)
+  await page.getByLabel('Password').fill(password)
+  await page.getByRole('button', { name: 'Log in' }).click()
+}

@@ -14,6 +14,7 @@ import {
   figure,
   goTo,
   loaded,
+  logIn,
   needsChromium,
   overflow,
   press,
@@ -225,12 +226,6 @@ fullTest('it works below the path of a proxy', needsChromium, async () => {
   })
 })
 
-async function logIn(page: Page, user: string, password: string): Promise<void> {
-  await page.getByLabel('User').fill(user)
-  await page.getByLabel('Password').fill(password)
-  await page.getByRole('button', { name: 'Log in' }).click()
-}
-
 test(
   'a reader logs in, sees no control that changes anything, and the node refuses it too',
   needsChromium,
@@ -253,6 +248,7 @@ test(
       await page.getByText('You do not have permission to see this').waitFor()
       assert.deepEqual(await page.locator('nav a').allTextContents(), [
         'Overview',
+        'Queues',
         'Streams',
         'Lists',
       ])

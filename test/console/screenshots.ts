@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { goTo, loaded } from './browser.ts'
+import { addSampleQueues } from './sample-queues.ts'
 import { Stage } from './stage.ts'
 
 const FOLDER = join(import.meta.dirname, '../../docs/console')
@@ -49,6 +50,13 @@ await Stage.run(async stage => {
           await show(page, path)
           await shoot(page, name)
         }
+        await addSampleQueues(stage.client)
+        await show(page, 'queues')
+        await shoot(page, 'queues')
+        await show(page, 'queues/payments?state=dead')
+        await page.locator('tbody a').first().click()
+        await page.locator('.failure').waitFor()
+        await shoot(page, 'dead-job')
         await page.emulateMedia({ colorScheme: 'dark' })
         await show(page, LEDGER)
         await page.getByRole('button', { name: 'View the entry' }).click()

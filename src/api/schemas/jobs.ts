@@ -7,6 +7,31 @@ const JobState = z.enum(['delayed', 'waiting', 'running', 'done', 'dead'])
 const Listed = z.enum([...JobState.options, 'schedules'])
 export type Listed = z.infer<typeof Listed>
 
+const Cause = z.object({
+  type: z.string().describe('The class or type of the error.'),
+  message: z.string(),
+  stack: z.string().describe('Its frames, without the type, the message and the causes.'),
+})
+
+const Failure = Cause.extend({
+  causes: z.array(Cause).describe('The nearest cause comes first.'),
+  truncated: z.boolean().describe('Some text or some causes were left out.'),
+}).meta({ id: 'JobFailure' })
+export type Failure = z.infer<typeof Failure>
+
+const Attempt = z.object({
+  worker: z.string().nullable(),
+  startedAt: UnixMs.nullable(),
+  endedAt: UnixMs.nullable(),
+  reason: z.string(),
+})
+export type Attempt = z.infer<typeof Attempt>
+
+const Group = z
+  .string()
+  .optional()
+  .describe('`workers` by default. A further group needs cluster version 15.')
+
 export const Job = z
   .object({
     id: z.string().nullable(),
@@ -24,6 +49,11 @@ export const Job = z
       .string()
       .nullable()
       .describe('Its last failure. If it is done: why its result was not kept.'),
+    failure: Failure.nullable().describe(
+      'The error of its last failed attempt. Null if the worker sent none, or the node had no memory for it.',
+    ),
+    attempts: z.array(Attempt).describe('Its latest failed attempts, oldest first.'),
+    group: z.string().describe('The group whose view of the job this is.'),
     order: z.string().nullable(),
     deliveries: Count,
     worker: z.string().nullable(),
@@ -62,6 +92,10 @@ const Counts = z.record(Listed, Count).describe('`done` includes jobs that are f
 
 export const JobQueue = z.object({
   counts: Counts,
+  deadOfGroups: z
+    .record(z.string(), Count)
+    .nullable()
+    .describe('How many dead jobs each further group has. Null below cluster version 15.'),
   partitions: z
     .array(z.object({ key: z.string(), counts: Counts.nullable(), error: z.string().nullable() }))
     .describe('By their numbers. One that has not answered has an error and no counts.'),
@@ -75,6 +109,13 @@ export const JobsQuery = z.object({
   state: Listed.describe('Of those that are done, only jobs with an `id` are known.'),
   count: pageSize(50, 500),
   after: z.string().optional(),
+  group: Group,
+  newestFirst: z
+    .boolean()
+    .optional()
+    .describe(
+      'Dead or done jobs come in the reverse order of their end. It needs cluster version 15.',
+    ),
   allowPartial: AllowPartial,
 })
 
@@ -86,6 +127,17 @@ export const JobPage = z.object({
 
 export const JobQuery = z.object({
   by: z.enum(['id', 'entry', 'schedule']).default('id').describe('What the path names.'),
+  group: Group,
+})
+
+export const RetryDead = z.strictObject({
+  group: z.string().optional().describe('`workers` by default.'),
+  after: z.string().optional(),
+})
+
+export const RetriedDead = z.object({
+  retried: Count.describe('It may be 0 although more steps follow.'),
+  next: z.string().nullable().describe('The value of `after` for the next step.'),
 })
 
 export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000) })

@@ -121,6 +121,7 @@ class Collector<P> {
   readonly #replies = new Map<NodeId, Reply>()
   #own: Part<P> | null = null
   #timer: Timer | null = null
+  #hasOlderPart = false
 
   /** @param keys only their leaders are asked */
   constructor(
@@ -135,27 +136,36 @@ class Collector<P> {
 
   /** @param silent nodes that are not waited for a second time */
   begin(silent?: ReadonlySet<NodeId>): void {
-    const { context, session, viewer } = this.#request
-    const { self, directory } = context.ports
+    const { self, directory } = this.#request.context.ports
     for (const [node, shards] of this.#shardsByNode()) {
       if (node === self) {
         this.#awaited.set(node, () => {})
         runFor(this.#request, this.#makeOwn(shards))
       } else if (directory.isDown?.(node) === true || silent?.has(node) === true)
         this.#missing.add(node)
-      else {
-        const local = Argv.from([...this.#words, 'LOCAL', shards.join(',')])
-        local.database = viewer.database
-        const cancel = context.forwarder.execute(session, { node }, local, reply => {
-          if (reply.kind === 'error') this.#missing.add(node)
-          else this.#replies.set(node, reply)
-          this.#arrived(node)
-        })
-        this.#awaited.set(node, cancel)
-      }
+      else this.#ask(node, shards, this.#words)
     }
     if (this.#awaited.size === 0) runFor(this.#request, this.#merge())
     else this.#wait(1)
+  }
+
+  #ask(node: NodeId, shards: readonly ShardId[], words: readonly Uint8Array[]): void {
+    const { context, session, viewer, query } = this.#request
+    const { fallback } = query
+    const isFirst = words === this.#words
+    const local = Argv.from([...words, 'LOCAL', shards.join(',')])
+    local.database = viewer.database
+    const cancel = context.forwarder.execute(session, { node }, local, reply => {
+      if (isError(reply) && isFirst && fallback !== undefined && reply.text.startsWith('ERR ')) {
+        this.#ask(node, shards, words.with(fallback.place, Buffer.from(fallback.word)))
+        return
+      }
+      if (isError(reply)) this.#missing.add(node)
+      else this.#replies.set(node, reply)
+      this.#hasOlderPart ||= !isFirst && !isError(reply)
+      this.#arrived(node)
+    })
+    this.#awaited.set(node, cancel)
   }
 
   /** The nodes to ask. The home of a shard without a leader is missing. */
@@ -214,7 +224,7 @@ class Collector<P> {
   }
 
   *#merge(): Sliced<Reply | null> {
-    const { context, report, query } = this.#request
+    const { context, session, viewer, report, query } = this.#request
     const parts = new Map<NodeId, Part<P>>()
     if (this.#own !== null) parts.set(context.ports.self, this.#own)
     for (const [node, reply] of this.#replies) {
@@ -229,7 +239,17 @@ class Collector<P> {
       return null
     }
     const merged = query.merge(sorted, missing, Math.floor(context.ports.clock.now()))
-    return isError(merged) ? merged : report.shape.write(merged)
+    if (isError(merged)) return merged
+    if (!this.#hasOlderPart) return report.shape.write(merged)
+    query.fallback?.complete(merged, { context, session, database: viewer.database }, whole =>
+      runFor(this.#request, this.#write(whole)),
+    )
+    return null
+  }
+
+  *#write(whole: P): Sliced<Reply> {
+    yield
+    return this.#request.report.shape.write(whole)
   }
 }
 

@@ -45,6 +45,11 @@ export class Options {
     this.error ??= fail(`ERR ${reason}`)
   }
 
+  /** The place of the option's value among the words; -1: it is not given. */
+  placeOf(word: string): number {
+    return this.#places.get(word) ?? -1
+  }
+
   /** As latin1 text; null: it is not given. */
   text(word: string): string | null {
     const place = this.#places.get(word)

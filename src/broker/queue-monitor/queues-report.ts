@@ -14,6 +14,7 @@ import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
 import { jobFiguresOf, jobQueueOf, NO_JOBS } from './job-figures.ts'
 import { type KeyVisibility, matchCost } from './key-visibility.ts'
 import { eachMember } from './members.ts'
+import { completeJobQueues } from './older-job-queues.ts'
 import type { Options } from './options.ts'
 import { isFolded, listedCount, memberOf } from './partition-keys.ts'
 import {
@@ -355,6 +356,10 @@ export const QUEUES_REPORT: Report<QueuePage> = {
       keys,
       isSpread: ({ queueShares = [] }) => queueShares.length > 0,
       isWalk: keys === undefined,
+      fallback:
+        type === 'jobs' && !isJobSort(sort)
+          ? { place: options.placeOf('TYPE'), word: 'stream', complete: completeJobQueues }
+          : undefined,
       part: partContext => partOf(query, partContext),
       merge: (parts, missing) => merge(query, visibility, parts, missing),
     }

@@ -6,6 +6,7 @@ import type { Ms } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { ShardsContext } from '../ports.ts'
+import type { Session } from '../sessions/session.ts'
 import type { KeyVisibility } from './key-visibility.ts'
 import type { Options } from './options.ts'
 import type { ReplySchema } from './shape.ts'
@@ -41,6 +42,22 @@ export type PartContext = Viewer & {
   markPartial(): void
 }
 
+/** What it takes to run further commands for the client that asks. */
+export type Asker = {
+  readonly context: Pick<BrokerContext, 'forwarder' | 'ports'>
+  readonly session: Session
+  readonly database: Database
+}
+
+/** How a request is answered if some nodes are too old to know one of its words. */
+type Fallback<P> = {
+  /** A node that refuses the request is asked again with `word` at this place. */
+  readonly place: number
+  readonly word: string
+  /** Adds what the parts of those nodes lack. */
+  complete(merged: P, asker: Asker, done: (whole: P) => void): void
+}
+
 /** One request. */
 export type ReportQuery<P> = {
   /** Only the leaders of these keys have a part. Absent: all nodes. */
@@ -53,6 +70,7 @@ export type ReportQuery<P> = {
   readonly isPast?: boolean
   /** The parts walk all keys. */
   readonly isWalk?: boolean
+  readonly fallback?: Fallback<P> | undefined
   part(partContext: PartContext): Sliced<P>
   /** @param missing the names of the nodes whose part is missing */
   merge(parts: readonly P[], missing: readonly string[], now: Ms): P | ErrorReply

@@ -17,10 +17,17 @@ export const LAG_HINT = 'Entries that no consumer has received yet'
 export const PENDING_HINT = 'Entries that were delivered and not acknowledged'
 
 /** A group, or a stream with the worst state of its groups. */
-type Stated = { state: GroupState | null; deliveryRate: number | null }
+type Stated = {
+  state: GroupState | null
+  deliveryRate: number | null
+  deadLetters?: number | undefined
+}
 
-export function State({ of: { state, deliveryRate } }: { of: Stated }) {
+/** The API's state says nothing of dead letters, so they take the place of a state that looks healthy. */
+export function State({ of: { state, deliveryRate, deadLetters = 0 } }: { of: Stated }) {
   if (state === null) return null
+  if (deadLetters > 0 && (state === 'idle' || state === 'flowing'))
+    return <Tag tone="warning">{count(deadLetters)} dead</Tag>
   const text = stateText(state, deliveryRate)
   return <Tag tone={TONES[text]}>{text}</Tag>
 }

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import { segmentOf } from '../../api/address.ts'
 import type { Finding } from '../../api/schemas/queues.ts'
-import { groupPath, streamPath } from '../state/route.ts'
+import { groupPath, pathWith, queuePath, streamPath } from '../state/route.ts'
 import { visible } from '../text/bytes.ts'
 import { Tag } from './layout.tsx'
 import { Name } from './name.tsx'
@@ -70,6 +70,10 @@ export function GroupRows({
     const second = others.find(isOfWorkers) ?? others.find(other => other.severity === 'stuck')
     const advice = [worst, ...others].find(isOfWorkers)?.advice ?? ''
     const toQueue = isOfWorkers(worst)
+    const hasDeadJobs =
+      !isOnQueue &&
+      group === 'workers' &&
+      [worst, ...others].some(({ cause }) => cause === 'dead-letters')
     return (
       <Cause
         key={path}
@@ -77,6 +81,11 @@ export function GroupRows({
         text={second ? `${text}. ${second.text}` : text}
         advice={advice}
       >
+        {hasDeadJobs && (
+          <a class="button" href={`#/${pathWith(queuePath(key), { state: 'dead' })}`}>
+            Show the dead jobs
+          </a>
+        )}
         {!(toQueue && isOnQueue) && (
           <a
             class={i === 0 ? 'button primary' : 'button'}

@@ -8,6 +8,9 @@ import { ClientsPage } from '../pages/clients.tsx'
 import { ClusterPage } from '../pages/cluster/page.tsx'
 import { FindingsPage } from '../pages/findings.tsx'
 import { GroupPage } from '../pages/group/page.tsx'
+import { JobPage } from '../pages/jobs/job.tsx'
+import { JobQueuePage } from '../pages/jobs/queue-page.tsx'
+import { JobQueuesPage } from '../pages/jobs/queues.tsx'
 import { ListPage } from '../pages/list.tsx'
 import { OverviewPage } from '../pages/overview.tsx'
 import { QueuesPage } from '../pages/queues.tsx'
@@ -28,6 +31,7 @@ type Place = {
 // biome-ignore format: a table
 const PLACES: readonly Place[] = [
   { path: '', title: 'Overview', letter: 'o', show: session => <OverviewPage session={session} /> },
+  { path: 'queues', title: 'Queues', letter: 'q', needs: 'listQueues', show: ({ may }) => <JobQueuesPage may={may} /> },
   { path: 'streams', title: 'Streams', letter: 's', needs: 'listQueues', show: ({ may }) => <QueuesPage type="stream" may={may} /> },
   { path: 'lists', title: 'Lists', letter: 'l', needs: 'listQueues', show: ({ may }) => <QueuesPage type="list" may={may} /> },
   { path: 'channels', title: 'Channels', letter: 'h', needs: 'listChannels', show: () => <ChannelsPage /> },
@@ -41,12 +45,17 @@ const PLACES: readonly Place[] = [
 export const NAVIGATION = PLACES.filter(({ letter }) => letter !== undefined)
 
 export function pageOf({ segments }: Route, session: Session): VNode {
-  const [first = '', key, third, group] = segments ?? []
+  const [first = '', key, third, name] = segments ?? []
   const depth = segments?.length
   if (first === 'streams' && key !== undefined) {
     if (depth === 2) return <StreamPage name={key} />
-    if (depth === 4 && third === 'groups' && group !== undefined)
-      return <GroupPage stream={key} name={group} />
+    if (depth === 4 && third === 'groups' && name !== undefined)
+      return <GroupPage stream={key} name={name} />
+  }
+  if (first === 'queues' && key !== undefined) {
+    if (depth === 2) return <JobQueuePage queue={key} />
+    if (depth === 4 && third === 'jobs' && typeof name === 'string')
+      return <JobPage queue={key} entry={name} />
   }
   if (first === 'lists' && key !== undefined && depth === 2) return <ListPage name={key} />
   const place = PLACES.find(({ path }) => path === first && segments !== null && key === undefined)

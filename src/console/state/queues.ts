@@ -19,7 +19,12 @@ export function useQueues(query: Query<'listQueues'>): Resource<QueuePage> {
     const wasPartial = shown !== null && shown.missing.length > 0
     if (shown === null || isSmall || (wasPartial && silent?.length === 0))
       return call('listQueues', {}, { query, signal })
-    const only = { key: shown.queues.map(({ key }) => key), count: shown.queues.length }
+    const keys = shown.queues.map(({ key }) => key)
+    const only = {
+      key: keys,
+      count: keys.length,
+      ...(query.type === 'jobs' && { type: query.type }),
+    }
     if (only.count === 0 || addressOf('listQueues', {}, only).length > ADDRESS_CHARACTERS_MAX)
       return shown
     const { queues, missing } = await call('listQueues', {}, { query: only, signal })

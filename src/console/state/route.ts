@@ -26,9 +26,18 @@ export const route = new Store(current())
 addEventListener('hashchange', () => route.set(current()))
 
 export const streamPath = (key: Bytes): string => `streams/${segmentOf(key)}`
+export const queuePath = (key: Bytes): string => `queues/${segmentOf(key)}`
 export const listPath = (key: Bytes): string => `lists/${segmentOf(key)}`
 export const groupPath = (key: Bytes, group: Bytes): string =>
   `${streamPath(key)}/groups/${segmentOf(group)}`
+
+/** A path with those of the parameters that have a value. */
+export function pathWith(path: string, values: Readonly<Record<string, string | null>>): string {
+  const search = new URLSearchParams(
+    Object.entries(values).flatMap(([name, value]) => (value ? [[name, value]] : [])),
+  )
+  return search.size === 0 ? path : `${path}?${search}`
+}
 
 export function go(path: string): void {
   location.hash = `#/${path}`
@@ -37,10 +46,7 @@ export function go(path: string): void {
 /** Changes parameters of the page, without a new step in the browser's history. Null removes one. */
 export function setParameters(changes: Readonly<Record<string, string | null>>): void {
   const { path, parameters } = route.value
-  const values = Object.entries({ ...Object.fromEntries(parameters), ...changes })
-  const search = new URLSearchParams(
-    values.flatMap(([name, value]) => (value ? [[name, value]] : [])),
-  )
-  history.replaceState(null, '', `#/${path}${search.size === 0 ? '' : `?${search}`}`)
+  const values = { ...Object.fromEntries(parameters), ...changes }
+  history.replaceState(null, '', `#/${pathWith(path, values)}`)
   route.set(current())
 }

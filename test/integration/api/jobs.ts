@@ -59,3 +59,40 @@ test("an operator's settings outlast the defaults of a worker, until a reset", a
     assert.deepEqual([settings?.leaseMs, settings?.maxDeliveries], expected)
   }
 })
+
+test("a further group's dead jobs are counted, listed newest first with their failure, and retried", async () => {
+  const api = await stage.apiBesides('tax')
+  const [params, group] = [{ key: 'tax' }, 'audit']
+  const failure = { type: 'E', message: 'm', stack: 'at f', causes: [], truncated: false }
+  await api.ask('configureJobQueue', { params, body: { groups: [group] } })
+  await api.ask('addJobs', {
+    params,
+    body: { jobs: ['a', 'b', 'c'].map(id => ({ id, data: '1' })) },
+  })
+  for (const id of idsIn(await redis('XREADGROUP GROUP audit w STREAMS tax >')))
+    await stage.redis(
+      ...`XNACK tax audit FATAL IDS 1 ${id} REASON bad FAILURE`.split(' '),
+      JSON.stringify(failure),
+    )
+  assert.deepEqual((await api.ask('getJobQueue', { params })).deadOfGroups, { audit: 3 })
+  const query = { state: 'dead', group, newestFirst: true, count: 2 } as const
+  const { jobs, next } = await api.ask('listJobs', { params, query })
+  const story = { group, failure, attempts: [{ worker: 'w', reason: 'bad' }] }
+  assert.partialDeepStrictEqual(jobs, [
+    { id: 'c', ...story },
+    { id: 'b', ...story },
+  ])
+  const rest = await api.ask('listJobs', { params, query: { ...query, after: `${next}` } })
+  assert.deepEqual(
+    rest.jobs.map(({ id }) => id),
+    ['a'],
+  )
+  const job = { params: { ...params, job: 'a' }, query: { group } }
+  assert.equal((await api.ask('getJob', job)).state, 'dead')
+  assert.deepEqual(await api.ask('removeJob', job), { removed: true })
+  assert.deepEqual(await api.ask('retryDeadJobs', { params, body: { group } }), {
+    retried: 2,
+    next: null,
+  })
+  assert.equal((await api.ask('getJobQueue', { params })).counts.waiting, 3)
+})

@@ -30,6 +30,7 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
     ...{
       getJobQueue: stream,
       deleteJobQueue: absent,
+      retryDeadJobs: absent,
       getJob: job,
       retryJob: noJob,
       removeJob: noJob,

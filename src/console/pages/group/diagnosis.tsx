@@ -5,7 +5,7 @@ import type { Finding } from '../../../api/schemas/queues.ts'
 import { ActionButton } from '../../parts/action.tsx'
 import { Cause, keyOfFinding } from '../../parts/verdict.tsx'
 import { streamPath } from '../../state/route.ts'
-import { showJob } from '../jobs/job.tsx'
+import { jobPath } from '../jobs/job.tsx'
 import { showEntry } from '../stream/entry.tsx'
 import { giveBack, handOver, redrive, setAside } from './actions.tsx'
 import { EntryTools } from './pending.tsx'
@@ -59,12 +59,12 @@ export function Diagnosis({ group }: { group: Group }) {
   )
 }
 
-function JobButton({ group: { key, may }, entry }: { group: Group; entry: string | null }) {
-  if (entry === null || !may.includes('getJob')) return null
+function JobButton({ group: { key, group, may }, entry }: { group: Group; entry: string | null }) {
+  if (entry === null || typeof group !== 'string' || !may.includes('getJob')) return null
   return (
-    <button type="button" onClick={() => showJob({ queue: key, may }, entry, { entry, id: null })}>
+    <a class="button" href={`#/${jobPath(key, { entry, group, id: null })}`}>
       View the job
-    </button>
+    </a>
   )
 }
 

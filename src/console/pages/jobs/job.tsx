@@ -1,21 +1,24 @@
 // One job: all that is known of it, and the buttons that retry and remove it.
 
+import type { VNode } from 'preact'
 import type { OperationId } from '../../../api/routes.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job } from '../../../api/schemas/jobs.ts'
 import { type Action, ActionButton } from '../../parts/action.tsx'
-import { openDialog } from '../../parts/dialog.tsx'
-import { Empty, Facts, Loaded, Tag, type Tone } from '../../parts/layout.tsx'
+import { Empty, Facts, Heading, Loaded, Tag, type Tone } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Payload } from '../../parts/payload.tsx'
 import { asRequestError, call } from '../../state/request.ts'
-import { useResource } from '../../state/resource.ts'
+import { type Resource, useResource } from '../../state/resource.ts'
+import { pathWith, queuePath, route } from '../../state/route.ts'
+import { useStore } from '../../state/store.ts'
 import { shortName } from '../../text/bytes.ts'
 import { duration, exactDuration, moment } from '../../text/format.ts'
+import { Attempts, LastFailure } from './failure.tsx'
 
-export type InQueue = { queue: Bytes; may: readonly OperationId[] }
-/** At least one of them. The `id` finds a job whose entry has changed. */
-type Sought = { readonly entry: string | null; readonly id: string | null }
+type InQueue = { queue: Bytes; may: readonly OperationId[] }
+/** It has an entry or an `id`, which finds a job whose entry has changed. Without a group it is that of `workers`. */
+type Sought = Readonly<Record<'entry' | 'id' | 'group', string | null>>
 
 const TONES: Readonly<Record<Job['state'], Tone>> = {
   delayed: 'plain',
@@ -25,50 +28,101 @@ const TONES: Readonly<Record<Job['state'], Tone>> = {
   dead: 'bad',
 }
 
-export const labelOf = ({ id, schedule, entry }: Job): string =>
-  shortName(id ?? schedule ?? entry, 40)
+const labelOf = ({ id, schedule, entry }: Job): string => shortName(id ?? schedule ?? entry, 40)
 
 export function ruleOf({ rule }: Job): string | null {
   return rule && (/^\d+$/.test(rule) ? `every ${exactDuration(Number(rule))}` : shortName(rule))
 }
 
-export function showJob(inQueue: InQueue, label: string, sought: Sought): void {
-  openDialog(`Job ${label}`, <JobDetail {...inQueue} sought={sought} />, { isWide: true })
+/** The group of a job, as addresses name it. */
+const furtherGroupOf = ({ group }: Pick<Job, 'group'>): string | null =>
+  group === 'workers' ? null : group
+
+export function jobPath(queue: Bytes, job: Pick<Job, 'entry' | 'id' | 'group'>): string {
+  const values = { id: job.id, group: furtherGroupOf(job) }
+  return pathWith(`${queuePath(queue)}/jobs/${job.entry}`, values)
 }
 
-export function JobDetail({
-  queue: key,
-  may,
-  sought: { entry, id },
-}: InQueue & { sought: Sought }) {
+function useJob(key: Bytes, { entry, id, group }: Sought): Resource<Job> {
+  const inGroup = group === null ? {} : { group }
   const load = (_: unknown, signal: AbortSignal): Promise<Job> => {
-    const byId = (): Promise<Job> => call('getJob', { key, job: id ?? '' }, { signal })
-    if (entry === null) return byId()
-    return call('getJob', { key, job: entry }, { query: { by: 'entry' }, signal }).catch(error =>
-      id !== null && asRequestError(error).status === 404 ? byId() : Promise.reject(error),
+    const get = (by: 'id' | 'entry', job: string): Promise<Job> =>
+      call('getJob', { key, job }, { query: { by, ...inGroup }, signal })
+    if (entry === null) return get('id', id ?? '')
+    return get('entry', entry).catch(error =>
+      id !== null && !asRequestError(error).isPassing ? get('id', id) : Promise.reject(error),
     )
   }
-  const found = useResource('getJob', { key, job: entry ?? id ?? '' }, { load })
-  const absent = (
+  return useResource('getJob', { key, job: entry ?? id ?? '' }, { query: inGroup, load })
+}
+
+export function JobPage({ queue, entry }: { queue: Bytes; entry: string }): VNode {
+  const { parameters } = useStore(route)
+  const sought = { entry, id: parameters.get('id'), group: parameters.get('group') }
+  const found = useJob(queue, sought)
+  const query = { allowPartial: true }
+  const may = useResource('getJobQueue', { key: queue }, { query, everyMs: null }).data?.may ?? []
+  const job = found.data
+  const label = job === null ? shortName(sought.id ?? entry, 40) : labelOf(job)
+  const state = job?.schedule ? 'schedules' : (job?.state ?? null)
+  const back = pathWith(queuePath(queue), { state, group: sought.group })
+  return (
+    <>
+      <Heading title={`Job ${label}`} tools={job && <JobTools queue={queue} may={may} job={job} />}>
+        <a href="#/queues">Queues /</a> <Name of={queue} path={back} /> <span class="dim">/</span>{' '}
+        <Name of={job?.id ?? job?.schedule ?? sought.id ?? entry} />
+      </Heading>
+      <Loaded of={found} absent={<Gone group={sought.group} />}>
+        {shown => (
+          <>
+            {shown.entry !== entry && (
+              <p class="note">
+                The job has moved on since this link was made. It is {shown.state}.
+              </p>
+            )}
+            <JobParts job={shown} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Gone({ group }: Pick<Sought, 'group'>): VNode {
+  return (
     <Empty title="The queue knows no such job">
-      It was never added, was removed, or is forgotten. Only jobs with an id are remembered once
-      they are done.
+      {group === null
+        ? 'It has finished and is forgotten, was removed, or was never added. Only jobs with an id are remembered once they are done.'
+        : 'It was retried, has finished, or was removed. A further group does not remember finished jobs.'}
     </Empty>
   )
+}
+
+export function JobDetail({ queue, may, sought }: InQueue & { sought: Sought }): VNode {
   return (
-    <Loaded of={found} absent={absent}>
+    <Loaded of={useJob(queue, sought)} absent={<Gone group={sought.group} />}>
       {job => (
         <>
-          <JobFacts job={job} />
-          {(['error', 'data', 'progress', 'result'] as const).map(
-            part => job[part] !== null && <Payload key={part} name={part} value={job[part]} />,
-          )}
+          <JobParts job={job} />
           <div class="buttons">
-            <JobTools queue={key} may={may} job={job} />
+            <JobTools queue={queue} may={may} job={job} />
           </div>
         </>
       )}
     </Loaded>
+  )
+}
+
+function JobParts({ job }: { job: Job }): VNode {
+  return (
+    <>
+      <JobFacts job={job} />
+      <LastFailure job={job} />
+      <Attempts job={job} />
+      {(['data', 'progress', 'result'] as const).map(
+        part => job[part] !== null && <Payload key={part} name={part} value={job[part]} />,
+      )}
+    </>
   )
 }
 
@@ -78,6 +132,7 @@ function JobFacts({ job }: { job: Job }) {
     <Facts
       of={{
         State: <Tag tone={TONES[state]}>{state}</Tag>,
+        Group: furtherGroupOf(job) && <Name of={job.group} />,
         Entry: job.entry,
         Rule: ruleOf(job),
         Order: job.order && <Name of={job.order} />,
@@ -94,6 +149,7 @@ function JobFacts({ job }: { job: Job }) {
 
 export function JobTools({ queue, may, job, ...style }: InQueue & { job: Job; look?: 'quiet' }) {
   const canRetry = job.state === 'dead' || (job.state === 'delayed' && job.schedule === null)
+  const canRemove = job.state === 'dead' || furtherGroupOf(job) === null
   return (
     <>
       <ActionButton
@@ -103,7 +159,11 @@ export function JobTools({ queue, may, job, ...style }: InQueue & { job: Job; lo
       >
         Retry
       </ActionButton>
-      <ActionButton {...style} may={may.includes('removeJob')} action={() => remove(queue, job)}>
+      <ActionButton
+        {...style}
+        may={canRemove && may.includes('removeJob')}
+        action={() => remove(queue, job)}
+      >
         Remove
       </ActionButton>
     </>
@@ -112,16 +172,20 @@ export function JobTools({ queue, may, job, ...style }: InQueue & { job: Job; lo
 
 const MOVED_ON = 'The job has moved on meanwhile. Nothing was changed.'
 
+function onlyFor(job: Job): string {
+  return furtherGroupOf(job) === null ? '' : `, only for the group ${shortName(job.group)}`
+}
+
 function retry(key: Bytes, job: Job): Action {
   return {
     title: `Retry ${labelOf(job)}`,
-    says: 'The job goes back to the waiting ones now.',
+    says: `The job goes back to the waiting ones now${onlyFor(job)}.`,
     verb: 'Retry',
     run: async () => {
       const { retried } = await call(
         'retryJob',
         { key, job: job.entry },
-        { query: { by: 'entry' } },
+        { query: { by: 'entry', group: job.group } },
       )
       return retried ? 'The job is waiting for a worker.' : MOVED_ON
     },
@@ -132,7 +196,7 @@ function remove(key: Bytes, job: Job): Action {
   // Another job may have taken the id, so the entry names the job while it exists.
   const id = job.data === null ? job.id : null
   const effects = [
-    job.schedule === null ? 'This deletes the job.' : 'This ends the schedule.',
+    job.schedule === null ? `This deletes the job${onlyFor(job)}.` : 'This ends the schedule.',
     job.state === 'running' && 'Its handler is told to stop.',
     'It cannot be undone.',
   ]
@@ -142,7 +206,7 @@ function remove(key: Bytes, job: Job): Action {
     verb: 'Remove',
     isDangerous: true,
     run: async () => {
-      const query = { by: id === null ? 'entry' : 'id' } as const
+      const query = { by: id === null ? 'entry' : 'id', group: job.group } as const
       const { removed } = await call('removeJob', { key, job: id ?? job.entry }, { query })
       return removed ? `Removed ${labelOf(job)}.` : MOVED_ON
     },

@@ -5,7 +5,7 @@ import { Section } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
-import { streamPath } from '../../state/route.ts'
+import { pathWith, queuePath, streamPath } from '../../state/route.ts'
 
 /** The stream whose delayed entries wait at `key`, if any. It need not exist yet. */
 function targetOfLater(key: Bytes): string | null {
@@ -41,14 +41,16 @@ export function FoundJobs({ id }: { id: string }) {
   const { data } = useResource('listQueues', {}, { query: { job: id }, everyMs: null })
   const queues = [...new Set(data?.queues.map(({ key }) => targetOfLater(key) ?? key))]
   if (queues.length === 0) return null
-  const search = new URLSearchParams({ match: id })
   return (
     <Section title="Jobs">
       <Table<Bytes>
         rows={queues}
         keyOf={streamPath}
         columns={[
-          { title: 'Job', cell: key => <Name of={id} path={`${streamPath(key)}?${search}`} /> },
+          {
+            title: 'Job',
+            cell: key => <Name of={id} path={pathWith(queuePath(key), { match: id })} />,
+          },
           { title: 'Queue', kind: 'fill', cell: key => <Name of={key} /> },
         ]}
       />

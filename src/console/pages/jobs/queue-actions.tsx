@@ -94,7 +94,7 @@ export function createQueue(): Action {
   }
 }
 
-function addJob(key: Bytes): Action {
+export function addJob(key: Bytes): Action {
   return {
     title: `Add a job to ${shortName(key)}`,
     says: 'Every group of the queue receives it.',

@@ -1,26 +1,22 @@
 // The jobs on the page of their queue: counts by state, a list for each, and the search by id.
 
-import type { ComponentChildren } from 'preact'
+import type { ComponentChildren, VNode } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { Bytes } from '../../../api/schemas/common.ts'
-import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
+import type { JobQueue, Listed } from '../../../api/schemas/jobs.ts'
 import { ActionButton } from '../../parts/action.tsx'
-import { Empty, Loaded, Missing, Section } from '../../parts/layout.tsx'
-import { Name } from '../../parts/name.tsx'
-import { Pager, usePaging } from '../../parts/pager.tsx'
+import { Loaded, Missing, Section } from '../../parts/layout.tsx'
 import { SearchBox, useSearch } from '../../parts/search-box.tsx'
-import { type Column, figure, Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
-import { setParameters } from '../../state/route.ts'
-import { short } from '../../text/bytes.ts'
-import { count, duration, exactDuration, moment } from '../../text/format.ts'
-import { type InQueue, JobDetail, JobTools, labelOf, ruleOf, showJob } from './job.tsx'
+import { pathWith, route } from '../../state/route.ts'
+import { useStore } from '../../state/store.ts'
+import { count, exactDuration } from '../../text/format.ts'
+import { DeadJobs, deadCountOf } from './dead.tsx'
+import { JobDetail } from './job.tsx'
+import { JobList } from './list.tsx'
 import { Partitions } from './partitions.tsx'
 import { setPaused } from './queue-actions.tsx'
 
-const PAGE_SIZE = 15
-/** A page of finished jobs scans keys. */
-const DONE_EVERY_MS = 30_000
 const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}(?:@\d\d?)?$/
 const TITLES: Readonly<Record<Listed, string>> = {
   running: 'Running',
@@ -32,21 +28,24 @@ const TITLES: Readonly<Record<Listed, string>> = {
 }
 const LISTS = Object.keys(TITLES) as readonly Listed[]
 
+function countOf(queue: JobQueue, list: Listed): number {
+  return list === 'dead' ? deadCountOf(queue) : queue.counts[list]
+}
+
+export function firstListOf(queue: JobQueue): Listed | undefined {
+  return LISTS.find(list => countOf(queue, list) > 0)
+}
+
 /** @param otherwise is shown if the key is no queue of jobs */
 export function Jobs({ queue, otherwise }: { queue: Bytes; otherwise?: ComponentChildren }) {
   const found = useResource('getJobQueue', { key: queue }, { query: { allowPartial: true } })
   const { data } = found
-  const first = LISTS.find(list => data !== null && data.counts[list] > 0)
+  const first = data === null ? undefined : firstListOf(data)
   const isQueue = data !== null && (data.settings !== null || data.partitions.length > 0)
   if (data === null || (!isQueue && first === undefined)) return <>{otherwise}</>
   const section = (
     <Loaded of={found}>
-      {() => (
-        <>
-          <JobSection queue={queue} of={data} first={first ?? 'waiting'} />
-          {data.partitions.length > 0 && <Partitions partitions={data.partitions} />}
-        </>
-      )}
+      {() => <JobSections queue={queue} of={data} first={first ?? 'waiting'} />}
     </Loaded>
   )
   if (isQueue || first === undefined) return section
@@ -77,21 +76,16 @@ function noteOf(settings: JobQueue['settings']): string {
   return settings.timeoutMs > 0 ? `time limit ${exactDuration(settings.timeoutMs)}` : ''
 }
 
-function JobSection({
-  queue,
-  of: { counts, settings, may, partitions, missing },
-  first,
-}: {
-  queue: Bytes
-  of: JobQueue
-  first: Listed
-}) {
-  const [listed, setListed] = useState(first)
+type Props = { queue: Bytes; of: JobQueue; first: Listed }
+
+/** @param first the list that is shown unless the address names one */
+export function JobSections({ queue, of, first }: Props): VNode {
+  const { settings, may, partitions, missing } = of
+  const { path, parameters } = useStore(route)
+  // The list stays when the counts change.
+  const [usual] = useState(first)
+  const listed = LISTS.find(list => list === parameters.get('state')) ?? usual
   const id = useSearch()
-  const choose = (list: Listed): void => {
-    setListed(list)
-    setParameters({ match: null })
-  }
   const isEntry = ENTRY.test(id) && id.includes('@') === partitions.length > 0
   const tools = (
     <>
@@ -104,101 +98,30 @@ function JobSection({
       {may.includes('getJob') && <SearchBox label="Find a job by its id" />}
       <div class="tools switch wrapping">
         {LISTS.map(list => (
-          <button
-            type="button"
+          <a
             key={list}
-            aria-pressed={id === '' && list === listed}
-            onClick={() => choose(list)}
+            href={`#/${pathWith(path, { state: list, partitions: parameters.get('partitions') })}`}
+            aria-current={id === '' && list === listed}
           >
-            {TITLES[list]} <b>{count(counts[list])}</b>
-          </button>
+            {TITLES[list]}{' '}
+            <b class={list === 'dead' && countOf(of, list) > 0 ? 'bad' : ''}>
+              {count(countOf(of, list))}
+            </b>
+          </a>
         ))}
       </div>
     </>
   )
+  const sought = { id, entry: isEntry ? id : null, group: parameters.get('group') }
   return (
-    <Section title="Jobs" note={noteOf(settings)} tools={tools}>
-      <Missing nodes={missing} />
-      {id === '' ? (
-        <JobList queue={queue} may={may} state={listed} told={missing} />
-      ) : (
-        <JobDetail queue={queue} may={may} sought={{ id, entry: isEntry ? id : null }} />
-      )}
-    </Section>
+    <>
+      <Section title="Jobs" note={noteOf(settings)} tools={tools}>
+        <Missing nodes={missing} />
+        {id !== '' && <JobDetail queue={queue} may={may} sought={sought} />}
+        {id === '' && listed === 'dead' && <DeadJobs queue={queue} of={of} />}
+        {id === '' && listed !== 'dead' && <JobList queue={queue} of={of} state={listed} />}
+      </Section>
+      {partitions.length > 0 && <Partitions partitions={partitions} />}
+    </>
   )
-}
-
-/** @param told the missing partitions that the section names already */
-function JobList({
-  state,
-  told,
-  ...inQueue
-}: InQueue & { state: Listed; told: readonly string[] }) {
-  const paging = usePaging(state)
-  const query = {
-    state,
-    count: PAGE_SIZE,
-    allowPartial: true,
-    ...(paging.cursor !== null && { after: paging.cursor }),
-  }
-  const pace = state === 'done' && { everyMs: DONE_EVERY_MS }
-  const page = useResource('listJobs', { key: inQueue.queue }, { query, ...pace })
-  const none = state === 'schedules' ? 'There are no schedules' : `No ${state} jobs were found`
-  const empty = (
-    <Empty title={none}>{state === 'done' && 'Only jobs with an id are remembered.'}</Empty>
-  )
-  return (
-    <Loaded of={page}>
-      {({ jobs, next, missing }) => (
-        <>
-          <Missing nodes={missing.filter(name => !told.includes(name))} />
-          <Table<Job>
-            rows={jobs}
-            keyOf={({ entry }) => entry}
-            empty={empty}
-            columns={columnsOf(inQueue, jobs)}
-          />
-          <Pager paging={paging} next={next} />
-        </>
-      )}
-    </Loaded>
-  )
-}
-
-/** Those that none of the jobs fills are left out. */
-function columnsOf(inQueue: InQueue, jobs: readonly Job[]): (Column<Job> | false)[] {
-  const has = (part: keyof Job): boolean => jobs.some(job => job[part] !== null)
-  const isMinor = true
-  const text = (title: string, part: 'error' | 'progress' | 'result'): Column<Job> | false =>
-    has(part) && { title, isMinor, cell: job => <bdi>{short(job[part] ?? '', 40)}</bdi> }
-  const link = (job: Job): ComponentChildren => (
-    <button type="button" class="link id" onClick={() => showJob(inQueue, labelOf(job), job)}>
-      {labelOf(job)}
-    </button>
-  )
-  return [
-    { title: 'Job', cell: link },
-    {
-      title: 'Data',
-      kind: 'fill',
-      cell: ({ data }) => <bdi class="preview">{short(data ?? '', 200)}</bdi>,
-    },
-    text('Error', 'error'),
-    text('Result', 'result'),
-    !has('endedAt') && text('Progress', 'progress'),
-    has('worker') && {
-      title: 'Worker',
-      isMinor,
-      cell: ({ worker }) => worker && <Name of={worker} />,
-    },
-    has('rule') && { title: 'Rule', isMinor, cell: ruleOf },
-    has('dueAt') && figure('Due', ({ dueAt }) => moment(dueAt), { isMinor }),
-    has('runningMs') && figure('Running time', ({ runningMs }) => duration(runningMs)),
-    {
-      title: 'Actions',
-      kind: 'tools',
-      isMinor,
-      cell: job => <JobTools {...inQueue} job={job} look="quiet" />,
-    },
-  ]
 }

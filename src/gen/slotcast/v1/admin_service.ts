@@ -667,7 +667,7 @@ export interface AdminServiceListQueuesRequest {
   match: Buffer;
   /**
    * `stream` or `list`. Empty means both. `jobs` means the queues of jobs, whose rows then have `jobs`. Nodes of 0.4
-   * refuse it with INVALID_ARGUMENT.
+   * refuse it with INVALID_ARGUMENT. While they lead shards, a page may be short or empty although more follow.
    */
   type: string;
   /**

@@ -2,7 +2,7 @@
 
 import type { Arg, Value } from '../../../api/value.ts'
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL, PARTITIONS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Ms, NodeId } from '../../../base/types.ts'
 import type { Cancel, ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
 import { unanswered } from '../../../broker/forwarding/refusals.ts'
@@ -78,6 +78,10 @@ export class Commands {
   /** Whether the cluster's version has the calls on jobs. */
   get hasJobs(): boolean {
     return this.broker.map().level >= JOBS_LEVEL
+  }
+
+  get sharesQueues(): boolean {
+    return this.broker.map().level >= SHARED_QUEUES_LEVEL
   }
 
   get hasPartitions(): boolean {

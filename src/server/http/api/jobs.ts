@@ -5,7 +5,12 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue } from '../../../api/schemas/jobs.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { AddedJob } from '../../../broker/jobs/adding.ts'
-import type { JobList, OfJob, QueueDescription } from '../../../broker/jobs/job-service.ts'
+import type {
+  JobList,
+  OfJob,
+  QueueDescription,
+  Redriven,
+} from '../../../broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
@@ -21,6 +26,7 @@ import { demandRights, mayUnder } from './rights.ts'
 const DELETE_MS: Ms = 55_000
 /** For the broker to give up on partitions. */
 const PARTIAL_MS: Ms = 7_000
+const RETRIED_PER_STEP = 1_000
 
 export function utf8(name: Bytes): string {
   if (typeof name === 'string') return name
@@ -28,7 +34,7 @@ export function utf8(name: Bytes): string {
 }
 
 function namedJob({ params, query }: Pick<ApiCall<'getJob'>, 'params' | 'query'>): OfJob {
-  return { queue: utf8(params.key), by: query.by, name: utf8(params.job) }
+  return { queue: utf8(params.key), by: query.by, group: query.group, name: utf8(params.job) }
 }
 
 function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
@@ -44,6 +50,14 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
     result: json(job.result),
     truncated: Math.max(job.data?.length ?? 0, job.result.length) > bytesMax,
     error: job.error || null,
+    failure: job.failure && { ...job.failure, causes: [...job.failure.causes] },
+    attempts: job.attempts.map(({ worker, startedAt, endedAt, reason }) => ({
+      worker: worker || null,
+      startedAt: startedAt || null,
+      endedAt: endedAt || null,
+      reason,
+    })),
+    group: job.group,
     order: job.order || null,
     deliveries: job.deliveries,
     worker: job.worker || null,
@@ -107,6 +121,7 @@ export const jobHandlers = {
     )
     return {
       counts: found.counts,
+      deadOfGroups: commands.sharesQueues ? Object.fromEntries(found.deadOfGroups) : null,
       settings: settingsIn(found),
       partitions: found.partitions.map(({ key, counts, error }) => ({
         key,
@@ -126,12 +141,22 @@ export const jobHandlers = {
 
   deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
 
-  async listJobs({ commands, params, query: { state, count, after, allowPartial } }) {
+  async retryDeadJobs({ commands, params, body: { group, after = '' } }) {
+    const request = { queue: utf8(params.key), group, count: RETRIED_PER_STEP, pageToken: after }
+    const { count, nextPageToken } = await commands.changeJobs<Redriven>((jobs, caller, done) =>
+      jobs.redrive(caller, request, done),
+    )
+    return { retried: count, next: nextPageToken || null }
+  },
+
+  async listJobs({ commands, params, query }) {
+    const { state, count, after, group, newestFirst, allowPartial } = query
     const listed = state === 'schedules' ? 'recurring' : state
     const request = { queue: utf8(params.key), listed, pageSize: count, pageToken: after } as const
     // The broker tells soon which shards are down only if it may go on without them.
     const page = await commands.readJobs<JobList>(
-      (jobs, caller, done) => jobs.list(caller, { ...request, allowPartial: true }, done),
+      (jobs, caller, done) =>
+        jobs.list(caller, { ...request, group, newestFirst, allowPartial: true }, done),
       PARTIAL_MS,
     )
     return {

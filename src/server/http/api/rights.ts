@@ -29,6 +29,7 @@ const JOB_NEEDS = {
   getJobQueue: all('XJOB DESCRIBE KEY'),
   configureJobQueue: all('XJOB DESCRIBE KEY', 'XGROUP CREATE KEY g 0', CFGSET, 'XCFGSET KEY PIN'),
   deleteJobQueue: all('XJOB PARTITIONS KEY', 'XJOB KEYS KEY 0', 'XJOB DROP KEY END', 'UNLINK KEY'),
+  retryDeadJobs: all('XGROUP REDRIVE KEY g'),
   listJobs: all('XJOB LIST KEY dead 0 1'),
   addJobs: all(XADD),
   getJob: all('XJOB GET KEY ID j'),
@@ -138,6 +139,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   if (mode !== 'cluster' && ONLY_WITH_SLOTS.has(id)) return false
   if (id in JOB_NEEDS && !commands.hasJobs) return false
   if (id === 'deleteJobQueue' && !commands.hasPartitions) return false
+  if (id === 'retryDeadJobs' && !commands.sharesQueues) return false
   return lacking(commands, id, key) === null
 }
 

@@ -1,0 +1,115 @@
+// The dead jobs of a queue, one group at a time, and the button that retries them all.
+
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import type { JobQueue } from '../../../api/schemas/jobs.ts'
+import { type Action, ActionButton } from '../../parts/action.tsx'
+import { Name } from '../../parts/name.tsx'
+import { showNotice } from '../../parts/notice.tsx'
+import { asRequestError, call, RequestError } from '../../state/request.ts'
+import { groupPath, pathWith, route } from '../../state/route.ts'
+import { useStore } from '../../state/store.ts'
+import { shortName } from '../../text/bytes.ts'
+import { count, counted } from '../../text/format.ts'
+import { JobList } from './list.tsx'
+
+function deadByGroup({ counts, deadOfGroups }: JobQueue): Map<string, number> {
+  return new Map([['workers', counts.dead], ...Object.entries(deadOfGroups ?? {})])
+}
+
+/** The dead jobs of all groups together. */
+export function deadCountOf(queue: JobQueue): number {
+  return [...deadByGroup(queue).values()].reduce((sum, dead) => sum + dead)
+}
+
+export function DeadJobs({ queue, of }: { queue: Bytes; of: JobQueue }): VNode {
+  const { path, parameters } = useStore(route)
+  const dead = deadByGroup(of)
+  const [usual] = useState([...dead.keys()].find(name => dead.get(name)) ?? 'workers')
+  const group = parameters.get('group') ?? usual
+  const own = dead.get(group) ?? 0
+  const isUpgraded = of.deadOfGroups !== null
+  const mayRetry = own > 0 && of.may.includes(isUpgraded ? 'retryDeadJobs' : 'redriveDeadLetters')
+  const steps = (): AsyncIterable<number> =>
+    isUpgraded ? byCursor(queue, group) : byCount(queue, group, own)
+  return (
+    <>
+      {(dead.size > 1 || mayRetry) && (
+        <div class="heading">
+          <div class="tools">
+            {dead.size > 1 && (
+              <>
+                <small>Group</small>
+                <div class="tools switch wrapping">
+                  {[...dead].map(([name, each]) => (
+                    <a
+                      key={name}
+                      href={`#/${pathWith(path, { state: 'dead', group: name })}`}
+                      aria-current={name === group}
+                    >
+                      <Name of={name} /> <b class={each > 0 ? 'bad' : ''}>{count(each)}</b>
+                    </a>
+                  ))}
+                </div>
+              </>
+            )}
+          </div>
+          <ActionButton may={mayRetry} action={() => retryAll(group, own, steps)}>
+            Retry all
+          </ActionButton>
+        </div>
+      )}
+      <JobList queue={queue} of={of} state="dead" group={group} />
+      {!isUpgraded &&
+        of.settings?.groups.map(name => (
+          <p class="note" key={name}>
+            The dead jobs of the group <Name of={name} path={groupPath(queue, name)} /> are on its
+            page.
+          </p>
+        ))}
+    </>
+  )
+}
+
+/** Yields how many jobs each step has retried. */
+async function* byCursor(key: Bytes, group: string): AsyncIterable<number> {
+  for (let after: string | null = ''; after !== null; ) {
+    const body: { group: string; after: string } = { group, after }
+    const { retried, next } = await call('retryDeadJobs', { key }, { body })
+    yield retried
+    after = next
+  }
+}
+
+/** Older clusters have no cursor. The steps end after as many jobs as were dead, since jobs may die again. */
+async function* byCount(key: Bytes, group: string, dead: number): AsyncIterable<number> {
+  for (let left = dead; left > 0; ) {
+    const body = { count: left }
+    const { done, remaining } = await call('redriveDeadLetters', { key, group }, { body })
+    yield done
+    left = done > 0 && remaining > 0 ? left - done : 0
+  }
+}
+
+function retryAll(group: string, dead: number, steps: () => AsyncIterable<number>): Action {
+  return {
+    title: `Retry ${counted(dead, 'dead job')}`,
+    says: `They go back to the waiting jobs of the group ${shortName(group)}, oldest first. Fix the cause first, or they will fail again. Keep this page open until it tells the result.`,
+    verb: 'Retry all',
+    run: async () => {
+      let total = 0
+      try {
+        for await (const retried of steps()) {
+          total += retried
+          showNotice(`Retried ${counted(total, 'job')} so far…`)
+        }
+      } catch (error) {
+        if (total === 0) throw error
+        const { status, message } = asRequestError(error)
+        throw new RequestError(status, `it stopped after ${counted(total, 'job')}: ${message}`)
+      }
+      return `Retried ${counted(total, 'job')}.`
+    },
+  }
+}

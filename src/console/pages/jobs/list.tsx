@@ -1,0 +1,111 @@
+// A page of the jobs with one state.
+
+import type { VNode } from 'preact'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
+import { Empty, Loaded, Missing } from '../../parts/layout.tsx'
+import { Name } from '../../parts/name.tsx'
+import { Pager, usePaging } from '../../parts/pager.tsx'
+import { type Column, figure, Table } from '../../parts/table.tsx'
+import { useResource } from '../../state/resource.ts'
+import { short } from '../../text/bytes.ts'
+import { count, duration, moment } from '../../text/format.ts'
+import { headlineOf } from './failure.tsx'
+import { JobTools, jobPath, ruleOf } from './job.tsx'
+
+const PAGE_SIZE = 15
+/** A page of finished jobs scans keys. */
+const DONE_EVERY_MS = 30_000
+
+type Props = { queue: Bytes; of: JobQueue; state: Listed; group?: string }
+
+export function JobList({ queue, of, state, group = 'workers' }: Props): VNode {
+  // A cluster that cannot count the dead jobs of further groups cannot list the newest first either.
+  const newestFirst = of.deadOfGroups !== null && (state === 'dead' || state === 'done')
+  const paging = usePaging(`${state} ${newestFirst} ${group}`)
+  const query = {
+    ...{ state, group, newestFirst },
+    count: PAGE_SIZE,
+    allowPartial: true,
+    ...(paging.cursor !== null && { after: paging.cursor }),
+  }
+  const pace = state === 'done' && { everyMs: DONE_EVERY_MS }
+  const page = useResource('listJobs', { key: queue }, { query, ...pace })
+  const none = state === 'schedules' ? 'There are no schedules' : `No ${state} jobs were found`
+  const empty = (
+    <Empty title={none}>{state === 'done' && 'Only jobs with an id are remembered.'}</Empty>
+  )
+  return (
+    <Loaded of={page}>
+      {({ jobs, next, missing }) => (
+        <>
+          <Missing nodes={missing.filter(name => !of.missing.includes(name))} />
+          <Table<Job>
+            rows={jobs}
+            keyOf={({ entry }) => entry}
+            empty={empty}
+            columns={columnsOf(queue, of, jobs)}
+          />
+          <Pager paging={paging} next={next} />
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+const TEXTS: Readonly<Record<string, (job: Job) => Bytes | null>> = {
+  Error: ({ failure, error }) => (failure && headlineOf(failure)) || error,
+  Data: ({ data }) => data,
+  Result: ({ result }) => result,
+  Progress: ({ progress, endedAt }) => (endedAt === null ? progress : null),
+}
+
+/** Those that none of the jobs fills are left out, and the first text takes the room that is left. */
+function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Column<Job> | false)[] {
+  const has = (part: keyof Job): boolean => jobs.some(job => job[part] !== null)
+  const isMinor = true
+  const texts = Object.entries(TEXTS)
+    .filter(([, of]) => jobs.some(job => of(job) !== null))
+    .map(
+      ([title, of], i): Column<Job> => ({
+        title,
+        ...(i === 0 ? { kind: 'fill' } : { isMinor }),
+        cell: job => (
+          <bdi class={title === 'Error' ? '' : 'preview'}>
+            {short(of(job) ?? '', i === 0 ? 200 : 28)}
+          </bdi>
+        ),
+      }),
+    )
+  return [
+    {
+      title: 'Job',
+      ...(texts.length === 0 && { kind: 'fill' }),
+      cell: job => (
+        <span class="id">
+          <Name of={job.id ?? job.schedule ?? job.entry} path={jobPath(queue, job)} />
+        </span>
+      ),
+    },
+    ...texts,
+    has('worker') && {
+      title: 'Worker',
+      isMinor,
+      cell: ({ worker }) => worker && <Name of={worker} />,
+    },
+    has('rule') && { title: 'Rule', isMinor, cell: ruleOf },
+    jobs.some(({ deliveries }) => deliveries > 1) &&
+      figure('Attempts', ({ deliveries }) => count(deliveries), { isMinor }),
+    has('dueAt') && figure('Due', ({ dueAt }) => moment(dueAt), { isMinor }),
+    has('runningMs') &&
+      jobs.some(({ state }) => state !== 'dead') &&
+      figure('Running time', ({ runningMs }) => duration(runningMs), { isMinor: has('endedAt') }),
+    has('endedAt') && figure('Ended', ({ endedAt }) => moment(endedAt)),
+    {
+      title: 'Actions',
+      kind: 'tools',
+      isMinor,
+      cell: job => <JobTools queue={queue} may={may} job={job} look="quiet" />,
+    },
+  ]
+}
