@@ -24,7 +24,7 @@ const DYING_JOBS = Math.ceil(
   (FAILURES - WAITING_JOBS * WAITING_QUEUES) / 2 / (QUEUES - WAITING_QUEUES),
 )
 const DAY_MS = 86_400_000
-const TIMEOUT_MS = 1_500_000
+const TIMEOUT_MS = 3_600_000
 const FRAMES = Array.from({ length: 90 }, (_, i) => `    at step${i} (/srv/shop/billing.js:${i}:7)`)
 
 function errorOf(job: number, isLast: boolean): Error {

@@ -124,7 +124,7 @@ export class Attempts {
     return this.failing.bytes + this.finished.bytes
   }
 
-  /** Records a failure, if there is room, and forgets the error before. @returns the last failures of the entry, with this one */
+  /** Records a failure if there is room, and forgets the error before. @returns the last failures, with this one */
   fail(
     id: StreamId,
     deliveries: Half,
