@@ -252,6 +252,8 @@ export interface CommandFunctions<A> {
   level?(argv: Argv): Level
   /** As builds below JOBS_LEVEL parse it. Scripts of those levels must get the same errors on every replica. */
   parseBeforeJobs?(argv: Argv): A | ErrorReply
+  /** Like `parseBeforeJobs`, for builds below SHARED_QUEUES_LEVEL. */
+  parseBeforeSharedQueues?(argv: Argv): A | ErrorReply
   /** The error for these words where there are slots, and so only one database; null or absent: it may run. */
   withSlots?(argv: Argv): ErrorReply | null
   /** See `CommandInfo`. */

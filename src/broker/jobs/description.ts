@@ -60,7 +60,7 @@ function countsIn(all: readonly Figures[]): JobCounts {
   return { ...(byState as Record<JobState, number>), schedules: sum('recurring') }
 }
 
-/** Nodes below cluster version 15 may not tell. */
+/** Below cluster version 15 no stream tells. */
 function deadOfGroupsIn(all: readonly Figures[]): Map<string, number> {
   const dead = new Map<string, number>()
   for (const figures of all)

@@ -278,7 +278,9 @@ export class ScriptCalls implements ScriptHost {
     this.#allow(command, argv, meter)
     if (command.isScan) meter.add(patternWork(argv))
     if (meter.isSpent) return notRun
-    const older = this.#at.level < JOBS_LEVEL ? spec.parseBeforeJobs : undefined
+    const older =
+      (this.#at.level < JOBS_LEVEL ? spec.parseBeforeJobs : undefined) ??
+      (this.#at.level < SHARED_QUEUES_LEVEL ? spec.parseBeforeSharedQueues : undefined)
     const args = (older ?? command.parse)?.(argv)
     if (isError(args)) return this.#at.level < SHARED_QUEUES_LEVEL ? (args.former ?? args) : args
     if (unseenWork !== null) {

@@ -214,7 +214,7 @@ function parseRedriveCursor(argv: Argv, i: number): RedriveArgs['cursor'] | Erro
   return halves.length === 2 && after && last ? { after, last } : syntaxError
 }
 
-/** To builds below SHARED_QUEUES_LEVEL any cursor is a syntax error. Scripts must get the same on every replica. */
+/** To builds below SHARED_QUEUES_LEVEL any cursor is a syntax error, so a bad one is no other error here. */
 function parseRedrive(argv: Argv): RedriveArgs | ErrorReply {
   const at = cursorWordOf(argv)
   const cursor = at === 0 ? null : parseRedriveCursor(argv, at)
@@ -275,6 +275,7 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
   }),
   command('xgroup|redrive', {
     parse: parseRedrive,
+    parseBeforeSharedQueues: argv => (cursorWordOf(argv) === 0 ? parseRedrive(argv) : syntaxError),
     forecast: (state, argv, _at, { cursor }) =>
       forecastRedrive(state, argv, cursor === 'first' ? MIN_ID : cursor?.after),
     level: argv => (cursorWordOf(argv) === 0 ? DELIVERY_LEVEL : SHARED_QUEUES_LEVEL),

@@ -211,7 +211,7 @@ function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | nul
   }
 }
 
-function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Reply {
+function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   const { state, key, now } = queue
   const stream = queue.streamAt('queue')
   const management = queue.group?.management
@@ -233,13 +233,14 @@ function describe(queue: JobQueue, _args: unknown, { room }: ApplyContext): Repl
   const groups = (stream?.groups.managed ?? [])
     .flatMap(([name]) => (name === WORKERS ? [] : name))
     .slice(0, GROUPS_MAX)
-  for (const name of groups) room.item(name.length)
+  for (const name of groups) at.room.item(name.length)
+  const countsDead = (at.clusterLevel ?? at.level) >= SHARED_QUEUES_LEVEL
   const deadOf = (name: string): Reply =>
     integer((JobQueue.open(state, key, now, name) as JobQueue).streamAt('dead')?.length ?? 0)
   return mapOf({
     ...Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
     groups: array(groups.map(name => nameReply(name))),
-    'dead-of-groups': array(groups.map(deadOf)),
+    ...(countsDead && { 'dead-of-groups': array(groups.map(deadOf)) }),
   })
 }
 
@@ -340,11 +341,12 @@ function parseList(argv: Argv): ListArgs | ErrorReply {
   const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
   if (listed === undefined) return badState
   if (isError(on)) return on
-  if (isError(count)) return count
   if (!isNewest) {
     const after = parseLocation(argv, 4)
-    return after === null ? badCursor : { ...on, count, listed, after }
+    if (after === null) return badCursor
+    return isError(count) ? count : { ...on, count, listed, after }
   }
+  if (isError(count)) return count
   if (listed !== 'dead' && listed !== 'done') return badOrder
   const newest =
     argv.length(4) > CURSOR_BYTES_MAX ? null : parseNewestCursor(listed, argv.latin1(4))
