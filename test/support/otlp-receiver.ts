@@ -14,6 +14,8 @@ export type Span = {
   /** Empty: it is a root. */
   readonly parentId: string
   readonly name: string
+  /** The number of its SpanKind. */
+  readonly kind: number
   readonly isServer: boolean
   readonly isFailed: boolean
   /** Unix ns. */
@@ -72,6 +74,7 @@ function spansOf(request: Buffer): Span[] {
         spanId: span.text(2, 'hex'),
         parentId: span.text(4, 'hex'),
         name: span.text(5),
+        kind: Number(span.number(6)),
         isServer: span.number(6) === 2n,
         from: span.number(7),
         to: span.number(8),
