@@ -7,15 +7,22 @@ import { PATIENCE_MS } from './browser.ts'
 
 class PaymentError extends Error {}
 
+/** A picture has room for few frames, and shows no folder of the machine that made it. */
+function tidied(error: Error): Error {
+  const lines = `${error.stack}`.split('\n').slice(0, 4)
+  error.stack = lines.join('\n').replaceAll(new URL('../..', import.meta.url).href, '/app/')
+  return error
+}
+
 function callGateway(): never {
-  throw new Error('connection reset by the gateway')
+  throw tidied(new Error('connection reset by the gateway'))
 }
 
 function charge({ order }: { order: number }): { charged: number } {
   try {
     return order % 7 === 0 ? callGateway() : { charged: order }
   } catch (cause) {
-    throw new PaymentError(`cannot charge order ${order}`, { cause })
+    throw tidied(new PaymentError(`cannot charge order ${order}`, { cause }))
   }
 }
 

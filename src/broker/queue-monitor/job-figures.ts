@@ -45,13 +45,17 @@ export function jobQueueOf({ key, value }: QueueRecord, tracker: ShardTracker): 
 function workersOf({ key, group }: TrackedGroup, tracker: ShardTracker, now: Ms): number {
   const { requests } = tracker.shard.replica
   const names = new Set<string>()
+  // A node peeks once for all its idle workers, under a name that is no worker's. So it stands for at least one.
+  let peeks = 0
   for (const argv of requests.blockedOn?.(qualifiedKey(tracker.keyspace.number, key)) ?? []) {
     const reader = readerOf(argv)
-    if (reader?.group === WORKERS) names.add(reader.consumer)
+    if (reader?.group !== WORKERS) continue
+    if (reader.peeks) peeks += 1
+    else names.add(reader.consumer)
   }
   for (const { name, pendingCount, seenTime } of group.consumers())
     if (pendingCount > 0 || seenTime + WORKER_SILENCE_MS > now) names.add(name)
-  return names.size
+  return Math.max(names.size, peeks)
 }
 
 export function jobFiguresOf(key: string, tracker: ShardTracker, now: Ms): JobFigures {

@@ -18,6 +18,19 @@ const NO_STACK =
 
 const lines = (text: string): string => visible(text.replaceAll('\r\n', '\n').trimEnd(), '\n\t')
 
+/** The places in parentheses step back, so that the names of the functions stand out. */
+function framesOf(stack: string): (string | VNode)[] {
+  return stack.split(/(\([^()\n]+\))$/m).map((part, i) =>
+    i % 2 === 0 ? (
+      part
+    ) : (
+      <span key={String(i)} class="dim">
+        {part}
+      </span>
+    ),
+  )
+}
+
 export function headlineOf({ type, message }: Link): string {
   return [type, message].filter(Boolean).join(': ')
 }
@@ -66,7 +79,7 @@ export function LastFailure({ job: { failure, error, state } }: { job: Job }): V
               {type && message && ': '}
               <bdi>{lines(message)}</bdi>
             </p>
-            {stack !== '' && <pre>{lines(stack)}</pre>}
+            {stack !== '' && <pre>{framesOf(lines(stack))}</pre>}
           </div>
         ))}
       </div>

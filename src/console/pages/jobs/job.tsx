@@ -140,6 +140,7 @@ function JobFacts({ job }: { job: Job }) {
         Worker: job.worker && <Name of={job.worker} />,
         Added: job.addedAt && moment(job.addedAt),
         Due: job.dueAt && moment(job.dueAt),
+        Started: job.startedAt && moment(job.startedAt),
         Ended: job.endedAt && moment(job.endedAt),
         'Running time': runningMs === null ? null : duration(runningMs),
       }}

@@ -93,18 +93,29 @@ test('queues of jobs come in pages by their counts, and only those that the user
   assert.deepEqual(rig.names(), ['b'])
 })
 
-test('an idle worker counts for as long as it waits, and not after it has left', () => {
+test('a worker counts once, for as long as it waits, and not after it has left', () => {
   const rig = new JobsRig()
+  rig.fill('q', 2)
+  rig.run(...partitionKeysOf('q', 2).map(key => `XGROUP DELCONSUMER ${key} workers w`))
+  const outcome = { kind: 'done', result: Buffer.alloc(0) } as const
+  const tokens: string[] = []
+  const finish = () => ({ outcomes: tokens.splice(0).map(token => ({ token, outcome })) })
   const open = { queues: ['q'], group: 'workers', worker: 'w', concurrency: 1, settings: {} }
   const worker = rig.broker.jobs.work(
     rig.caller,
     { ...open, held: [], resumes: false },
-    { isFull: false, send() {}, end() {} },
+    {
+      isFull: false,
+      send: ({ jobs }) => void tokens.push(...jobs.map(({ token }) => token)),
+      end() {},
+    },
   )
   assert.ok(!isError(worker))
   const workers = (): number | undefined => rig.queues('TYPE jobs').queues[0]?.jobs?.workers
-  rig.pass(60, () => worker.receive({}))
-  assert.equal(workers(), 1)
+  for (const seconds of [8, 120]) {
+    rig.pass(seconds, () => worker.receive(finish()))
+    assert.equal(workers(), 1)
+  }
   worker.close()
   rig.pass(11)
   assert.equal(workers(), 0)
