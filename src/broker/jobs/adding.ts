@@ -25,11 +25,10 @@ import { declare, queueDeleted, recreatePartition } from './configuring.ts'
 import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
-import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
+import { type EntryField, FURTHER_FIELDS_MAX, itemsOf, numberIn, textIn } from './replies.ts'
 
 /** A shard remembers twice as many replies of a producer. */
 export const BATCH_JOBS_MAX = 512
-const FIELDS_MAX = 64
 const WORD_FRAME_BYTES = 16
 /** The size of the words before a job's options, without the queue's name. */
 const HEAD_BYTES = 80
@@ -88,9 +87,12 @@ function faultOf({
   if (id && every) return fail('ERR a recurring job cannot have an id: its name identifies it')
   if (keepResult && !id) return fail('ERR only a job with an id can keep its result')
   const own: readonly string[] = Object.values(JOB_FIELDS)
-  if (fields.length > FIELDS_MAX || fields.some(({ name }) => own.includes(name.toString())))
+  if (
+    fields.length > FURTHER_FIELDS_MAX ||
+    fields.some(({ name }) => own.includes(name.toString()))
+  )
     return fail(
-      `ERR a job has at most ${FIELDS_MAX} further fields, and none called ${own.join(', ')}`,
+      `ERR a job has at most ${FURTHER_FIELDS_MAX} further fields, and none called ${own.join(', ')}`,
     )
   return (
     rangeFault('the delay in ms', times.delayMs, 0) ??

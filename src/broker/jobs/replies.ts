@@ -8,8 +8,8 @@ import { JOB_FIELDS, type JobState, WORKERS } from '../../machine/stream/jobs/fo
 import { formatId } from '../../machine/stream/stream-id.ts'
 
 export const NO_BYTES: Buffer = Buffer.alloc(0)
-/** An entry may have half a million fields. */
-const OTHER_FIELDS_MAX = 64
+/** A job has at most so many fields beside its own. An entry may have half a million. */
+export const FURTHER_FIELDS_MAX = 64
 const KNOWN = Object.entries(JOB_FIELDS).map(([key, name]) => ({
   key: key as keyof typeof JOB_FIELDS,
   name,
@@ -81,7 +81,8 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
   const { bounds } = reply
   for (let i = 0; i < bounds.length; i += 4) {
     const key = knownAt(bytes, bounds[i] as number, bounds[i + 1] as number)
-    const isOther = (key === null || key === 'order') && found.others.length < OTHER_FIELDS_MAX
+    const further = found.others.length - (found.order === undefined ? 0 : 1)
+    const isOther = (key === null || key === 'order') && further < FURTHER_FIELDS_MAX
     if (key === null && !isOther) continue
     const value = bytes.subarray(bounds[i + 2], bounds[i + 3])
     if (key !== null) found[key] ??= value
