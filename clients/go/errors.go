@@ -29,8 +29,8 @@ var (
 	ErrJobTimeout error = &leaseEnd{"slotcast: the job has reached its time limit"}
 	// ErrJobRemoved is that cause when the job was removed. It wraps ErrLeaseLost.
 	ErrJobRemoved error = &leaseEnd{"slotcast: the job was removed"}
-	// ErrShutdownTimeout is that cause when a worker or consumer has closed without waiting longer. It wraps ErrLeaseLost.
-	ErrShutdownTimeout error = &leaseEnd{"slotcast: the handler has outlasted the ShutdownTimeout of a close"}
+	// errShutdownTimeout is what the log says when a worker has closed without waiting longer.
+	errShutdownTimeout error = &leaseEnd{"slotcast: the handler has outlasted the ShutdownTimeout of a close"}
 	// ErrJobUnknown means that the queue has no state for an ID.
 	ErrJobUnknown = errors.New("slotcast: the job is unknown: it was removed, forgotten or never added")
 	// ErrJobDead means that an awaited job has failed for good. It comes as a [*DeadJobError].

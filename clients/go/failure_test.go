@@ -121,7 +121,7 @@ func TestADeadJobTellsItsStoryEverywhere(t *testing.T) {
 }
 
 func TestACancellationSaysWhatHasHappened(t *testing.T) {
-	for cause, words := range map[error]string{ErrJobTimeout: "time limit", ErrJobRemoved: "removed", ErrShutdownTimeout: "close"} {
+	for cause, words := range map[error]string{ErrJobTimeout: "time limit", ErrJobRemoved: "removed", errShutdownTimeout: "close"} {
 		is(t, cause, ErrLeaseLost)
 		equal(t, strings.Contains(cause.Error(), words) && !strings.Contains(cause.Error(), "lease"), true)
 	}

@@ -95,7 +95,7 @@ func (c *consumer) abandon() {
 	for id, d := range c.held {
 		if !d.settling {
 			c.release(d)
-			d.cancel(ErrShutdownTimeout)
+			d.cancel(ErrLeaseLost)
 			ids = append(ids, id)
 		}
 	}

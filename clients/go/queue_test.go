@@ -192,7 +192,6 @@ func TestAShutdownWithATimeoutPassesJobsOn(t *testing.T) {
 	stop()
 	check(t, next(t, ended))
 	is(t, context.Cause(ctx), ErrLeaseLost)
-	is(t, context.Cause(ctx), ErrShutdownTimeout)
 	equal(t, next(t, collect(t, q, options)).Delivery, 1)
 }
 

@@ -109,8 +109,8 @@ func (w *worker) drain() time.Duration {
 		case <-timeout:
 			for _, a := range w.attempts() {
 				if a.ctx.Err() == nil {
-					a.cancel(ErrShutdownTimeout)
-					a.log("slotcast: a job is cancelled", ErrShutdownTimeout)
+					a.cancel(ErrLeaseLost) // programs may compare the cause with ==
+					a.log("slotcast: a job is cancelled", errShutdownTimeout)
 				}
 				a.finish(released(0))
 			}
