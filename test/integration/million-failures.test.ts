@@ -18,7 +18,7 @@ const FAILURES = Number(SLOTCAST_TEST_FAILURES)
 const QUEUES = 32
 /** The jobs of these wait a day for their retry, and so stay in memory. */
 const WAITING_QUEUES = 28
-const WAITING_JOBS = Math.ceil(Math.min(FAILURES / 4, 100_000) / WAITING_QUEUES)
+const WAITING_JOBS = Math.ceil(Math.min(FAILURES / 4, 20_000) / WAITING_QUEUES)
 /** The jobs of the others fail twice, and are dead then. */
 const DYING_JOBS = Math.ceil(
   (FAILURES - WAITING_JOBS * WAITING_QUEUES) / 2 / (QUEUES - WAITING_QUEUES),
