@@ -24,13 +24,14 @@ const skip = needsChromium.skip || ONLY_FULL || (OLDER === null && NO_EARLIER_BU
 /** Their slots are spread over the nodes. */
 const NAMES = ['a', 'b', 'c', 'd', 'split']
 
-test('an upgraded node lists the queues of older ones', { skip }, () =>
+test('an upgraded node lists the queues of older ones', { skip }, t =>
   LocalCluster.run({ main: programIn(OLDER ?? '') }, async cluster => {
     await cluster.node(1).terminate()
     cluster.node(1).start()
     await awaitReplayed(cluster, 1)
     const seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
-    await using client = await connect({ seeds, connectMs: PATIENCE_MS, deadlineMs: PATIENCE_MS })
+    const client = await connect({ seeds, connectMs: PATIENCE_MS, deadlineMs: PATIENCE_MS })
+    t.after(() => client.close())
     for (const name of NAMES) {
       const queue = client.queue(name, name === 'split' ? { partitions: 3 } : {})
       await queue.addMany([{ data: 1 }, { data: 2 }, { data: 3, delayMs: 3_600_000 }])
