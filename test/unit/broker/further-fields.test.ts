@@ -2,12 +2,21 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FURTHER_FIELDS_MAX, fieldsIn } from '../../../src/broker/jobs/replies.ts'
 import { Argv } from '../../../src/base/argv.ts'
+import { FURTHER_FIELDS_MAX, fieldsIn } from '../../../src/broker/jobs/replies.ts'
 
 test('the order of a job does not take the place of its last further field', () => {
   const names = Array.from({ length: FURTHER_FIELDS_MAX + 1 }, (_, i) => `f${i}`)
-  const { buffer, bounds, count } = Argv.from(['data', 'order', ...names].flatMap(name => [name, '1']))
-  const { others } = fieldsIn({ kind: 'bulks', bytes: buffer, bounds: [...bounds.slice(0, 2 * count)] })
-  assert.deepEqual(others.map(({ name }) => `${name}`), ['order', ...names.slice(0, -1)])
+  const { buffer, bounds, count } = Argv.from(
+    ['data', 'order', ...names].flatMap(name => [name, '1']),
+  )
+  const { others } = fieldsIn({
+    kind: 'bulks',
+    bytes: buffer,
+    bounds: [...bounds.slice(0, 2 * count)],
+  })
+  assert.deepEqual(
+    others.map(({ name }) => `${name}`),
+    ['order', ...names.slice(0, -1)],
+  )
 })
