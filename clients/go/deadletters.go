@@ -229,7 +229,7 @@ func (g *Group[T]) findDeadLetters(ctx context.Context) (stream string, partitio
 
 func (c *Client) deadLetterKey(ctx context.Context, stream, group string) (string, error) {
 	settings, err := c.Do(ctx, "XINFO", "SETTINGS", stream, group)
-	if err != nil && !isMissing(err) {
+	if err != nil && (group != workersGroup || !isMissing(err)) { // Another group may be misspelt.
 		return "", err
 	}
 	key := as[string](as[map[string]any](settings)["deadletter"])

@@ -93,7 +93,12 @@ export const OPERATIONS = {
   getJobQueue: { params: key, query: jobs.QueueQuery, response: jobs.JobQueue },
   configureJobQueue: { params: key, body: jobs.QueueChange, response: Empty },
   deleteJobQueue: { params: key, response: Deleted },
-  retryDeadJobs: { params: key, body: jobs.RetryDead, response: jobs.RetriedDead },
+  retryDeadJobs: {
+    params: key,
+    query: jobs.RetryDeadQuery,
+    body: jobs.RetryDead,
+    response: jobs.RetriedDead,
+  },
   listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },
   addJobs: { params: key, body: jobs.NewJobs, response: jobs.AddedJobs },
   getJob: { params: job, query: jobs.JobQuery, response: jobs.Job },

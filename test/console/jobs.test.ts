@@ -171,7 +171,7 @@ test('"Retry all" retries each dead job once, although they die again', needsChr
   await killAll()
   await stage().visit('queues/doomed?state=dead', async page => {
     let steps = 0
-    await page.route('**/queue/retry', async route => {
+    await page.route('**/queue/retry*', async route => {
       steps += 1
       await killAll()
       await route.continue()

@@ -89,6 +89,8 @@ for (const partitions of [undefined, 5]) {
     assert.partialDeepStrictEqual(on('get', 'j0', ''), { state: 'waiting', group: 'workers' })
     assert.deepEqual([on('retry', 'j0'), site.nth(search, 4).id], [true, 'j0'])
     assert.deepEqual([on('get', 'j0').state, on('remove', 'j0')], ['running', false])
+    for (const name of [entry, jobs.find(({ id }) => id === 'j0').entry])
+      assert.match(on('get', name).text, /the job needs an id/, 'it is not called unknown')
     assert.deepEqual([on('remove', 'j1'), on('remove', 'j1'), on('get', 'j1')], [true, false, null])
     site.pass(200)
     assert.deepEqual([dead(), audit.jobs.length], [{ audit: 3, search: 1 }, 3])
@@ -106,6 +108,7 @@ for (const partitions of [undefined, 5]) {
       const refusal = site.call(method, { by: 'id', name: 'j2', listed: 'dead', group: 'none' })
       assert.match(refusal.text, /^NOGROUP the queue has no group 'none'/)
     }
+    assert.match(site.call('redrive', { group: 'none', pageToken: '' }).text, /^NOGROUP/)
   })
 
   test(`in ${kind}, retrying all dead jobs ends although they die again`, () => {

@@ -130,8 +130,9 @@ export const JobQuery = z.object({
   group: Group,
 })
 
+export const RetryDeadQuery = z.object({ group: Group })
+
 export const RetryDead = z.strictObject({
-  group: z.string().optional().describe('`workers` by default.'),
   after: z.string().optional(),
 })
 

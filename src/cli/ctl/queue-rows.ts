@@ -2,6 +2,7 @@
 
 import type { Flag, Section } from './section.ts'
 
+const GROUP_FLAG: Flag = ['--group <name>', 'the group, as the commands for jobs take it']
 const SORTS = ['name', 'length', 'rate', 'bytes', 'lag'] as const
 
 const sort = (usual: string): Flag => [
@@ -84,11 +85,13 @@ Examples:
         'the dead letters of a group, oldest first, with reason, history and stack\n\nThe default group is workers, which runs the jobs of a queue.\nThe partitions of a queue are listed in turn.',
         count(20),
         AFTER_ID,
+        GROUP_FLAG,
       ],
       [
         'redrive <stream> [group]',
         'redeliver dead letters to their group\n\nThe default group is workers, so `redrive mail` retries all dead jobs of the queue mail.',
         ['--count <n>', 'only the first n that dead-letters lists (default: all)'],
+        GROUP_FLAG,
       ],
       [
         'nack <stream> <group> [ids...]',

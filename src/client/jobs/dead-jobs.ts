@@ -36,7 +36,7 @@ export async function deadLettersOf(
   { group = GROUP, ...options }: DeadLetterOptions,
 ): Promise<(DeadLetter & JobStory)[]> {
   try {
-    return await groups.deadLetters(queue, group, options).catch(ifUnused([]))
+    return await groups.deadLetters(queue, group, options).catch(ifUnused(group, []))
   } catch (error) {
     if (!isWrongType(error)) throw error
     return await readInTurn(groups, await locator.locate(queue, { wrongType: error }, options), {
@@ -63,7 +63,9 @@ async function readInTurn(
       count: count - all.length,
       after: index === from.index ? from.entry : '0-0',
     }
-    const letters = await groups.deadLetters(keys[index] as string, group, page).catch(ifUnused([]))
+    const letters = await groups
+      .deadLetters(keys[index] as string, group, page)
+      .catch(ifUnused(group, []))
     for (const letter of letters) {
       const entry = new Entry(entryIn(index, letter.entry.id), letter.entry.fields)
       all.push({ ...letter, id: entryIn(index, letter.id), entry })
@@ -78,7 +80,7 @@ export async function redrive(
   { group = GROUP, ...options }: RedriveOptions,
 ): Promise<number> {
   try {
-    return await host.client.groups.redrive(queue, group, options).catch(ifUnused(0))
+    return await host.client.groups.redrive(queue, group, options).catch(ifUnused(group, 0))
   } catch (error) {
     if (!isWrongType(error)) throw error
     await host.locator.locate(queue, { wrongType: error }, options)
@@ -92,6 +94,8 @@ export async function redrive(
     options,
   )
   const dead = group === GROUP ? counts?.dead : deadOfGroups[group]
+  if (group !== GROUP && !Object.hasOwn(deadOfGroups, group))
+    throw new ReplyError(`NOGROUP the queue ${queue} has no group ${group}`)
   // No more than there are now, so that the call ends although jobs fail again.
   const most = Math.min(Number(dead ?? 0), options.count ?? Infinity)
   let done = 0
@@ -104,11 +108,12 @@ export async function redrive(
   return done
 }
 
-/** A queue has no group until its first worker starts. */
-function ifUnused<T>(nothing: T): (error: unknown) => T {
+/** A queue has no `workers` until its first worker starts. Any other group that is missing may be misspelt. */
+function ifUnused<T>(group: string, nothing: T): (error: unknown) => T {
   return error => {
-    if (error instanceof ReplyError && ['NOGROUP', 'NO_SUCH_KEY'].includes(error.reason))
-      return nothing
+    const isMissing =
+      error instanceof ReplyError && ['NOGROUP', 'NO_SUCH_KEY'].includes(error.reason)
+    if (isMissing && group === GROUP) return nothing
     throw error
   }
 }

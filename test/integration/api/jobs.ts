@@ -90,7 +90,8 @@ test("a further group's dead jobs are counted, listed newest first with their fa
   const job = { params: { ...params, job: 'a' }, query: { group } }
   assert.equal((await api.ask('getJob', job)).state, 'dead')
   assert.deepEqual(await api.ask('removeJob', job), { removed: true })
-  assert.deepEqual(await api.ask('retryDeadJobs', { params, body: { group } }), {
+  await assert.rejects(api.ask('retryDeadJobs', { params, query: { group: 'nope' }, body: {} }))
+  assert.deepEqual(await api.ask('retryDeadJobs', { params, query: { group }, body: {} }), {
     retried: 2,
     next: null,
   })

@@ -91,11 +91,11 @@ async def _read_stream(
 
 
 async def _group_settings(link: Link, key: bytes, group: str) -> dict[str, Any]:
-    """There are none before the first worker has started."""
+    """`workers` has none before its first worker has started. Any other group that is missing may be misspelt."""
     try:
         reply = await link.ask("XINFO", "SETTINGS", key, group)
     except ReplyError as error:
-        if _is_missing(error):
+        if group == GROUP and _is_missing(error):
             return {}
         raise
     return reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2], strict=True))

@@ -2,7 +2,14 @@
 
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
-import { isFailover, isQueueMissing, isWrongType, reasonOf, type Word } from '../commands.ts'
+import {
+  isFailover,
+  isQueueMissing,
+  isWrongType,
+  RETRY_MS,
+  reasonOf,
+  type Word,
+} from '../commands.ts'
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import { BULK_JOBS, type QueueLink } from './link.ts'
@@ -97,6 +104,12 @@ export class OutcomeSender {
       reply => {
         if (isBulk) this.#bulksInFlight -= 1
         if (reply.kind !== 'error') link.succeeded()
+        else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {
+          // The node collects its garbage after such a refusal, so the failure gets another chance without its stack.
+          this.#dropStacks(items)
+          commands.after(RETRY_MS, () => this.#send(items))
+          return
+        }
         const delay =
           reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
         if (delay === null) this.#settle(items)

@@ -46,14 +46,17 @@ export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   group: ofGroup(showGroup),
   pending: ofGroup(pending),
   'dead-letters': (flags, args) =>
-    withNames(flags, orWorkers(args), (cluster, names) => deadLetters(flags, cluster, names)),
+    withNames(flags, orWorkers(args, flags), (cluster, names) =>
+      deadLetters(flags, cluster, names),
+    ),
   entry,
-  redrive: (flags, args) => ofGroup(redrive)(flags, orWorkers(args)),
+  redrive: (flags, args) => ofGroup(redrive)(flags, orWorkers(args, flags)),
 }
 
 /** A queue of jobs needs no group. For another stream, the error names the command that lists its groups. */
-function orWorkers([stream = '', group = WORKERS]: readonly string[]): string[] {
-  return [stream, group]
+function orWorkers([stream = '', group]: readonly string[], flags: ControlFlags): string[] {
+  if (group !== undefined && flags.group !== undefined) refuse('give the group only once')
+  return [stream, group ?? flags.group ?? WORKERS]
 }
 
 function ofGroup(

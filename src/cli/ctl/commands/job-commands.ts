@@ -155,16 +155,27 @@ async function listJobs(on: OnQueue, state: string): Promise<void> {
     ? `None found. Only ${group === undefined ? 'jobs with an id are' : 'the group workers has its done jobs'} remembered.`
     : 'None found.'
   const partial = markPartial(missing)
+  const isEmpty = isWord(state, 'dead') && jobs.length === 0 && group === undefined
+  const elsewhere = isEmpty ? await deadInGroups(on) : []
   show(
     flags,
     { jobs: jobs.map(jobFacts), next: next || null, missing: missingNames(missing) },
     () =>
       [
         jobs.length > 0 ? printJobs(jobs) : none,
+        ...elsewhere,
         ...(next === '' ? [] : [`There may be more: add --after ${next}`]),
         ...partial,
       ].join('\n'),
   )
+}
+
+/** Makes a line for each further group that has dead jobs. */
+async function deadInGroups({ cluster, queue }: OnQueue): Promise<string[]> {
+  const { deadOfGroups } = await cluster.request(service.describe, { queue, allowPartial: true })
+  return Object.entries(deadOfGroups)
+    .filter(([, count]) => count > 0n)
+    .map(([name, count]) => `The group ${shownName(name)} has ${count}: name it with --group.`)
 }
 
 /** @returns null: the cluster is too old, or the cursor is from a list in the order of the stream */

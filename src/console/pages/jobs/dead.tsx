@@ -75,8 +75,8 @@ export function DeadJobs({ queue, of }: { queue: Bytes; of: JobQueue }): VNode {
 /** Yields how many jobs each step has retried. */
 async function* byCursor(key: Bytes, group: string): AsyncIterable<number> {
   for (let after: string | null = ''; after !== null; ) {
-    const body: { group: string; after: string } = { group, after }
-    const { retried, next } = await call('retryDeadJobs', { key }, { body })
+    const body: { after: string } = { after }
+    const { retried, next } = await call('retryDeadJobs', { key }, { query: { group }, body })
     yield retried
     after = next
   }

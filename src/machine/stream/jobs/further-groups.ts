@@ -1,12 +1,13 @@
-// Finds a job as a further group sees it. Records and the trail tell only of `workers`, so this searches, within bounds.
-// It changes nothing, so forecasts use it too.
+// Finds a job as a further group sees it. Records and the trail tell only of `workers`, so this searches within
+// bounds. It changes nothing, so forecasts use it too.
 
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { bytesOfWords, type EntryFields, readNotes } from '../delivery/notes.ts'
+import { finishedTo } from '../join-plan.ts'
 import type { Stream } from '../stream.ts'
-import { MAX_ID, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
-import { hasPassed, LETTER_BYTES_MAX, LETTERS_MAX, searchLetters } from './following.ts'
+import { compareIds, MAX_ID, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { hasPassed, LETTER_BYTES_MAX, LETTERS_MAX, lostTrack, searchLetters } from './following.ts'
 import { jobIdOf } from './format.ts'
 import type { JobSelector } from './job-queue.ts'
 import { inspectStreamAt } from './queue-keys.ts'
@@ -33,10 +34,12 @@ export function locateInGroup(
   if (typeof job !== 'string') {
     const arrived = job.location === 'later' ? queue.trail?.after('later', job.entryId) : null
     const own: JobLocation = arrived ? { location: 'queue', entryId: arrived } : job
+    if (own.location === 'dead' && dead?.has(own.entryId) !== true)
+      return mayBeRetried(queue, dead, name) ? lostTrack : own
     if (own.location !== 'queue' || dead === null || !hasPassed(queue, own.entryId, name))
       return own
     const letter = searchLetters(dead, key, own.entryId, MAX_ID, name)
-    if (letter === null) return own
+    if (letter === null) return mayBeRetried(queue, dead, name) ? lostTrack : own
     return 'kind' in letter ? letter : { location: 'dead', entryId: letter }
   }
   const unfinished = recorded(state, key, queue, name, job) ?? redriven(queue, name, job)
@@ -49,6 +52,14 @@ export function locateInGroup(
   })
   if (letter !== null) return { location: 'dead', entryId: letter }
   return search.isCut ? tooManyLetters : NO_ENTRY
+}
+
+/** Whether the group has retried jobs, and one of them may still be unfinished or dead. No trail tells which. */
+function mayBeRetried(queue: Stream, dead: Stream | null, name: string): boolean {
+  const last = queue.delivery?.redrives.all().findLast(({ group }) => group === name)?.last
+  const group = queue.groups.get(name)
+  if (last === undefined || group === undefined) return false
+  return (dead?.length ?? 0) > 0 || compareIds(finishedTo(group), last) < 0
 }
 
 /** The entry that the record of `id` names, unless the group has passed it. */

@@ -141,7 +141,7 @@ export const jobHandlers = {
 
   deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
 
-  async retryDeadJobs({ commands, params, body: { group, after = '' } }) {
+  async retryDeadJobs({ commands, params, query: { group }, body: { after = '' } }) {
     const request = { queue: utf8(params.key), group, count: RETRIED_PER_STEP, pageToken: after }
     const { count, nextPageToken } = await commands.changeJobs<Redriven>((jobs, caller, done) =>
       jobs.redrive(caller, request, done),
