@@ -113,7 +113,7 @@ test('a dump with too long a history cannot make a snapshot unreadable', () => {
   runner.ask('XREADGROUP GROUP g a STREAMS q >')
   const attempts = Array.from({ length: 9 }, () => attemptOf('a', 1, 'nack'))
   const { management } = runner.stream('q').groups.get('g') ?? assert.fail()
-  management?.attempts.failing.set({ id: { ms: 1, seq: 0 }, attempts, deliveries: 9 })
+  management?.attempts.failing.set({ id: { ms: 1, seq: 0 }, attempts, deliveries: 9, failure: '' })
   runner.run('RESTORE', 'r', 0, dump(runner.stream('q'), MiB) ?? assert.fail())
   runner.ask('DEL q')
   assert.equal(runner.ask('XACK r g 1-0'), 1)
