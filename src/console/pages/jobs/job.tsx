@@ -8,7 +8,7 @@ import { type Action, ActionButton } from '../../parts/action.tsx'
 import { Empty, Facts, Heading, Loaded, Tag, type Tone } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Payload } from '../../parts/payload.tsx'
-import { asRequestError, call } from '../../state/request.ts'
+import { asRequestError, call, RequestError } from '../../state/request.ts'
 import { type Resource, useResource } from '../../state/resource.ts'
 import { pathWith, queuePath, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
@@ -49,9 +49,12 @@ function useJob(key: Bytes, { entry, id, group }: Sought): Resource<Job> {
     const get = (by: 'id' | 'entry', job: string): Promise<Job> =>
       call('getJob', { key, job }, { query: { by, ...inGroup }, signal })
     if (entry === null) return get('id', id ?? '')
-    return get('entry', entry).catch(error =>
-      id !== null && !asRequestError(error).isPassing ? get('id', id) : Promise.reject(error),
-    )
+    return get('entry', entry).catch(thrown => {
+      const error = asRequestError(thrown)
+      if (id !== null && !error.isPassing) return get('id', id)
+      // A further group refuses an entry that it may have retried, and `Gone` explains that.
+      throw group !== null && error.status === 400 ? new RequestError(404, error.message) : error
+    })
   }
   return useResource('getJob', { key, job: entry ?? id ?? '' }, { query: inGroup, load })
 }

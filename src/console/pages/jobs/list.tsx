@@ -72,7 +72,7 @@ function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Colu
         ...(i === 0 ? { kind: 'fill' } : { isMinor }),
         cell: job => (
           <bdi class={title === 'Error' ? '' : 'preview'}>
-            {short(of(job) ?? '', i === 0 ? 200 : 28)}
+            {short(of(job) ?? '', i === 0 ? 200 : 32)}
           </bdi>
         ),
       }),
