@@ -3,8 +3,10 @@
 import { isUtf8 } from 'node:buffer'
 import { runningMsOf } from '../../api/display.ts'
 import type { Parts } from '../../api/parts.ts'
+import type { Level } from '../../base/level.ts'
 import { entryIn } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
+import { AdminServiceService as admin } from '../../gen/slotcast/v1/admin_service.ts'
 import { JobState } from '../../gen/slotcast/v1/job.ts'
 import { JobServiceService as service } from '../../gen/slotcast/v1/job_service.ts'
 import type { AnyNode } from './any-node.ts'
@@ -12,12 +14,15 @@ import { CALL_MS, call } from './calls.ts'
 import { idBefore, isAfter } from './positions.ts'
 import { msOf } from './values.ts'
 
+/** The state machine has this name too, but importing it would slow the start of `ctl`. */
+export const WORKERS = 'workers'
+
 const PAGES_MAX = 20
 const PAGE_JOBS = 1_000
 
 /** Whether the entries of the group are jobs. */
 export function isWorkers(group: Buffer): boolean {
-  return group.toString() === 'workers'
+  return group.toString() === WORKERS
 }
 
 /**
@@ -62,4 +67,12 @@ async function timesIn(
     next = ids.find(id => isAfter(id, page.nextPageToken))
   }
   return times
+}
+
+/** Older nodes ignore some fields of requests. @returns null: the user may not ask, or the node does not tell */
+export function clusterVersion({ address }: AnyNode): Promise<Level | null> {
+  return call(address, admin.getUpgrade, {}, CALL_MS).then(
+    ({ level }) => level,
+    () => null,
+  )
 }

@@ -13,12 +13,11 @@ import {
   JobServiceService as service,
 } from '../../../gen/slotcast/v1/job_service.ts'
 import { STATUS } from '../../../grpc/grpc-status.ts'
-import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import { confirm } from '../../confirm.ts'
 import { AnyNode, isTransient } from '../any-node.ts'
 import { asOperational, CALL_MS, call, codeOf, type Method } from '../calls.ts'
-import { clusterVersion } from '../cluster-version.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { clusterVersion, WORKERS } from '../job-calls.ts'
 import { refuse, show } from '../output/output.ts'
 import {
   jobFacts,
