@@ -3,10 +3,8 @@
 import { isUtf8 } from 'node:buffer'
 import { runningMsOf } from '../../api/display.ts'
 import type { Parts } from '../../api/parts.ts'
-import type { Level } from '../../base/level.ts'
 import { entryIn } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
-import { AdminServiceService as admin } from '../../gen/slotcast/v1/admin_service.ts'
 import { JobState } from '../../gen/slotcast/v1/job.ts'
 import { JobServiceService as service } from '../../gen/slotcast/v1/job_service.ts'
 import type { AnyNode } from './any-node.ts'
@@ -67,12 +65,4 @@ async function timesIn(
     next = ids.find(id => isAfter(id, page.nextPageToken))
   }
   return times
-}
-
-/** Older nodes ignore some fields of requests. @returns null: the user may not ask, or the node does not tell */
-export function clusterVersion({ address }: AnyNode): Promise<Level | null> {
-  return call(address, admin.getUpgrade, {}, CALL_MS).then(
-    ({ level }) => level,
-    () => null,
-  )
 }

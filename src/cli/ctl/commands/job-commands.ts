@@ -17,7 +17,7 @@ import { confirm } from '../../confirm.ts'
 import { AnyNode, isTransient } from '../any-node.ts'
 import { asOperational, CALL_MS, call, codeOf, type Method } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
-import { clusterVersion, WORKERS } from '../job-calls.ts'
+import { WORKERS } from '../job-calls.ts'
 import { refuse, show } from '../output/output.ts'
 import {
   jobFacts,
@@ -32,6 +32,7 @@ import { isWord } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { parseName, shownName } from '../shell-words.ts'
 import { asDuration, isOff, parseCount, parseDuration } from '../values.ts'
+import { clusterVersion } from './queue-commands.ts'
 
 const LISTED = '100'
 const PAGE_MAX = 1_000

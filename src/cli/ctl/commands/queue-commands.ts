@@ -1,15 +1,14 @@
 // `slotcast ctl queues`, `streams` and `groups`. Any node answers them for the whole cluster.
 
-import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import {
   type AdminServiceListQueuesResponse,
   AdminServiceService as admin,
 } from '../../../gen/slotcast/v1/admin_service.ts'
 import { STATUS } from '../../../grpc/grpc-status.ts'
 import { AnyNode } from '../any-node.ts'
-import { codeOf } from '../calls.ts'
+import { CALL_MS, call, codeOf } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
-import { clusterVersion } from '../job-calls.ts'
 import { withNames } from '../keyed.ts'
 import { findingFacts, groupsVerdict, missingNote, printFinding } from '../output/findings.ts'
 import { refuse, show } from '../output/output.ts'
@@ -122,4 +121,12 @@ async function groupsOf(flags: ControlFlags, args: string[]): Promise<void> {
       ].join('\n'),
     )
   })
+}
+
+/** Older nodes ignore some fields of requests. @returns null: the user may not ask, or the node does not tell */
+export function clusterVersion({ address }: AnyNode): Promise<Level | null> {
+  return call(address, admin.getUpgrade, {}, CALL_MS).then(
+    ({ level }) => level,
+    () => null,
+  )
 }
