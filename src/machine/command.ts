@@ -299,7 +299,7 @@ export interface CommandFunctions<A> {
   waits?(state: Keyspace, args: A, now: Ms): Wait | null
   /** The commands whose rights a user needs for this one, in place of a right of its own. */
   standsFor?(argv: Argv): readonly Argv[]
-  /** The same command on a companion key that it uses too. A user needs the rights for both. Null: it uses none. */
+  /** Rewrites the command for a companion key that it also uses, so that rights are checked on both. Null: none. */
   onCompanion?(argv: Argv): Argv | null
   /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
   keyPatterns?(argv: Argv): readonly number[]

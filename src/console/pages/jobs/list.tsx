@@ -60,7 +60,7 @@ const TEXTS: Readonly<Record<string, (job: Job) => Bytes | null>> = {
   Progress: ({ progress, endedAt }) => (endedAt === null ? progress : null),
 }
 
-/** Those that none of the jobs fills are left out, and the first text takes the room that is left. */
+/** A column that no job fills is left out, and the first column of text takes the remaining width. */
 function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Column<Job> | false)[] {
   const has = (part: keyof Job): boolean => jobs.some(job => job[part] !== null)
   const isMinor = true
