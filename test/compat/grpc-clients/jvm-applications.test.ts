@@ -15,15 +15,12 @@ import { Watched } from '../../support/watched.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), 'utf8')
 const BLOCKS = read('../../../docs/java.md').matchAll(/```\w+\n(.*?)```/gs)
-const [JAVA, KOTLIN, SPRING] = Array.from(BLOCKS, ([, code]) => code)
+const [JAVA, KOTLIN] = Array.from(BLOCKS, ([, code]) => code)
 const MANUAL = `package shop;
 import io.slotcast.*;
 import io.slotcast.jobs.*;
-import io.slotcast.spring.*;
 import java.time.Duration;
 import java.util.Map;
-import org.springframework.stereotype.Component;
-${SPRING}
 class Manual {
   public static void main(String[] args) { ${JAVA.replace('"127.0.0.1:7101"', 'args[0]')} }
 }`
