@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.ReplyOuterClass.Reply;
@@ -281,9 +282,22 @@ public final class Slotcast implements AutoCloseable {
      * @throws ReplyException if the login is refused
      */
     public Slotcast connect() {
+      return build(Cluster::discover);
+    }
+
+    /**
+     * Returns at once, without reaching for a node. Each call connects when it needs to, and keeps trying until its
+     * deadline. Workers and subscriptions wait for a node without a limit, and the log says so. A wrong address or
+     * login therefore shows only later: {@link Slotcast#ping} checks both.
+     */
+    public Slotcast connectLazily() {
+      return build(cluster -> {});
+    }
+
+    private Slotcast build(Consumer<Cluster> start) {
       var cluster = new Cluster(target.seeds, target.credentials(), target.headers(), executor, deadline);
       try {
-        cluster.discover();
+        start.accept(cluster);
         return new Slotcast(cluster, mappers, List.copyOf(middleware));
       } catch (RuntimeException error) {
         cluster.close();

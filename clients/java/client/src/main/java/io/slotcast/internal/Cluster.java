@@ -53,6 +53,7 @@ public final class Cluster {
   /** Includes replaced nodes that still have calls. */
   private final Set<Node> watched = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
+  private volatile boolean isDiscovering;
   private volatile int version = UNKNOWN_VERSION;
 
   public Cluster(List<String> seeds, ChannelCredentials credentials, Metadata headers, @Nullable Executor executor,
@@ -65,6 +66,12 @@ public final class Cluster {
     slots = new Slots(this.seeds);
     seeds.forEach(unreached::addSeed);
     scheduler.setRemoveOnCancelPolicy(true);
+    scheduler.scheduleWithFixedDelay(() -> {
+      // The first contact has the whole deadline, since a JVM that has just started is slow.
+      if (isDiscovering) return;
+      watched.removeIf(Node::isTerminated);
+      watched.forEach(Node::watch);
+    }, 1, 1, TimeUnit.SECONDS);
   }
 
   private static ThreadFactory threads(String prefix) {
@@ -77,11 +84,9 @@ public final class Cluster {
   }
 
   public void discover() {
+    isDiscovering = true;
     await(new Discovery(this).start(seeds));
-    scheduler.scheduleWithFixedDelay(() -> {
-      watched.removeIf(Node::isTerminated);
-      watched.forEach(Node::watch);
-    }, 1, 1, TimeUnit.SECONDS);
+    isDiscovering = false;
   }
 
   public synchronized Node node(String address) {
@@ -103,7 +108,7 @@ public final class Cluster {
   }
 
   public CompletableFuture<Void> ping() {
-    return repeat(Slots.NONE, Safety.REPEATABLE, deadline, node -> node.topology().thenAccept(slots::learnMembers));
+    return repeat(Slots.NONE, Safety.REPEATABLE, deadline, Node::learnTopology);
   }
 
   /** Takes the cluster version that a node has told. Its map may lag, but 0 means a node that knows no batches. */

@@ -33,13 +33,9 @@ final class Discovery {
 
   private void ask(String seed) {
     if (found.isDone()) return;
-    cluster.node(seed).topology().whenComplete((topology, error) -> {
-      if (error == null) {
-        cluster.slots.start(seed, topology);
-        found.complete(null);
-      } else {
-        failed(seed, Errors.of(error));
-      }
+    cluster.node(seed).learnTopology().whenComplete((none, error) -> {
+      if (error == null) found.complete(null);
+      else failed(seed, Errors.of(error));
     });
   }
 

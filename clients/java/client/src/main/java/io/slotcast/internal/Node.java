@@ -25,8 +25,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.ClusterServiceGrpc;
 import slotcast.v1.ClusterServiceOuterClass.GetTopologyRequest;
-import slotcast.v1.ClusterServiceOuterClass.GetTopologyResponse;
-import slotcast.v1.TopologyOuterClass.Topology;
 
 /** A channel that logs in, and fails its calls if the node hangs. {@link Errors#of} reads their failures. */
 public final class Node extends Channel {
@@ -43,7 +41,7 @@ public final class Node extends Channel {
   private volatile boolean heard = true;
   private volatile @Nullable String givenUp;
   private int silentSeconds;
-  private @Nullable CompletableFuture<Topology> probe;
+  private @Nullable CompletableFuture<Void> probe;
   private @Nullable Session shared;
 
   Node(Cluster cluster, String address, ChannelCredentials credentials, Metadata headers) {
@@ -90,13 +88,18 @@ public final class Node extends Channel {
   void watch() {
     silentSeconds = heard || calls.get() == 0 ? 0 : silentSeconds + 1;
     heard = false;
-    if (silentSeconds == 1) topology().thenAccept(cluster.slots::learnMembers);
+    if (silentSeconds == 1) learnTopology();
     if (silentSeconds > PROBE_SECONDS) giveUp("the node does not answer");
   }
 
-  CompletableFuture<Topology> topology() {
+  CompletableFuture<Void> learnTopology() {
     return unary(ClusterServiceGrpc.getGetTopologyMethod(), GetTopologyRequest.getDefaultInstance())
-        .thenApply(GetTopologyResponse::getTopology);
+        .thenAccept(response -> cluster.slots.learn(address, response.getTopology()));
+  }
+
+  /** Only the scheduler's thread calls it. */
+  private void probe() {
+    if (probe == null || probe.isDone()) probe = learnTopology();
   }
 
   /** Makes one attempt. Cancelling the future cancels the call. */
@@ -142,6 +145,13 @@ public final class Node extends Channel {
           calls.incrementAndGet();
           super.start(new SimpleForwardingClientCallListener<>(listener) {
             @Override
+            public void onHeaders(Metadata answer) {
+              // A client that has connected lazily gets its slot map from the first node that answers.
+              if (!cluster.slots.hasMap() && !isProbe(method)) cluster.after(0, Node.this::probe);
+              super.onHeaders(answer);
+            }
+
+            @Override
             public void onClose(Status status, Metadata trailers) {
               calls.decrementAndGet();
               super.onClose(
@@ -155,16 +165,19 @@ public final class Node extends Channel {
     }
   }
 
+  private static boolean isProbe(MethodDescriptor<?, ?> method) {
+    return method == ClusterServiceGrpc.getGetTopologyMethod();
+  }
+
   /** The context ends its call if the dial hangs. The dial goes on, since the link may only be slow. */
   private Context contextOf(MethodDescriptor<?, ?> method, Tracer tracer) {
-    boolean isProbe = method == ClusterServiceGrpc.getGetTopologyMethod();
-    if (isProbe || channel.getState(false) == ConnectivityState.READY) return Context.ROOT;
+    if (isProbe(method) || channel.getState(false) == ConnectivityState.READY) return Context.ROOT;
     Context.CancellableContext context = Context.ROOT.withCancellation();
     cluster.after(DIAL_PATIENCE_MS, () -> {
       if (tracer.sent || channel.isShutdown()) return;
       tracer.late = true;
       // While a probe waits, `watch` limits the dial.
-      if (probe == null || probe.isDone()) probe = topology();
+      probe();
       context.cancel(null);
     });
     return context;

@@ -18,7 +18,7 @@ import slotcast.v1.TopologyOuterClass.SlotMoved;
 import slotcast.v1.TopologyOuterClass.SlotRange;
 import slotcast.v1.TopologyOuterClass.Topology;
 
-/** The first topology fills it, and redirects keep it up to date. */
+/** It begins with the seeds. The first topology fills it, and redirects keep it up to date. */
 public final class Slots {
   /** In place of a slot: one node that works. */
   public static final int NONE = -1;
@@ -41,9 +41,11 @@ public final class Slots {
   private int turn = ThreadLocalRandom.current().nextInt();
   private long epoch;
   private long epochAt = NEVER;
+  private volatile boolean hasMap;
 
   Slots(List<String> seeds) {
     this.seeds = seeds;
+    seeds.forEach(seed -> guides.put(seed, NEVER));
   }
 
   public static int of(String key) {
@@ -64,9 +66,20 @@ public final class Slots {
     return crc & COUNT - 1;
   }
 
-  synchronized void start(String seed, Topology topology) {
-    if (!guides.isEmpty()) return;
-    guides.put(seed, NEVER);
+  boolean hasMap() {
+    return hasMap;
+  }
+
+  /** Takes the members of each topology, and the leaders of the first one. */
+  synchronized void learn(String teller, Topology topology) {
+    if (!hasMap) start(teller, topology);
+    learnMembers(topology);
+  }
+
+  private void start(String teller, Topology topology) {
+    hasMap = true;
+    guides.clear();
+    guides.put(teller, NEVER);
     for (Shard shard : topology.getShardsList()) {
       shard.getRangesList().forEach(range -> assign(range, shard.getShardId()));
       for (var member : topology.getNodesList()) {
@@ -75,10 +88,9 @@ public final class Slots {
         }
       }
     }
-    learnMembers(topology);
   }
 
-  synchronized void learnMembers(Topology topology) {
+  private void learnMembers(Topology topology) {
     Set<String> addresses = new LinkedHashSet<>(seeds);
     for (var member : topology.getNodesList()) {
       if (member.hasGrpc()) addresses.add(addressOf(member.getGrpc()));
