@@ -31,6 +31,14 @@ function noSlotsOption(): Option {
   return new Option('--no-slots', help).conflicts('cluster')
 }
 
+function jsonOption(): Option {
+  const help =
+    'for test libraries: a temporary cluster on free ports, controlled by lines of JSON on standard input'
+  // The options are the first line of the input.
+  const others = 'nodes dataDir portBase host restart enableDebugCommand tls cluster slots'
+  return new Option('--json', help).conflicts(others.split(' '))
+}
+
 function dataDirOf(text: string): string {
   return pathOfFlag('--data-dir', text)
 }
@@ -50,6 +58,7 @@ type DevFlags = {
   enableDebugCommand?: string
   tls?: boolean
   temporary?: boolean
+  json?: boolean
 }
 
 function rootCommand(): Command {
@@ -89,7 +98,12 @@ function addLocalClusterCommands(program: Command): void {
         'keep the data in a new directory, and delete it at the end',
       ).conflicts('dataDir'),
     )
+    .addOption(jsonOption())
     .action(async (flags: DevFlags) => {
+      if (flags.json) {
+        const { TestSession } = await import('./cli/dev/test-session.ts')
+        return new TestSession().serve()
+      }
       const { Supervisor } = await import('./cli/dev/supervisor.ts')
       const cluster = flags.cluster ?? (flags.slots && flags.nodes > 1)
       const { temporaryDirectory } = await import('./cli/dev/temporary-directory.ts')

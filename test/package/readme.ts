@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { listenAt } from '../../src/testing/ports.ts'
+import { listenAt } from '../../src/cli/dev/free-ports.ts'
 import { expectExit } from '../support/node-exits.ts'
 import { type Newcomer, ROOT, type Running } from './newcomer.ts'
 

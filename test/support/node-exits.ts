@@ -61,8 +61,8 @@ class Watch {
     const { pid = 0, spawnargs } = child
     running.set(pid, this)
     const command = COMMAND.exec(spawnargs.join('\0'))?.[1]
-    // `slotcast/testing` stops its supervisor by closing the channel.
-    const endsByChannel = command === 'dev' && child.connected
+    // A supervisor stops when its channel closes, or with --json its input.
+    const endsByChannel = command === 'dev' && (child.connected || spawnargs.includes('--json'))
     for (const stream of [child.stdout, child.stderr]) if (stream) this.#overhear(stream)
     child.prependOnceListener('exit', (code, signal) => {
       running.delete(pid)

@@ -1,6 +1,6 @@
 // TCP ports of 127.0.0.1 that nobody listens on.
 
-import { listenAt, reservePorts } from '../../src/testing/ports.ts'
+import { listenAt, reservePorts } from '../../src/cli/dev/free-ports.ts'
 
 export async function freePort(): Promise<number> {
   const [port = 0] = await freePorts(1)

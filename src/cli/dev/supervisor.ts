@@ -5,12 +5,12 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { OperationalError } from '../../base/errors.ts'
 import { EXIT_REMOVED } from '../../base/roster.ts'
 import { type Environment, formatAddress, type NodeConfig } from '../../config/config.ts'
 import { environmentName } from '../../config/table.ts'
 import { onceRunnerIsGone } from '../../system/runner.ts'
-import type { ClusterReport } from '../../testing/dev-process.ts'
 import { LocalCluster, type LocalClusterOptions, type LocalNode } from './local-cluster.ts'
 import { localNumbers } from './local-numbers.ts'
 import { type NodeEnd, STOP_MS, say, startNodeProcess } from './node-process.ts'
@@ -23,6 +23,12 @@ export type SupervisorOptions = LocalClusterOptions & {
   readonly restart: boolean
   /** The data is deleted afterwards, so the nodes need not stop in order. */
   readonly temporary?: boolean
+  /** Default: that of this process. */
+  readonly environment?: Environment
+  /** Gets the lines for the user. Default: they go to standard output. */
+  readonly say?: (line: string) => void
+  /** Called once, when all nodes are ready. */
+  readonly onReady?: (nodes: readonly LocalNode[]) => void
 }
 
 const RESTART_MS = 1000
@@ -35,6 +41,8 @@ type Child = LocalNode & {
   process: ChildProcess | null
   restartTimer: NodeJS.Timeout | null
   startsInVain: number
+  /** A test has asked for the end of its process. */
+  isKilled: boolean
 }
 
 export class Supervisor {
@@ -42,6 +50,7 @@ export class Supervisor {
   readonly #cluster: LocalCluster
   readonly #children: readonly Child[]
   readonly #readiness: Readiness
+  readonly #say: (line: string) => void
   #environment: Environment = {}
   #lock: SupervisorLock | null = null
   /** Null: clients connect without TLS. */
@@ -53,6 +62,7 @@ export class Supervisor {
   /** @throws OperationalError CONFIG when there are not enough ports above the base */
   constructor(options: SupervisorOptions) {
     this.#options = options
+    this.#say = options.say ?? say
     const numbers = localNumbers(options)
     if (numbers.length === 0)
       throw new OperationalError(
@@ -65,36 +75,48 @@ export class Supervisor {
       process: null,
       restartTimer: null,
       startsInVain: 0,
+      isKilled: false,
     }))
     const names = this.#children.map(({ name }) => name)
-    this.#readiness = new Readiness(names, say, seconds => {
+    this.#readiness = new Readiness(names, this.#say, seconds => {
       this.#introduceCluster(seconds)
-      const report: ClusterReport = { dataDir: options.dataDir, nodes: this.#cluster.nodes }
-      // The parent may be gone already.
-      if (process.connected) process.send?.(report, () => {})
+      options.onReady?.(this.#cluster.nodes)
     })
   }
 
-  /** Resolves when all nodes were stopped by a signal. @throws OperationalError when the cluster cannot start */
+  /** Resolves when all nodes were stopped by a signal or `stop`. @throws OperationalError when the cluster cannot start */
   async run(): Promise<void> {
     // The reader of the output may exit before the nodes do.
     process.stdout.on('error', () => {})
-    const { passed, ignored } = this.#cluster.environment(process.env)
+    const { passed, ignored } = this.#cluster.environment(this.#options.environment ?? process.env)
     this.#environment = this.#children.some(({ number }) => number > this.#options.nodes)
       ? withJoinToken(passed)
       : passed
     if (ignored.length > 0) {
-      say(
+      this.#say(
         `ignored: ${ignored.join(', ')}; each node needs its own, which it gets from the flags of this command`,
       )
     }
-    this.#lock = await prepareStart(this.#cluster, passed, say)
+    this.#lock = await prepareStart(this.#cluster, passed, this.#say)
     try {
       this.#certificates = await this.#cluster.makeCertificates()
-      await this.#runNodes()
+      if (!this.#stopping) await this.#runNodes()
     } finally {
       this.#lock.release()
     }
+  }
+
+  stop(): void {
+    this.#stop(null)
+  }
+
+  /** Kills a node with SIGKILL, and resolves when it has ended. It is started again like one that failed. */
+  async kill(name: string): Promise<void> {
+    const child = this.#children.find(each => each.name === name)
+    if (!child?.process) return
+    child.isKilled = true
+    child.process.kill('SIGKILL')
+    await once(child.process, 'close')
   }
 
   #runNodes(): Promise<void> {
@@ -108,7 +130,7 @@ export class Supervisor {
         onceRunnerIsGone(() => this.#stop(null))
         for (const child of this.#children) {
           this.#start(child)
-          say(introduce(child))
+          this.#say(introduce(child))
         }
         this.#readiness.begin()
       } catch (error) {
@@ -127,20 +149,22 @@ export class Supervisor {
       ...(this.#config.node.security.password === null ? [] : ['--askpass']),
     ]
     const { admin } = (this.#children[0] as Child).advertise
-    say(`console: ${ca === undefined ? 'http' : 'https'}://${admin}/`)
+    this.#say(`console: ${ca === undefined ? 'http' : 'https'}://${admin}/`)
     const { sentinelPortOffset: offset, sentinelName } = this.#config.cluster
     if (offset > 0) {
       const ports = this.#children.map(({ listen }) => listen.resp.port + offset)
-      say(`sentinels: ports ${ports.join(', ')}, name ${sentinelName}`)
+      this.#say(`sentinels: ports ${ports.join(', ')}, name ${sentinelName}`)
     }
     const command = this.#config.cluster.mode === 'no-slots' ? ' ROLE' : ''
-    say(
+    this.#say(
       `ready: ${count} node${count > 1 ? 's' : ''} after ${seconds} s; try: ${['redis-cli', ...flags].join(' ')} -p ${resp.port}${command}`,
     )
     if (ca === undefined) return
     const seed = formatAddress(grpc)
-    say(`slotcast/client: connect({ seeds: ['${seed}'], tls: { ca: readFileSync('${ca}') } })`)
-    say(`slotcast ctl status --address ${seed} --cacert ${ca}`)
+    this.#say(
+      `slotcast/client: connect({ seeds: ['${seed}'], tls: { ca: readFileSync('${ca}') } })`,
+    )
+    this.#say(`slotcast ctl status --address ${seed} --cacert ${ca}`)
   }
 
   get #config(): NodeConfig {
@@ -152,13 +176,14 @@ export class Supervisor {
     const { flags, environment } = this.#cluster.nodeStart(this.#environment)
     const files = this.#cluster.filesOf(child).map(({ file }) => file)
     child.startsInVain += 1
+    child.isKilled = false
     child.process = startNodeProcess(
       { name, flags, files, log, environment },
       waitsFor => {
         if (waitsFor === null) child.startsInVain = 0
         this.#readiness.onReport(name, waitsFor)
       },
-      end => this.#ended(child, end),
+      end => this.#ended(child, child.isKilled ? { ...end, how: `${name} was killed` } : end),
     )
   }
 
@@ -173,7 +198,7 @@ export class Supervisor {
       return
     }
     if (code === EXIT_REMOVED) {
-      say(`${child.name} was removed from the cluster; ${child.dataDir} can be deleted`)
+      this.#say(`${child.name} was removed from the cluster; ${child.dataDir} can be deleted`)
       if (this.#isNoneLeft) this.#stop(null)
       else this.#readiness.onReport(child.name, null)
       return
@@ -185,7 +210,7 @@ export class Supervisor {
       this.#stop(new OperationalError('CONFIG', how))
     } else if (!this.#options.restart || isInVain) {
       const reason = isInVain ? `${STARTS_IN_VAIN_MAX} failed starts` : '--no-restart'
-      say(`${how}; left dead (${reason})`)
+      this.#say(`${how}; left dead (${reason})`)
       if (this.#isNoneLeft) {
         this.#stop(new OperationalError('CONFIG', 'no node is left'))
       }
@@ -196,11 +221,11 @@ export class Supervisor {
 
   #startLater(child: Child, how: string): void {
     const pause = Math.min(RESTART_MS * 2 ** Math.max(0, child.startsInVain - 1), RESTART_MS_MAX)
-    say(`${how}; starting it again in ${pause / 1000} s`)
+    this.#say(`${how}; starting it again in ${pause / 1000} s`)
     child.restartTimer = setTimeout(() => {
       child.restartTimer = null
       this.#start(child)
-      say(`${child.name} started again, process ${child.process?.pid}`)
+      this.#say(`${child.name} started again, process ${child.process?.pid}`)
     }, pause)
   }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Service } from '../../../bench/processes.ts'
-import { reservePorts } from '../../../src/testing/ports.ts'
+import { reservePorts } from '../../../src/cli/dev/free-ports.ts'
 import { onUnexpectedExit } from '../../support/node-exits.ts'
 import { Network } from './network.ts'
 
