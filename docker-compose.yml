@@ -26,6 +26,11 @@
 #   SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX=1min docker compose --profile backup up --build
 #   docker compose exec backup slotcast backup list /var/lib/slotcast
 #
+# The profile `outbox` adds the relay, which turns the rows of a table in your PostgreSQL into jobs: docs/outbox.md.
+# The URL must work inside a container, where host.docker.internal is this machine.
+#
+#   DATABASE_URL=postgres://app:secret@host.docker.internal/shop docker compose --profile outbox up --build
+#
 # Nodes dial each other by service name, and recognise each other by a secret that the first start makes. The ports are
 # published on 127.0.0.1. Clients need no password, unless a new cluster begins with SLOTCAST_PASSWORD.
 # Begin with one if others share your network and Docker is older than 28: their machines can reach ports on 127.0.0.1
@@ -239,6 +244,20 @@ services:
     healthcheck:
       test: [CMD, cluster/health, /metrics]
     volumes: ["backup:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
+  outbox:
+    <<: *node
+    profiles: [outbox]
+    command: [outbox, run, --metrics, "0.0.0.0:7502"]
+    environment:
+      # Compose reads the variables of all profiles, so it must not require this one.
+      DATABASE_URL: ${DATABASE_URL:-}
+      SLOTCAST_ADDRESS: node-1:7101,node-2:7102,node-3:7103,node-4:7104,node-5:7105
+      SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
+      SLOTCAST_HEALTH_PORT: "7502"
+    extra_hosts: ["host.docker.internal:host-gateway"]
+    healthcheck:
+      test: [CMD, cluster/health, /metrics]
+    volumes: ["secrets:/etc/slotcast:ro"]
   prometheus:
     image: prom/prometheus:v3.5.0
     profiles: [monitoring]

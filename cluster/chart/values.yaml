@@ -91,6 +91,26 @@ backup:
     requests: { cpu: 250m, memory: 512Mi }
     limits: { memory: 2Gi }
 
+# The relay that turns the rows of a table in PostgreSQL into jobs (docs/outbox.md).
+outbox:
+  enabled: false
+  # One relay works, and the others stand by.
+  replicas: 1
+  database:
+    # Required: a Secret with the URL, such as postgres://app:PASSWORD@db.example.org/shop.
+    existingSecret: ""
+    urlKey: url
+    # A Secret with the CA of the server. The relay then insists on TLS, and checks the server's name.
+    caSecret: ""
+    caKey: ca.crt
+  # A Secret with the username and password of a user of Slotcast. Empty: the relay logs in as `default`.
+  existingSecret: ""
+  # More flags of `slotcast outbox run`, such as [--table, shop.outbox].
+  args: []
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
 # Objects for the Prometheus Operator.
 metrics:
   enabled: false

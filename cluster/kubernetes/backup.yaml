@@ -34,7 +34,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The agent takes an address for one node, so it cannot use the common Service. A certificate may have
+            # A tool takes an address for one node, so it cannot use the common Service. A certificate may have
             # either name of a pod.
             - name: SLOTCAST_ADDRESS
               value: >-

@@ -32,6 +32,7 @@ const fields = (properties: Record<string, Schema>, required?: readonly string[]
 })
 const image = matching('^[A-Za-z0-9_./:@\\[\\]-]*$')
 const name = matching('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$')
+const secretKey = matching('^[-._a-zA-Z0-9]+$')
 const duration = { type: ['string', 'integer'], pattern: '^[0-9]' }
 const bytes = { type: ['string', 'integer'], pattern: '^[0-9]+(\\.[0-9]+)?([KMGT]i|[kMGT])?$' }
 const cpu = { type: ['string', 'number'], pattern: '^[0-9]*\\.?[0-9]+m?$', minimum: 0 }
@@ -103,7 +104,7 @@ const VALUES = fields({
   development: flag,
   auth: fields({
     existingSecret: name,
-    passwordKey: matching('^[-._a-zA-Z0-9]+$'),
+    passwordKey: secretKey,
     generate: flag,
   }),
   tls: fields({ existingSecret: name }),
@@ -127,6 +128,14 @@ const VALUES = fields({
     serviceAccountName: name,
     args: list,
     maxAge: duration,
+    resources,
+  }),
+  outbox: fields({
+    enabled: flag,
+    replicas: integer(1, 100),
+    database: fields({ existingSecret: name, urlKey: secretKey, caSecret: name, caKey: secretKey }),
+    existingSecret: name,
+    args: list,
     resources,
   }),
   metrics: fields({

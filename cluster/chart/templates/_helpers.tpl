@@ -111,6 +111,25 @@ enableServiceLinks: false
 {{- end }}
 {{- end -}}
 
+{{/* The variables that tell a tool its own address, and those of the nodes. */}}
+{{- define "slotcast.addressEnv" -}}
+{{- $name := include "slotcast.name" . -}}
+- name: POD_IP
+  valueFrom: { fieldRef: { fieldPath: status.podIP } }
+- name: NAMESPACE
+  valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+# A tool takes an address for one node, so it cannot use the common Service. A certificate may have
+# either name of a pod.
+- name: SLOTCAST_ADDRESS
+  value: >-
+    {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }}{{ if $ordinal }},{{ end }}
+    {{ $name }}-pod-{{ $ordinal }}.$(NAMESPACE).svc:7101
+    {{- end }}
+    {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }},
+    {{ $name }}-{{ $ordinal }}.{{ $name }}-pods.$(NAMESPACE).svc:7101
+    {{- end }}
+{{- end -}}
+
 {{/* The variables, mounts and volumes by which a tool in a pod of its own logs in. */}}
 {{- define "slotcast.loginEnv" -}}
 - { name: SLOTCAST_PASSWORD_FILE, value: /etc/slotcast/secrets/password }

@@ -30,20 +30,7 @@ spec:
           args: {{ concat $args (toStrings $backup.args) | toJson }}
           env:
             - { name: AWS_REGION, value: {{ quote $backup.region }} }
-            - name: POD_IP
-              valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            - name: NAMESPACE
-              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The agent takes an address for one node, so it cannot use the common Service. A certificate may have
-            # either name of a pod.
-            - name: SLOTCAST_ADDRESS
-              value: >-
-                {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }}{{ if $ordinal }},{{ end }}
-                {{ $name }}-pod-{{ $ordinal }}.$(NAMESPACE).svc:7101
-                {{- end }}
-                {{- range $ordinal := include "slotcast.replicasPerShard" . | int | until }},
-                {{ $name }}-{{ $ordinal }}.{{ $name }}-pods.$(NAMESPACE).svc:7101
-                {{- end }}
+            {{- include "slotcast.addressEnv" . | nindent 12 }}
             {{- include "slotcast.loginEnv" . | nindent 12 }}
           {{- with $backup.existingSecret }}
           # This Secret has AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.

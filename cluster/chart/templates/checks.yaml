@@ -45,6 +45,12 @@
 {{- if and .Values.backup.enabled (eq (empty .Values.backup.store) (empty .Values.backup.existingClaim)) -}}
   {{- $faults = append $faults "backup.enabled needs either backup.store or backup.existingClaim" -}}
 {{- end -}}
+{{- if and .Values.outbox.enabled (not .Values.outbox.database.existingSecret) -}}
+  {{- $faults = append $faults "outbox.enabled needs outbox.database.existingSecret, a Secret with the URL of the database" -}}
+{{- end -}}
+{{- if contains "://" (join " " .Values.outbox.args) -}}
+  {{- $faults = append $faults "outbox.args must not have a URL, since arguments are no secret: put it into outbox.database.existingSecret" -}}
+{{- end -}}
 {{- if and (.Values.config | dig "node" "tls" dict) (not .Values.tls.existingSecret) -}}
   {{- $faults = append $faults "config.node.tls needs tls.existingSecret" -}}
 {{- end -}}
@@ -55,10 +61,14 @@
 {{- /* Every namespace has this ConfigMap, so Helm sees the cluster. A parent chart may make the objects itself. */ -}}
 {{- $mustExist := and .Chart.IsRoot (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") -}}
 {{- $backup := ternary .Values.backup dict .Values.backup.enabled -}}
+{{- $outbox := ternary .Values.outbox (dict "database" dict) .Values.outbox.enabled -}}
 {{- range $wanted := list
   (list "tls.existingSecret" "Secret" .Values.tls.existingSecret "tls.crt" "tls.key" "ca.crt")
   (list "auth.existingSecret" "Secret" .Values.auth.existingSecret .Values.auth.passwordKey)
   (list "metrics.existingSecret" "Secret" (and .Values.metrics.enabled .Values.metrics.existingSecret) "username" "password")
+  (list "outbox.existingSecret" "Secret" $outbox.existingSecret "username" "password")
+  (list "outbox.database.existingSecret" "Secret" $outbox.database.existingSecret $outbox.database.urlKey)
+  (list "outbox.database.caSecret" "Secret" $outbox.database.caSecret $outbox.database.caKey)
   (list "backup.existingSecret" "Secret" $backup.existingSecret)
   (list "backup.existingClaim" "PersistentVolumeClaim" $backup.existingClaim) -}}
   {{- with $object := index $wanted 2 -}}

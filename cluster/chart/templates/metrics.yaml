@@ -34,21 +34,23 @@ spec:
         - { action: replace, targetLabel: job, replacement: slotcast }
         - { action: replace, targetLabel: cluster, replacement: {{ quote $cluster }} }
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
-{{- if .Values.backup.enabled }}
+{{- range $tool := list "backup" "outbox" }}
+{{- if (get $.Values $tool).enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  {{- include "slotcast.metadata" (list . "-backup" .Values.metrics.labels) | nindent 2 }}
+  {{- include "slotcast.metadata" (list $ (printf "-%s" $tool) $.Values.metrics.labels) | nindent 2 }}
 spec:
   selector:
-    matchLabels: { app.kubernetes.io/name: {{ $name }}-backup }
+    matchLabels: { app.kubernetes.io/name: {{ $name }}-{{ $tool }} }
   podMetricsEndpoints:
     - port: metrics
-      interval: {{ .Values.metrics.interval }}
+      interval: {{ $.Values.metrics.interval }}
       relabelings:
-        - { action: replace, targetLabel: job, replacement: slotcast-backup }
+        - { action: replace, targetLabel: job, replacement: slotcast-{{ $tool }} }
         - { action: replace, targetLabel: cluster, replacement: {{ quote $cluster }} }
+{{- end }}
 {{- end }}
 {{- with .Values.metrics.rules }}
 ---

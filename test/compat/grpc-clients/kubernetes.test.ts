@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { after, test as anyTest } from 'node:test'
 import { parse, parseAllDocuments, stringify } from 'yaml'
 import { parseAddresses } from '../../../src/cli/ctl/target.ts'
@@ -29,7 +29,9 @@ const CHART = join(ROOT, 'cluster/chart')
 const VERSION = '1.37.0'
 const VALIDATOR = join(ROOT, `.tmp/kubernetes-validate-${VERSION}`)
 const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+const OUTBOX = 'outbox.enabled=true,outbox.database.existingSecret=db'
 const EVERYTHING = [
+  `${OUTBOX},outbox.database.caSecret=db-ca,outbox.replicas=2,outbox.args={--table,shop.outbox}`,
   'replicas=5,tls.existingSecret=tls,auth.existingSecret=login,storage.className=fast',
   'external.enabled=true,external.domain=example.org,external.annotations.host=$(POD).example.org',
   'backup.enabled=true,backup.store=s3://acme/broker,backup.existingSecret=s3,metrics.enabled=true',
@@ -225,6 +227,8 @@ test('a wrong value renders nothing, and the error names it', () => {
     'storage.size=10Mi': /storage.size is 10Mi/,
     'external.enabled=true': /needs external.domain/,
     'backup.enabled=true': /needs either backup.store or backup.existingClaim/,
+    'outbox.enabled=true': /needs outbox.database.existingSecret/,
+    'outbox.args={postgres://app:secret@db/shop}': /outbox.args must not have a URL/,
     'noSlots.enabled=true,replicasPerShard=1': /standalone node/,
     'config.node.log.levle=info': /'levle' not allowed/,
     'config.node.log.level=loud': /level.*must be one of/,
@@ -247,28 +251,76 @@ test('two releases in one namespace share no name and no selector', () => {
   assert.doesNotMatch(words, /kubernetes.io\/name":"slotcast"/)
 })
 
-test('the backup agent and the test are as confined as a node, and no Service leads to them', () => {
+test('the tools and the test are as confined as a node, and no Service leads to them', () => {
   const objects = render(...EVERYTHING)
   const agent = objects.find('Deployment', 'slotcast-backup').spec.template
-  for (const { metadata, spec } of [agent, objects.find('Pod', 'slotcast-test')]) {
+  const relay = objects.find('Deployment', 'slotcast-outbox').spec.template
+  for (const { metadata, spec } of [agent, relay, objects.find('Pod', 'slotcast-test')]) {
     assert.notEqual(metadata.labels['app.kubernetes.io/name'], 'slotcast')
     assert.equal(spec.automountServiceAccountToken, false)
     assert.deepEqual(spec.securityContext, objects.pod.securityContext)
     assert.deepEqual(spec.containers[0].securityContext, objects.pod.containers[0].securityContext)
     assert.deepEqual(spec.volumes[0].secret.items, [{ key: 'password', path: 'password' }])
   }
-  const { value } = agent.spec.containers[0].env.find(({ name }) => name === 'SLOTCAST_ADDRESS')
+  const [value, ofRelay] = [agent, relay].map(
+    ({ spec }) => spec.containers[0].env.find(({ name }) => name === 'SLOTCAST_ADDRESS').value,
+  )
+  assert.equal(ofRelay, value)
   assert.deepEqual(parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')).slice(0, 4), [
     ...configOf(objects, 0, 3).node.seeds.map(({ host }) => `${host}:7101`),
     'slotcast-0.slotcast-pods.shop.svc:7101',
   ])
 })
 
+test('the relay gets its database, its login and its CAs from Secrets', () => {
+  const relayOf = (...values: string[]) => {
+    const { replicas, template } = render(...values).find('Deployment', 'slotcast-outbox').spec
+    const { containers, volumes } = template.spec
+    const [{ args, env, volumeMounts }] = containers
+    const variable = (wanted: string) => env.find(({ name }) => name === wanted)
+    /** The Secret and the key from which a variable gets its value, or the file that it names. */
+    const source = (wanted: string): string => {
+      const { value, valueFrom } = variable(wanted)
+      if (valueFrom) return `${valueFrom.secretKeyRef.name} ${valueFrom.secretKeyRef.key}`
+      const mount = volumeMounts.find(({ mountPath }) => mountPath === dirname(value))
+      const { secretName, items } = volumes.find(({ name }) => name === mount.name).secret
+      const file = basename(value)
+      return `${secretName} ${items ? items.find(({ path }) => path === file).key : file}`
+    }
+    return { replicas, args, variable, source }
+  }
+  const full = relayOf(
+    ...EVERYTHING,
+    'outbox.existingSecret=relay,outbox.database.urlKey=uri,outbox.database.caKey=root.pem',
+  )
+  const sources = {
+    DATABASE_URL: 'db uri',
+    PGSSLROOTCERT: 'db-ca root.pem',
+    SLOTCAST_USER: 'relay username',
+    SLOTCAST_PASSWORD_FILE: 'relay password',
+    SLOTCAST_CACERT: 'tls ca.crt',
+    SLOTCAST_KEY: 'tls tls.key',
+  }
+  for (const [name, source] of Object.entries(sources)) assert.equal(full.source(name), source)
+  assert.deepEqual([full.replicas, full.variable('PGSSLMODE').value], [2, 'verify-full'])
+  assert.equal(full.args.join(' '), 'outbox run --metrics [$(POD_IP)]:7502 --table shop.outbox')
+  const least = relayOf(OUTBOX)
+  assert.equal(least.source('SLOTCAST_PASSWORD_FILE'), 'slotcast password')
+  for (const name of ['SLOTCAST_USER', 'PGSSLMODE']) assert.equal(least.variable(name), undefined)
+})
+
+test('the relay is off by default, and switching it on restarts no node', () => {
+  const without = render('metrics.enabled=true')
+  assert.ok(without.all.every(({ metadata }) => metadata.name !== 'slotcast-outbox'))
+  const nodes = render(OUTBOX, 'outbox.existingSecret=relay').find('StatefulSet')
+  assert.deepEqual(nodes, without.find('StatefulSet'))
+})
+
 test('Prometheus gets the alerts, and the labels that they need', () => {
   const { find } = render(...EVERYTHING)
   const alerts = parse(readFileSync(join(ROOT, 'cluster/monitoring/alerts.yaml'), 'utf8'))
   assert.deepEqual(find('PrometheusRule').spec, alerts)
-  for (const job of ['slotcast', 'slotcast-backup']) {
+  for (const job of ['slotcast', 'slotcast-backup', 'slotcast-outbox']) {
     const [{ relabelings }] = find('PodMonitor', job).spec.podMetricsEndpoints
     const labels = Object.fromEntries(relabelings.map(each => [each.targetLabel, each.replacement]))
     assert.deepEqual([labels.job, labels.cluster], [job, 'shop/slotcast'])
