@@ -285,3 +285,36 @@ groups:
           summary: No verification of the backup has finished in two days.
           action: Search the agent's output for "the verification could not finish". It needs the memory of the largest shard.
           runbook: docs/monitoring.md#slotcastbackupunverified
+
+  # Relays need the job `slotcast-outbox`, and a label `outbox` on the targets if a cluster has several tables.
+  - name: slotcast-outbox
+    rules:
+      - alert: SlotcastOutboxRowsWait
+        expr: max by (cluster, outbox) (slotcast_outbox_oldest_row_age_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The oldest row of the outbox has waited for {{ $value | humanizeDuration }}."
+          action: Read the output of `slotcast outbox run`. Rows wait while the cluster is down or full, or the database is unreachable.
+          runbook: docs/monitoring.md#slotcastoutboxrowswait
+
+      - alert: SlotcastOutboxRowsRejected
+        # The range bridges the restart of a relay.
+        expr: max by (cluster, outbox) (max_over_time(slotcast_outbox_rejected_rows[2m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Rows of the outbox cannot become jobs: {{ $value }}."
+          action: Their column `error` has the reason. Correct or delete them.
+          runbook: docs/monitoring.md#slotcastoutboxrowsrejected
+
+      - alert: SlotcastOutboxWithoutRelay
+        # A pod that is pending or evicted is no target, so the targets of the last hour count.
+        expr: |
+          count by (cluster, outbox) (last_over_time(up{job="slotcast-outbox"}[1h]))
+          unless on (cluster, outbox) slotcast_outbox_active == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No relay turns the rows of the outbox into jobs.
+          action: Start `slotcast outbox run`, or read the end of its output. It must reach the database.
+          runbook: docs/monitoring.md#slotcastoutboxwithoutrelay

@@ -22,3 +22,9 @@ scrape_configs:
     static_configs:
       - targets: [backup:7501]
         labels: { cluster: demo }
+  # The relay of the profile `outbox`. A target that is down fires an alert, so there is one only if its name resolves.
+  - job_name: slotcast-outbox
+    dns_sd_configs:
+      - { names: [outbox], type: A, port: 7502 }
+    relabel_configs:
+      - { target_label: cluster, replacement: demo }

@@ -229,6 +229,50 @@ fullTest('each alert of backups fires for its cause, and for nothing else', need
   ])
 })
 
+test('each alert of the outbox fires for its cause, and for nothing else', needsPromtool, t => {
+  type Relay = Readonly<Record<string, string>>
+  const [YES, NO, GONE] = ['1x20', '0x20', '1x10 stale']
+  const AGE = 'oldest_row_age_seconds'
+  const works: Relay = { up: YES, active: YES, [AGE]: NO, rejected_rows: NO }
+  const standby: Relay = { ...works, active: NO }
+  const dead: Relay = { up: '1x10 0x9', active: GONE }
+  const cases: readonly (readonly [alert: string | null, ...relays: Relay[]])[] = [
+    [null],
+    [null, works, standby],
+    ['RowsWait', { ...works, [AGE]: '0+60x20' }, { ...standby, [AGE]: '0+60x20' }],
+    [null, { ...works, [AGE]: '60x20' }],
+    // The row of a long transaction is old when it appears.
+    [null, { ...works, [AGE]: '0x19 900' }],
+    ['RowsRejected', { ...works, rejected_rows: '2x20' }, { ...standby, rejected_rows: '2x20' }],
+    ['RowsRejected', { ...works, rejected_rows: '2x19 stale' }],
+    [null, { ...works, rejected_rows: '2x15 0x4' }],
+    ['WithoutRelay', standby, standby],
+    ['WithoutRelay', dead],
+    // One relay has never passed its checks, and the pod of another was evicted.
+    ['WithoutRelay', { up: NO }],
+    ['WithoutRelay', { up: GONE, active: GONE }],
+    ['WithoutRelay', works, { ...dead, outbox: 'other' }],
+    [null, dead, { ...works, active: '0x11 1x8' }],
+    [null, { ...works, active: '1x18 0x1' }],
+  ]
+  const input_series = cases.flatMap(([, ...relays], i) =>
+    relays.flatMap(({ outbox = '', ...series }, k) =>
+      Object.entries(series).map(([name, values]) => ({
+        series: `${name === 'up' ? name : `slotcast_outbox_${name}`}{job="slotcast-outbox", cluster="${i}", outbox="${outbox}", instance="${k}"}`,
+        values,
+      })),
+    ),
+  )
+  const exp_samples = cases.flatMap(([alert], i) =>
+    alert === null
+      ? []
+      : { labels: `{alertname="SlotcastOutbox${alert}", cluster="${i}"}`, value: 1 },
+  )
+  const expr = 'count by (alertname, cluster) (ALERTS{alertstate="firing", cluster!=""})'
+  const promql_expr_test = [{ expr, eval_time: '20m', exp_samples }]
+  testRules(t, [{ interval: '1m', input_series, promql_expr_test }], '1m')
+})
+
 function testRules(t: TestContext, tests: readonly object[], every = '15s'): void {
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-rules-'))
   t.after(() => rmSync(directory, { recursive: true }))
