@@ -8,6 +8,8 @@ install_debian_packages() {
   command -v redis-cli >/dev/null || wanted+=(redis-tools)
   command -v redis-sentinel >/dev/null || wanted+=(redis-sentinel)
   command -v haproxy >/dev/null || wanted+=(haproxy)
+  # conda-forge has no PgBouncer.
+  [[ -x /usr/sbin/pgbouncer ]] || wanted+=(pgbouncer)
   command -v nginx >/dev/null || wanted+=(nginx)
   command -v sidekiq >/dev/null || wanted+=(ruby ruby-sidekiq)
   command -v protoc >/dev/null || wanted+=(protobuf-compiler)
@@ -53,11 +55,13 @@ check_redis() {
   return 1
 }
 
-# The other servers that tests compare with, migrate from and back up to. Their packages do not fit into one environment.
+# The other servers that tests compare with, migrate from, back up to and relay from. Their packages do not fit into one
+# environment.
 install_servers() {
   local each variable folder package program prefix
   for each in REDIS_8_SERVER:redis:redis-server=8.8:redis-server REDIS_6_SERVER:redis6:redis-server=6.2.6:redis-server \
-    VALKEY_SERVER:valkey:valkey-server=9.1:valkey-server SEAWEEDFS_SERVER:seaweedfs:seaweedfs=4.18:weed; do
+    VALKEY_SERVER:valkey:valkey-server=9.1:valkey-server SEAWEEDFS_SERVER:seaweedfs:seaweedfs=4.18:weed \
+    POSTGRES_SERVER:postgres:postgresql=18:postgres; do
     IFS=: read -r variable folder package program <<<"$each"
     prefix=$PWD/.tmp/servers/$folder
     [[ -x ${!variable:-$prefix/bin/$program} ]] && continue
