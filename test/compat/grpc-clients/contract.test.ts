@@ -1,6 +1,6 @@
 // What every client promises, proved of all at once: the program of each language appends to streams of all shards and
-// consumes them, publishes on channels of all shards and listens to them, while the leaders are killed, paused and
-// stopped one after the other.
+// consumes them, publishes on channels of all shards and listens to them, while a leader is killed. The full run
+// also pauses one, and stops one.
 //
 // SLOTCAST_CONTRACT_KILLS and SLOTCAST_CONTRACT_RATE (entries a second) make it large, SLOTCAST_CONTRACT_ONLY names
 // one language.
@@ -12,6 +12,7 @@ import { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection } from '../../chaos/connection.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { variants } from '../../support/full.ts'
 import { checkTlsWasUsed } from '../../support/tls-clients.ts'
 import { checkChannels, checkStreams } from './check.ts'
 import { type Fault, KILLED, PAUSED, STOPPED } from './fault.ts'
@@ -26,8 +27,7 @@ const { SLOTCAST_CONTRACT_KILLS: KILLS_WANTED = '1', SLOTCAST_CONTRACT_RATE: RAT
 const RATE = Number(RATE_WANTED)
 const FAULTS: readonly Fault[] = [
   ...Array.from({ length: Number(KILLS_WANTED) }, () => KILLED),
-  PAUSED,
-  STOPPED,
+  ...variants([PAUSED, STOPPED], 0),
 ]
 /** Of each, streams and channels. */
 const NAMES_A_SHARD = 2
@@ -50,7 +50,7 @@ const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
 
-test('every client gets on while leaders are killed, paused and stopped', {
+test('every client gets on while leaders fail', {
   timeout: SCENARIO_MS_MAX,
 }, async t => {
   const languages = chosenLanguages(t)

@@ -1,5 +1,5 @@
 // The programs of docs/first-worker.md: the worker of each language does the jobs of another language's producer,
-// and in the full run those of all producers.
+// and in the full run those of all producers. The default run takes TypeScript and Python.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
-import { IS_FULL } from '../../support/full.ts'
+import { fullTest, IS_FULL, variants } from '../../support/full.ts'
 import { until } from '../../support/until.ts'
 import { buildGo, GO_CLIENT, go, runIn } from './languages/go.ts'
 import { javaCommand } from './languages/java.ts'
@@ -30,7 +30,7 @@ const RUNNERS = {
   java: { ending: '.java', commandOf: javaCommand, status: 143 },
 }
 
-test('the Go files of the page make one module, by its commands', { skip: go.missing() }, t => {
+fullTest('the Go files of the page make one module, by its commands', { skip: go.missing() }, t => {
   const module = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))
   t.after(() => rmSync(module, { recursive: true }))
   const files = FILES.filter(file => file[2].endsWith('.go'))
@@ -46,7 +46,7 @@ test('the Go files of the page make one module, by its commands', { skip: go.mis
 })
 
 test('the programs of the page work together', { timeout: 600_000 }, async t => {
-  const names = chosenLanguages(t).map(({ name }) => name)
+  const names = variants(chosenLanguages(t), 2).map(({ name }) => name)
   if (names.includes('python')) python.build()
   await using cluster = await startCluster({ nodes: 1 })
   const scratch = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))

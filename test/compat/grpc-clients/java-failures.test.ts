@@ -11,6 +11,7 @@ import {
   programIn,
   RELEASE_0_4,
 } from '../../support/earlier-build.ts'
+import { fullTest } from '../../support/full.ts'
 import { bareJavaCommand, java, javaCommand, tracesCommand } from './languages/java.ts'
 
 const options = { skip: java.missing(), timeout: 600_000 }
@@ -56,7 +57,7 @@ test('jobs in Java', options, async t => {
   })
 })
 
-test('Java refuses calls whose group or order a node of 0.4 would ignore', options, async t => {
+fullTest('Java refuses calls whose group or order a node of 0.4 would ignore', options, async t => {
   const root = earlierBuild(RELEASE_0_4)
   if (root === null) return t.skip(NO_EARLIER_BUILD)
   const command = javaCommand('FailureChecks')

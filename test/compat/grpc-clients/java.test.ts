@@ -16,7 +16,7 @@ import {
   programIn,
   RELEASE_0_4,
 } from '../../support/earlier-build.ts'
-import { ONLY_FULL } from '../../support/full.ts'
+import { fullTest, ONLY_FULL } from '../../support/full.ts'
 import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
 import { JobProgram } from './job-program.ts'
@@ -126,24 +126,28 @@ test('it sends single appends and jobs to a node of 0.4', { skip: java.missing()
   })
 })
 
-test('it names the cache of the JVM when a host name stops answering', {
-  skip: java.missing(),
-}, async t => {
-  const [file = '', ...args] = javaCommand('Jobs')
-  const hosts = join(CERTIFICATES.ca, '../advertised-hosts')
-  writeFileSync(hosts, '127.0.0.1 broker\n')
-  const port = await freePort()
-  const grpc = { listen: `127.0.0.1:${port}`, advertise: `broker:${port}` }
-  await LocalCluster.run({ nodes: 1, node: { grpc } }, async cluster => {
-    const command = [file, `-Djdk.net.hosts.file=${hosts}`, ...args, grpc.listen]
-    const program = await JobProgram.start('java', command)
-    t.after(() => program.signal('SIGKILL'))
-    program.work('mail')
-    await program.add('mail', {})
-    await program.until('finished', 'mail')
-    await cluster.node(1).kill()
-    const hasWarned = () => /Cannot reach broker:.*networkaddress\.cache\.ttl/.test(program.log)
-    await until(hasWarned, 'a warning', RUN_MS_MAX, 100)
-    assert.doesNotMatch(program.log, /Cannot reach 127/)
-  })
-})
+fullTest(
+  'it names the cache of the JVM when a host name stops answering',
+  {
+    skip: java.missing(),
+  },
+  async t => {
+    const [file = '', ...args] = javaCommand('Jobs')
+    const hosts = join(CERTIFICATES.ca, '../advertised-hosts')
+    writeFileSync(hosts, '127.0.0.1 broker\n')
+    const port = await freePort()
+    const grpc = { listen: `127.0.0.1:${port}`, advertise: `broker:${port}` }
+    await LocalCluster.run({ nodes: 1, node: { grpc } }, async cluster => {
+      const command = [file, `-Djdk.net.hosts.file=${hosts}`, ...args, grpc.listen]
+      const program = await JobProgram.start('java', command)
+      t.after(() => program.signal('SIGKILL'))
+      program.work('mail')
+      await program.add('mail', {})
+      await program.until('finished', 'mail')
+      await cluster.node(1).kill()
+      const hasWarned = () => /Cannot reach broker:.*networkaddress\.cache\.ttl/.test(program.log)
+      await until(hasWarned, 'a warning', RUN_MS_MAX, 100)
+      assert.doesNotMatch(program.log, /Cannot reach 127/)
+    })
+  },
+)

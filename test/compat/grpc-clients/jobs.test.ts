@@ -8,6 +8,7 @@ import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { LOGIN, loginWithQuota, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults, plainJobs } from './job-faults.ts'
 import { ID_CASES } from './job-id-cases.ts'
@@ -28,6 +29,10 @@ const ROUNDS = [
   { ...ID_CASES, ...SERVICE_CASES, ...WORKER_CASES },
   BLOCKING_CASES,
 ]
+/** These cases ask mostly the broker. The default run gives each to the first program, and to one more in turn. */
+const IN_TURN = new Set(
+  IS_FULL ? [] : Object.keys({ ...STATE_CASES, ...PARTITION_CASES, ...ID_CASES }),
+)
 const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
@@ -60,11 +65,13 @@ test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
         const own = all.map((_, i) => spares.map(round => round[i]))
         const runAll = (cases, round, programs) => {
           const runs = Object.entries(cases).flatMap(([title, run], number) =>
-            programs.map((program, i) =>
-              t.test(`${program.name}: ${title}`, () => {
-                const queue = `${program.name}-${round}-${number}`
-                return run({ program, all, admin, queue, another: () => own[i].pop() })
-              }),
+            programs.map(
+              (program, i) =>
+                (!IN_TURN.has(title) || i === 0 || i === 1 + (number % (programs.length - 1))) &&
+                t.test(`${program.name}: ${title}`, () => {
+                  const queue = `${program.name}-${round}-${number}`
+                  return run({ program, all, admin, queue, another: () => own[i].pop() })
+                }),
             ),
           )
           return Promise.all(runs)

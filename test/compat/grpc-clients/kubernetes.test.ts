@@ -21,6 +21,7 @@ import { parseAddresses } from '../../../src/cli/ctl/target.ts'
 import { refuseExposedStart } from '../../../src/config/exposure.ts'
 import { loadPodConfig } from '../../../src/node/pod/start.ts'
 import { Authority } from '../../support/authority.ts'
+import { ONLY_FULL, variants } from '../../support/full.ts'
 import { HELM, HELM_MISSING, KUBECTL } from '../../support/helm.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
@@ -132,7 +133,7 @@ test('helm lint passes, and the plain manifests are what the chart renders', () 
 anyTest(
   'all objects are valid, and a misspelt field would not be',
   {
-    skip: HELM_MISSING || (!hasValidator() && 'pip does not get kubernetes-validate'),
+    skip: ONLY_FULL || HELM_MISSING || (!hasValidator() && 'pip does not get kubernetes-validate'),
   },
   () => {
     const objects = [render('noSlots.enabled=true'), render(...EVERYTHING), plain('external')]
@@ -236,7 +237,7 @@ test('a wrong value renders nothing, and the error names it', () => {
     'config.cluster.raft.tick_ms=1': /tick_ms.*minimum/,
     'fullnameOverride=My.Broker': /cannot name the pods/,
   }
-  for (const [value, error] of Object.entries(wrong)) {
+  for (const [value, error] of variants(Object.entries(wrong), 4)) {
     const { status, stdout, stderr } = helm(['template', 'slotcast'], [value])
     assert.deepEqual([status, stdout], [1, ''], value)
     assert.match(stderr, error)

@@ -11,6 +11,7 @@ import {
   RELEASES,
   releasesFrom,
 } from '../../support/earlier-build.ts'
+import { variants } from '../../support/full.ts'
 import { go, runIn } from './languages/go.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 
@@ -54,7 +55,7 @@ test('gRPC', { skip }, () => {
 
 test('TypeScript', { skip }, () => {
   const lines = [`import type { Lost, None } from ${JSON.stringify(join(HERE, 'lost.ts'))}`]
-  for (const release of RELEASES) {
+  for (const release of variants(RELEASES.toReversed())) {
     const [old, present] = [earlierBuild(release) ?? '', ROOT].map(root =>
       join(root, 'src/client/index.ts'),
     )
@@ -90,7 +91,7 @@ test('TypeScript', { skip }, () => {
 function assertKept(lister: (root: string) => string[]): void {
   const namesIn = (root: string): string[] => runIn(HERE, lister(root)).trim().split('\n')
   const present = new Set(namesIn(ROOT))
-  for (const release of releasesFrom(RELEASE_0_3)) {
+  for (const release of variants(releasesFrom(RELEASE_0_3).toReversed())) {
     const names = namesIn(earlierBuild(release) ?? '')
     assert.ok(names.length > 100, names.join('\n'))
     assert.deepEqual(

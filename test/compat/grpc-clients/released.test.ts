@@ -1,7 +1,7 @@
 // The clients of the releases, with the programs that were written for them, work with nodes of this build.
 //
 // SLOTCAST_TEST_FULL=1 takes three nodes, and lets leaders fail and a slot move. It also upgrades a cluster under
-// released clients, and runs the clients of 0.4 in all languages.
+// released clients, and runs all languages and releases.
 // SLOTCAST_CONTRACT_ONLY names one language.
 
 import assert from 'node:assert/strict'
@@ -16,7 +16,7 @@ import {
   RELEASE_0_3,
   releasesFrom,
 } from '../../support/earlier-build.ts'
-import { IS_FULL, ONLY_FULL } from '../../support/full.ts'
+import { IS_FULL, ONLY_FULL, variants } from '../../support/full.ts'
 import { checkChannels, checkStreams } from './check.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults } from './job-faults.ts'
@@ -91,13 +91,13 @@ async function useStreamsAndChannels(
 /** Those with signals take long, and ask nothing more of a node. */
 const JOB_CASES = Object.entries(CASES).filter(([title]) => !/SIG(TERM|KILL)/.test(title))
 
-for (const release of releasesFrom(RELEASE_0_3)) {
+for (const release of variants(releasesFrom(RELEASE_0_3).toReversed())) {
   const root = earlierBuild(release)
   const options = { skip: root === null && NO_EARLIER_BUILD, timeout: 600_000, concurrency: true }
 
   test(`the clients of ${release.name}`, options, async t => {
     const chosen = chosenLanguages(t).flatMap(({ name }) => (name in BUILDERS ? [name] : []))
-    const names = IS_FULL || release === RELEASE_0_3 ? chosen : chosen.slice(0, 1)
+    const names = variants(chosen, 2)
     const clients = names.map((name): Programs => ({ name, ...BUILDERS[name](root) }))
     const present = (IS_FULL ? names : names.slice(0, 1)).map(
       (name): Programs => ({ name: `present ${name}`, ...BUILDERS[name](ROOT) }),

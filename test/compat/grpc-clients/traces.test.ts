@@ -6,8 +6,8 @@
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { test } from 'node:test'
 import { LocalCluster, PATIENT } from '../../chaos/cluster.ts'
+import { fullTest } from '../../support/full.ts'
 import { OtlpReceiver, type Span } from '../../support/otlp-receiver.ts'
 import { until } from '../../support/until.ts'
 import * as go from './languages/go.ts'
@@ -90,7 +90,7 @@ async function collect(): Promise<OtlpReceiver> {
   return receiver
 }
 
-test('one trace runs through jobs in four languages, across retries', { skip }, async () => {
+fullTest('one trace runs through jobs in four languages, across retries', { skip }, async () => {
   const { spans, raw } = await collect()
   const roots = spans.filter(({ parentId }) => parentId === '')
   assert.deepEqual(
