@@ -54,6 +54,24 @@ func TestAFurtherGroupHasItsOwnDeadJobs(t *testing.T) {
 	}
 }
 
+func TestAMisspeltGroupIsNotTakenForAnEmptyOne(t *testing.T) {
+	t.Parallel()
+	for _, partitions := range []int{0, 2} {
+		c, name := live(t, nil)
+		q, ctx := NewQueue(c, name, &QueueOptions[int]{Partitions: partitions}), t.Context()
+		check(t, q.Configure(ctx, QueueSettings{Groups: []string{"audit"}}))
+		redriven, err := q.Group("audit").Redrive(ctx)
+		check(t, err)
+		equal(t, redriven, 0)
+		misspelt := q.Group("adit")
+		for _, err := range []error{second(misspelt.Redrive(ctx)), second(misspelt.DeadLetters(ctx, nil))} {
+			if !hasCode(err, "NOGROUP") {
+				t.Errorf("with %d partitions: got the error %v, want NOGROUP", partitions, err)
+			}
+		}
+	}
+}
+
 func TestAnOldNodeIsNotAskedForAGroupOrAnOrder(t *testing.T) {
 	f, ctx := newFake(t), t.Context()
 	f.jobs = func(grpc.ServerStream) error {

@@ -29,6 +29,12 @@ type unrecoverable struct{ error }
 
 func (e unrecoverable) Unwrap() error { return e.error }
 
+// IsUnrecoverable tells whether the error of a handler comes from [Unrecoverable].
+func IsUnrecoverable(err error) bool {
+	_, isFinal := find[unrecoverable](err)
+	return isFinal
+}
+
 // RetryLater is an error for a handler to return. The job runs again after the delay, and the attempt does not count.
 func RetryLater(delay time.Duration) error { return retryLater(min(max(delay, 0), delayMax)) }
 
@@ -39,8 +45,7 @@ func (e retryLater) Error() string { return fmt.Sprint("slotcast: retry in ", ti
 // IsRetryLater tells whether the error of a handler comes from [RetryLater], and so is no failure.
 func IsRetryLater(err error) bool {
 	_, isLater := find[retryLater](err)
-	_, isFinal := find[unrecoverable](err)
-	return isLater && !isFinal
+	return isLater && !IsUnrecoverable(err)
 }
 
 // PanicError is the failure of a handler or middleware that panicked.
@@ -128,7 +133,7 @@ func released(delay time.Duration) *pb.JobOutcome {
 
 // outcomeOf takes the error of a handler.
 func outcomeOf(err error) *pb.JobOutcome {
-	if _, ok := find[unrecoverable](err); ok {
+	if IsUnrecoverable(err) {
 		return &pb.JobOutcome{Outcome: &pb.JobOutcome_Rejected{Rejected: reasonOf(err)}, Failure: FailureOf(err).wire()}
 	}
 	if delay, ok := find[retryLater](err); ok {

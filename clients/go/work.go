@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"slotcast/internal/pb"
+	"slotcast/internal/testjob"
 )
 
 const workersGroup = "workers"
@@ -29,7 +30,8 @@ type Job[T any] struct {
 	Delivery int // 1 at first
 	Queue    string
 
-	attempt *attempt // nil if a test has made the job
+	attempt  *attempt          // nil if a test has made the job
+	recorder *testjob.Recorder // nil unless package slotcasttest has made it
 }
 
 // Progress tells how far the job has come, in at most 1 KiB of JSON. It does not block. The latest value is stored
@@ -41,6 +43,8 @@ func (j Job[T]) Progress(value any) error {
 	}
 	if j.attempt != nil {
 		j.attempt.setProgress(text)
+	} else if j.recorder != nil {
+		j.recorder.Add(text)
 	}
 	return nil
 }

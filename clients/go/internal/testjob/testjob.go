@@ -1,0 +1,36 @@
+// Package testjob lets package slotcasttest reach the private part of a job, which so stays out of the public API.
+package testjob
+
+import (
+	"slices"
+	"sync"
+)
+
+// Package slotcast sets these functions. Their argument is a *slotcast.Job of any type, since a variable cannot be
+// generic.
+var (
+	// Prepare passes the job's data through JSON, as a queue does, and gives the job a Recorder.
+	Prepare func(job any) error
+	// RecorderOf returns nil for a job that was not prepared.
+	RecorderOf func(job any) *Recorder
+)
+
+// Recorder keeps the progress that a handler reports, from any goroutine.
+type Recorder struct {
+	mu    sync.Mutex
+	texts [][]byte
+}
+
+// Add records one value as JSON.
+func (r *Recorder) Add(text []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.texts = append(r.texts, text)
+}
+
+// All returns the values so far, oldest first.
+func (r *Recorder) All() [][]byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.texts)
+}

@@ -1,0 +1,57 @@
+// Package slotcasttest helps to test programs that use Slotcast.
+//
+// [NewJob] makes a job for a unit test of a handler, and [StartCluster] starts a real cluster.
+package slotcasttest
+
+import (
+	"cmp"
+	"encoding/json"
+	"testing"
+
+	"slotcast"
+	"slotcast/internal/testjob"
+)
+
+// JobOptions are those of [NewJob].
+type JobOptions struct {
+	ID       string // EntryID by default
+	EntryID  string // "1-0" by default
+	Queue    string // "test" by default
+	Delivery int    // 1 by default
+}
+
+// NewJob makes a job to call a handler with, and needs no cluster. The data passes through JSON, so the handler sees
+// what a worker would give it. To cancel the job, cancel the context of that call. The options may be nil.
+func NewJob[T any](t testing.TB, data T, options *JobOptions) slotcast.Job[T] {
+	t.Helper()
+	o := cmp.Or(options, &JobOptions{})
+	if o.Delivery < 0 {
+		t.Fatal("slotcasttest.NewJob: Delivery is negative")
+	}
+	entryID := cmp.Or(o.EntryID, "1-0")
+	job := slotcast.Job[T]{
+		Data: data, ID: cmp.Or(o.ID, entryID), EntryID: entryID,
+		Queue: cmp.Or(o.Queue, "test"), Delivery: cmp.Or(o.Delivery, 1),
+	}
+	if err := testjob.Prepare(&job); err != nil {
+		t.Fatalf("slotcasttest.NewJob: %v", err)
+	}
+	return job
+}
+
+// Progress returns each value that a job from [NewJob] has reported so far, oldest first, unmarshalled into a P.
+func Progress[P, T any](t testing.TB, job slotcast.Job[T]) []P {
+	t.Helper()
+	recorder := testjob.RecorderOf(&job)
+	if recorder == nil {
+		t.Fatal("slotcasttest.Progress: the job does not come from NewJob")
+	}
+	texts := recorder.All()
+	values := make([]P, len(texts))
+	for i, text := range texts {
+		if err := json.Unmarshal(text, &values[i]); err != nil {
+			t.Fatalf("slotcasttest.Progress: cannot read %s: %v", text, err)
+		}
+	}
+	return values
+}
