@@ -14,6 +14,7 @@ import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readDuration } from '../../config/quantities.ts'
 import { parseAddress } from '../../config/values.ts'
+import { ambiguityOf, plainCronOf } from '../../machine/stream/delivery/cron-spelling.ts'
 import { asStoreError, type ObjectStore } from '../../objects/object-store.ts'
 import { calendar } from '../../system/calendar.ts'
 import { systemRandom } from '../../system/ports.ts'
@@ -94,9 +95,12 @@ function durationOf(flag: string, text: string, least: Ms): Ms {
 function scheduleOf({ every, cron }: RunFlags): (last: Ms) => Ms {
   const everyMs = durationOf('--every', every, EVERY_MS_MIN)
   if (cron === undefined) return last => last + everyMs
-  if (calendar.next(cron, Date.now()) === null)
+  const rule = plainCronOf(cron)
+  if (calendar.next(rule, Date.now()) === null)
     refuse("--cron needs five fields and perhaps a zone, as in '0 3 * * * Europe/Berlin'")
-  return last => calendar.next(cron, last) ?? Number.POSITIVE_INFINITY
+  const ambiguity = ambiguityOf(rule)
+  if (ambiguity !== null) refuse(`--cron ${ambiguity}`)
+  return last => calendar.next(rule, last) ?? Number.POSITIVE_INFINITY
 }
 
 async function agentOf(

@@ -8,6 +8,7 @@ import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId } from '../../replies/reply.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
+import { ambiguityOf, plainCronOf } from '../delivery/cron-spelling.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
 import { type Delayed, scheduleIn } from '../delivery/delaying.ts'
 import { fieldsOf } from '../delivery/notes.ts'
@@ -26,7 +27,7 @@ import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
-import { badCron, badInterval, tooLongRule } from './rule-errors.ts'
+import { badCron, badInterval, badRule, tooLongRule } from './rule-errors.ts'
 
 const ACKS_MAX = 100
 /** Most bytes of a recurring entry's name, and of its rule. */
@@ -86,6 +87,8 @@ export class XaddDelivery {
   #time: Ms = 0
   #first: Ms | null = null
   #every: Delayed['every'] = null
+  /** The word that has the rule of EVERY. */
+  #ruleAt = 0
 
   get isDelayed(): boolean {
     return this.#when !== null
@@ -157,6 +160,7 @@ export class XaddDelivery {
     const interval = intervalOf(rule)
     if (interval !== null && !isValidInterval(interval)) return badInterval(interval)
     this.#when = 'EVERY'
+    this.#ruleAt = i + 2
     this.#every = { name: argv.latin1(i + 1), rule }
     return null
   }
@@ -171,7 +175,7 @@ export class XaddDelivery {
   }
 
   /**
-   * Checks a cron rule, and adds its first occurrence to the command.
+   * Checks a cron rule, spells it out, and adds its first occurrence to the command.
    *
    * @param from the word at which the options begin
    * @returns null: nothing changes
@@ -181,13 +185,19 @@ export class XaddDelivery {
     if (rule === undefined || intervalOf(rule) !== null) return null
     const spelled = spelledIntervalOf(rule)
     if (spelled !== null) return isValidInterval(spelled) ? null : badInterval(spelled)
-    const first = calendar.next(rule, now)
+    const plain = plainCronOf(rule)
+    if (plain.length > TEXT_BYTES_MAX) return tooLongRule(TEXT_BYTES_MAX)
+    const first = calendar.next(plain, now)
     if (first === null) return badCron(rule, calendar, now)
-    if (this.#first !== null) return null
+    const ambiguity = ambiguityOf(plain)
+    if (ambiguity !== null) return badRule(ambiguity)
     // The leader plans it after it is applied, if the command has no room for more words.
-    if (argv.count + 2 > limits.argsMax) return null
-    const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
-    return Argv.from([...words.slice(0, from), 'FIRST', String(first), ...words.slice(from)])
+    const addsFirst = this.#first === null && argv.count + 2 <= limits.argsMax
+    if (!addsFirst && plain === rule) return null
+    const words = Array.from({ length: argv.count }, (_, i) =>
+      i === this.#ruleAt && plain !== rule ? plain : argv.bytes(i),
+    )
+    return Argv.from(addsFirst ? words.toSpliced(from, 0, 'FIRST', String(first)) : words)
   }
 
   /** Checks the fields. Commands with equal options share this object, so `parse` cannot. */
