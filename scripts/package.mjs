@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { buildSync } from 'esbuild'
 import { compile } from '../bin/compile.mjs'
 
 const root = resolve(import.meta.dirname, '..')
@@ -54,6 +55,21 @@ function writeLicences(inputs) {
   writeFileSync(join(lib, 'THIRD-PARTY-LICENSES.txt'), `${notices.join('\n\n')}\n`)
 }
 
+/** Adds a CommonJS copy for loaders that cannot require ES modules, such as Jest's. */
+function addCommonJs(folder) {
+  const outdir = join(folder, 'cjs')
+  const entryPoints = filesUnder(folder).filter(path => path.endsWith('.js'))
+  buildSync({ entryPoints, outdir, outbase: folder, format: 'cjs', platform: 'node' })
+  writeJson(join(outdir, 'package.json'), { type: 'commonjs' })
+}
+
+/** `require` gets the ES module wherever it can load one, so that a program has each class only once. */
+function exportOf(name) {
+  const esm = `./client/${name}.js`
+  const [types, require] = [`./client/${name}.d.ts`, `./cjs/client/${name}.js`]
+  return { types, 'module-sync': esm, module: esm, require, default: esm }
+}
+
 function makeClientPackage(folder) {
   rmSync(folder, { recursive: true, force: true })
   for (const name of CLIENT_FOLDERS)
@@ -67,8 +83,9 @@ function makeClientPackage(folder) {
   const used = names.filter(name => !peers.includes(name))
   const missing = used.filter(name => dependencies[name] === undefined)
   if (missing.length > 0) throw new Error(`not among the dependencies: ${missing.join(', ')}`)
-  const entry = { types: './client/index.d.ts', default: './client/index.js' }
-  const tracing = { types: './client/tracing.d.ts', default: './client/tracing.js' }
+  const entry = exportOf('index')
+  const tracing = exportOf('tracing')
+  addCommonJs(folder)
   writeJson(join(folder, 'package.json'), {
     name: 'slotcast-client',
     description: 'The client of Slotcast, a distributed message broker.',

@@ -75,7 +75,8 @@ export class Client implements Executor {
     this.#dispatcher = new Dispatcher(settings)
     const { cache, topology, unreached, lanes } = this.#dispatcher
     this.#clusterMap = {
-      addresses: () => cache.addresses,
+      // A lazy client has no map at first.
+      addresses: () => (cache.addresses.length > 0 ? cache.addresses : settings.seeds),
       leaderOf: slot => cache.leaderOf(slot),
       redirect: moved => cache.redirect(moved),
       refresh: () => topology.refresh(),
@@ -265,7 +266,7 @@ function withUrl(url: string, options: ClientOptions): ClientOptions {
   return { ...parts, ...secure, ...Object.fromEntries(given) }
 }
 
-/** Makes a client, and waits until it has the slot map. */
+/** Makes a client, and waits until it has the slot map, unless it is `lazy`. */
 export function connect(options?: ClientOptions): Promise<Client>
 /**
  * @param url `slotcast://user:password@host:port,host:port/database`, in which only a host is needed. `slotcasts://`
@@ -280,6 +281,7 @@ export async function connect(
   const isUrl = typeof first === 'string' || first instanceof URL
   const all = isUrl ? withUrl(String(first), options) : (first ?? options)
   const client = new Client(settingsOf(all))
+  if (all.lazy) return client
   try {
     await client.ready()
   } catch (error) {

@@ -39,6 +39,7 @@ export {
 } from './jobs/queue.ts'
 export type { QueueSettings } from './jobs/queue-settings.ts'
 export type { JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
+export { type TestJob, type TestJobOptions, testJob } from './jobs/test-job.ts'
 export type { WaitOptions } from './jobs/waiting.ts'
 export type { WorkOptions } from './jobs/work-options.ts'
 export { type CloseOptions, Worker } from './jobs/worker.ts'

@@ -21,6 +21,8 @@ export type ClientOptions = AccessOptions & {
   readonly database?: number
   /** How long `connect` waits for a node that is ready. Default: 1,500. */
   readonly connectMs?: number
+  /** True: `connect` does not wait for a node. Calls wait until their deadline, and workers without a limit. */
+  readonly lazy?: boolean
   /** How long a call may take with all of its retries. Default: 10,000. */
   readonly deadlineMs?: number
   /** Most unanswered calls of the client. Beyond it: QueueFullError. Default: 16,384. */
@@ -60,7 +62,7 @@ const RANDOM_ID_BYTES = 16
 const NAMES = new OptionNames<ClientOptions>('connect', {
   ...{ seeds: true, tls: true, credentials: true, username: true, password: true },
   ...{ producer: true, database: true, connectMs: true, deadlineMs: true, maxQueued: true },
-  ...{ maxInFlight: true, silenceMs: true, retriesPerSecond: true },
+  ...{ maxInFlight: true, silenceMs: true, retriesPerSecond: true, lazy: true },
   ...{ replyPrefix: true, propagator: true, middleware: true, proxy: true },
 })
 
@@ -68,7 +70,8 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   // An unknown option may be meant as the address, and the default would lead to another cluster.
   if (options?.seeds === undefined) NAMES.check(options)
   else NAMES.warn(options)
-  const { seeds = [`127.0.0.1:${DEFAULT_PORT}`], producer } = options
+  const { seeds = [`127.0.0.1:${DEFAULT_PORT}`], producer, lazy = false } = options
+  if (typeof lazy !== 'boolean') throw new UsageError('lazy must be true or false')
   checkSeeds(seeds)
   if (producer !== undefined) {
     if (!PRODUCER_ID.test(producer.id))
@@ -82,6 +85,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     producerId: producer?.id ?? randomBytes(RANDOM_ID_BYTES).toString('base64url'),
     producerEpoch: producer?.epoch ?? 1,
     isNamed: producer !== undefined,
+    lazy,
     connectMs: positive('connectMs', options.connectMs ?? 1_500),
     deadlineMs: positive('deadlineMs', options.deadlineMs ?? 10_000),
     maxQueued: positive('maxQueued', options.maxQueued ?? 16_384),
