@@ -25,10 +25,16 @@ function isStale(): boolean {
   )
 }
 
+/** @returns the folder of the package */
+export function buildPackage(): string {
+  if (isStale()) execFileSync('npm', ['run', 'build'], { cwd: ROOT })
+  return PACKAGE
+}
+
 /** @returns the folder of the project, which has the programs of the contract */
 export function installTypescript(): string {
   if (project !== null) return project
-  if (isStale()) execFileSync('npm', ['run', 'build'], { cwd: ROOT })
+  buildPackage()
   const folder = mkdtempSync(join(tmpdir(), 'slotcast-typescript-'))
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
   const flags = ['--install-links', '--prefer-offline', '--no-audit', '--no-fund']
