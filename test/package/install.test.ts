@@ -27,6 +27,7 @@ before(async () => {
   const commit = 'git -c user.name=test -c user.email=test@example.com commit -qm all'
   await user.run(`git init -q && git add -A && ${commit}`, user.clone)
   // What a checkout that is in use has besides.
+  if (!IS_FULL) user.copyDependencies()
   await user.run(
     'mkdir data cluster/kubernetes/secrets examples/java/target clients/java/client/target',
     user.clone,

@@ -63,6 +63,14 @@ export class Newcomer {
     this.#own(this.home)
   }
 
+  /** Copies the packages of this checkout into the clone, which takes a fraction of the time of `npm ci`. */
+  copyDependencies(): void {
+    const [from, to] = [join(ROOT, 'node_modules'), join(this.clone, 'node_modules')]
+    const filter = (path: string) => path !== join(from, '.cache')
+    cpSync(from, to, { recursive: true, verbatimSymlinks: true, filter })
+    this.#own(to)
+  }
+
   /** Makes a folder, with the files of `from`. */
   folder(name: string, from?: string): string {
     const path = join(this.home, name)
