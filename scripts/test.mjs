@@ -47,6 +47,7 @@ const SUITES = {
     files: ['test/support/together/simulated.ts', 'test/fuzz/released-logs.test.ts'],
     singly: within('fuzz', 'sim'),
     minutes: 5,
+    jobs: 2,
   },
   integration: { files: within('integration'), jobs: 3 },
   chaos: { files: ['test/chaos/**/!(soak).test.ts'], jobs: 3 },

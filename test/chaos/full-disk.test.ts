@@ -7,7 +7,6 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fullTest } from '../support/full.ts'
 import { GROUP } from './actors.ts'
@@ -113,7 +112,7 @@ fullTest(
   },
 )
 
-test('a node whose disk is full leaves its shard to others, and lives', patience, async t => {
+fullTest('a node whose disk is full leaves its shard to others, and lives', patience, async t => {
   await withSmallDisk(t, SIZE_MIB, async (disk, directory) => {
     await LocalCluster.run({ settings, dataDirs: { 1: join(directory, 'n1') } }, async cluster => {
       const keys = await cluster.keyOfEach('orders')

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ONLY_FULL } from '../support/full.ts'
+import { fullTest, ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, Refused } from './connection.ts'
@@ -39,51 +39,55 @@ function numbersBy(ear: Listening, kind: string, publisher: string): number[] {
 
 const inOrder = Array.from({ length: MESSAGES }, (_, i) => i)
 
-test('messages reach subscribers of all nodes once and in order, and no other node', {
-  timeout: 180_000,
-}, async () => {
-  await LocalCluster.run({}, async cluster => {
-    const subscribers: { readonly ear: Listening; readonly kind: string }[] = []
-    for (const node of [1, 2]) {
-      for (let i = 0; i < SUBSCRIBERS_A_NODE; i += 1) {
-        const ear = await Listening.open(cluster.respPort(node))
-        const isPlain = i % 2 === 0
-        if (isPlain) await ear.subscribe('SUBSCRIBE', 'news')
-        else await ear.subscribe('PSUBSCRIBE', 'n?w*')
-        subscribers.push({ ear, kind: isPlain ? 'message' : 'pmessage' })
+fullTest(
+  'messages reach subscribers of all nodes once and in order, and no other node',
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    await LocalCluster.run({}, async cluster => {
+      const subscribers: { readonly ear: Listening; readonly kind: string }[] = []
+      for (const node of [1, 2]) {
+        for (let i = 0; i < SUBSCRIBERS_A_NODE; i += 1) {
+          const ear = await Listening.open(cluster.respPort(node))
+          const isPlain = i % 2 === 0
+          if (isPlain) await ear.subscribe('SUBSCRIBE', 'news')
+          else await ear.subscribe('PSUBSCRIBE', 'n?w*')
+          subscribers.push({ ear, kind: isPlain ? 'message' : 'pmessage' })
+        }
       }
-    }
-    await sleep(500)
-    const quiet = await metric(cluster, 3, 'pubsub_peer_received_bytes_total')
-    await Promise.all([1, 2, 3].map(n => publish(cluster.respPort(n), 'news', `p${n}`, MESSAGES)))
-    const isDone = ({ told }: Listening) => told.length > 3 * MESSAGES
-    await eventually(() => subscribers.every(({ ear }) => isDone(ear)))
-    for (const { ear, kind } of subscribers)
-      for (const by of ['p1', 'p2', 'p3']) assert.deepEqual(numbersBy(ear, kind, by), inOrder)
-    assert.equal(await metric(cluster, 3, 'pubsub_peer_received_bytes_total'), quiet)
-    // Once a node, however many listen there.
-    assert.equal(await metric(cluster, 3, 'pubsub_peer_sent_messages_total'), 2 * MESSAGES)
-    assert.equal(await metric(cluster, 1, 'pubsub_peer_dropped_messages_total'), 0)
+      await sleep(500)
+      const quiet = await metric(cluster, 3, 'pubsub_peer_received_bytes_total')
+      await Promise.all([1, 2, 3].map(n => publish(cluster.respPort(n), 'news', `p${n}`, MESSAGES)))
+      const isDone = ({ told }: Listening) => told.length > 3 * MESSAGES
+      await eventually(() => subscribers.every(({ ear }) => isDone(ear)))
+      for (const { ear, kind } of subscribers)
+        for (const by of ['p1', 'p2', 'p3']) assert.deepEqual(numbersBy(ear, kind, by), inOrder)
+      assert.equal(await metric(cluster, 3, 'pubsub_peer_received_bytes_total'), quiet)
+      // Once a node, however many listen there.
+      assert.equal(await metric(cluster, 3, 'pubsub_peer_sent_messages_total'), 2 * MESSAGES)
+      assert.equal(await metric(cluster, 1, 'pubsub_peer_dropped_messages_total'), 0)
 
-    // A node that was away hears again of what others listen to, and they of it.
-    await cluster.node(3).kill()
-    cluster.node(3).start()
-    await cluster.awaitReady()
-    const late = await Listening.open(cluster.respPort(3))
-    await late.subscribe('PSUBSCRIBE', 'back*')
-    const first = subscribers[0]?.ear as Listening
-    await eventually(async () => {
-      await publish(cluster.respPort(3), 'news', 'again', 1)
-      return numbersBy(first, 'message', 'again').length > 0
+      // A node that was away hears again of what others listen to, and they of it.
+      await cluster.node(3).kill()
+      cluster.node(3).start()
+      await cluster.awaitReady()
+      const late = await Listening.open(cluster.respPort(3))
+      await late.subscribe('PSUBSCRIBE', 'back*')
+      const first = subscribers[0]?.ear as Listening
+      await eventually(async () => {
+        await publish(cluster.respPort(3), 'news', 'again', 1)
+        return numbersBy(first, 'message', 'again').length > 0
+      })
+      await eventually(async () => {
+        await publish(cluster.respPort(2), 'back to n3', 'home', 1)
+        return numbersBy(late, 'pmessage', 'home').length > 0
+      })
+      for (const { ear } of subscribers) ear.close()
+      late.close()
     })
-    await eventually(async () => {
-      await publish(cluster.respPort(2), 'back to n3', 'home', 1)
-      return numbersBy(late, 'pmessage', 'home').length > 0
-    })
-    for (const { ear } of subscribers) ear.close()
-    late.close()
-  })
-})
+  },
+)
 
 test('a sharded channel stays at its leader, and its subscribers learn when it goes', {
   timeout: 180_000,

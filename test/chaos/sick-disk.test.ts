@@ -5,9 +5,8 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { test } from 'node:test'
 import { Prng } from '../sim/prng.ts'
-import { variants } from '../support/full.ts'
+import { fullTest } from '../support/full.ts'
 import { Connection, Refused } from './connection.ts'
 import { delayedDisk, FAULTS, type Fault } from './soak/faults.ts'
 import { awaitCaughtUp, checkReplicas } from './soak/replicas.ts'
@@ -81,8 +80,8 @@ async function story(stage: Stage, fault: Fault): Promise<void> {
 
 const skip = process.platform !== 'linux' && 'it needs Linux'
 
-for (const [name, fault] of variants(Object.entries(DISKS)))
-  test(`a node with a ${name} disk, which leads one shard and follows another`, { skip }, t => {
+for (const [name, fault] of Object.entries(DISKS))
+  fullTest(`a node with a ${name} disk, which leads one shard and follows another`, { skip }, t => {
     const hasLoopDisk = fault.needsLoopDisk ?? false
     const say = (line: string): void => t.diagnostic(line)
     return Stage.run(

@@ -3,7 +3,6 @@
 // SLOTCAST_POP_ROUNDS repeats the faults. With SLOTCAST_CLUSTER_REDELIVER_POPS=false the test shows what is lost then.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
@@ -78,46 +77,50 @@ async function failLeader(cluster: LocalCluster, fault: Fault): Promise<number> 
   return cluster.node(leader).pid === pid ? 0 : counted
 }
 
-test('no job that BRPOP takes is lost with its leader', {
-  timeout: 180_000 * Number(ROUNDS),
-}, async context => {
-  await LocalCluster.run({ noSlots: true, hasSwitchboard: true }, async cluster => {
-    const jobs = Array.from({ length: JOBS }, (_, job) => String(job))
-    assert.equal(
-      await ask(cluster, await cluster.leaderOf('jobs'), ['LPUSH', 'jobs', ...jobs]),
-      JOBS,
-    )
-    const taken: number[] = []
-    const takeMore = (): Promise<void> => {
-      const goal = taken.length + POPS_BETWEEN
-      return eventually(() => taken.length >= goal)
-    }
-    let putBack = 0
-    let isOver = false
-    const goesOn = (): boolean => !isOver && !cluster.isOver
-    const workers = Array.from({ length: WORKERS }, () => work(cluster, taken, goesOn))
-    for (let round = 0; round < Number(ROUNDS); round += 1)
-      for (const fault of Object.values(FAULTS)) {
-        await takeMore()
-        putBack += await failLeader(cluster, fault)
+fullTest(
+  'no job that BRPOP takes is lost with its leader',
+  {
+    timeout: 180_000 * Number(ROUNDS),
+  },
+  async context => {
+    await LocalCluster.run({ noSlots: true, hasSwitchboard: true }, async cluster => {
+      const jobs = Array.from({ length: JOBS }, (_, job) => String(job))
+      assert.equal(
+        await ask(cluster, await cluster.leaderOf('jobs'), ['LPUSH', 'jobs', ...jobs]),
+        JOBS,
+      )
+      const taken: number[] = []
+      const takeMore = (): Promise<void> => {
+        const goal = taken.length + POPS_BETWEEN
+        return eventually(() => taken.length >= goal)
       }
-    await takeMore()
-    isOver = true
-    await Promise.all(workers)
+      let putBack = 0
+      let isOver = false
+      const goesOn = (): boolean => !isOver && !cluster.isOver
+      const workers = Array.from({ length: WORKERS }, () => work(cluster, taken, goesOn))
+      for (let round = 0; round < Number(ROUNDS); round += 1)
+        for (const fault of Object.values(FAULTS)) {
+          await takeMore()
+          putBack += await failLeader(cluster, fault)
+        }
+      await takeMore()
+      isOver = true
+      await Promise.all(workers)
 
-    const left = await ask(cluster, await cluster.leaderOf('jobs'), ['LRANGE', 'jobs', '0', '-1'])
-    assert.ok(Array.isArray(left))
-    const all = [...taken, ...left.map(Number)]
-    const lost = JOBS - new Set(all).size
-    const twice = all.length - new Set(all).size
-    for (const { number } of cluster.nodes) putBack += await putBackBy(cluster, number)
-    context.diagnostic(`${taken.length} taken, ${lost} lost, ${twice} twice, ${putBack} put back`)
-    assert.equal(lost, 0)
-    assert.ok(twice <= WORKERS * Object.keys(FAULTS).length * Number(ROUNDS), `${twice} twice`)
-    // A job exists twice only if a new leader has put it back.
-    assert.ok(putBack >= twice, `${twice} twice, but the metric counts ${putBack}`)
-  })
-})
+      const left = await ask(cluster, await cluster.leaderOf('jobs'), ['LRANGE', 'jobs', '0', '-1'])
+      assert.ok(Array.isArray(left))
+      const all = [...taken, ...left.map(Number)]
+      const lost = JOBS - new Set(all).size
+      const twice = all.length - new Set(all).size
+      for (const { number } of cluster.nodes) putBack += await putBackBy(cluster, number)
+      context.diagnostic(`${taken.length} taken, ${lost} lost, ${twice} twice, ${putBack} put back`)
+      assert.equal(lost, 0)
+      assert.ok(twice <= WORKERS * Object.keys(FAULTS).length * Number(ROUNDS), `${twice} twice`)
+      // A job exists twice only if a new leader has put it back.
+      assert.ok(putBack >= twice, `${twice} twice, but the metric counts ${putBack}`)
+    })
+  },
+)
 
 fullTest('after a kill of all nodes, only the relayed pop comes back', async () => {
   await LocalCluster.run(

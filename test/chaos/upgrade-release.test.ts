@@ -6,10 +6,9 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { Authority } from '../support/authority.ts'
 import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_2 } from '../support/earlier-build.ts'
-import { IS_FULL } from '../support/full.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
@@ -34,34 +33,37 @@ const PEERS: Record<string, (node: number, directory: string) => Record<string, 
 }
 
 for (const [name, peer] of Object.entries(PEERS)) {
-  if (!IS_FULL && name !== 'a secret') continue
-  test(`a rolling upgrade of release 0.2, with ${name}`, {
-    skip: release === null && NO_EARLIER_BUILD,
-    timeout: 240_000,
-  }, async () => {
-    await LocalCluster.run({ main: programIn(release ?? ''), peer }, async cluster => {
-      const keys = await cluster.keyOfEach('orders')
-      const load = new Load(cluster, keys)
-      const awaitWrites = (): Promise<void> => {
-        const now = keys.map(key => ({ key, at: performance.now(), node: 0 }))
-        return until(() => gaps(load.notes, now).every(Number.isFinite), 'writes', 60_000, 50)
-      }
-      await load.start()
-      await awaitWrites()
-      for (const node of cluster.nodes) {
-        assert.equal((await node.terminate()).code, 0)
-        // While n2 is away, each write needs one node of each build.
+  fullTest(
+    `a rolling upgrade of release 0.2, with ${name}`,
+    {
+      skip: release === null && NO_EARLIER_BUILD,
+      timeout: 240_000,
+    },
+    async () => {
+      await LocalCluster.run({ main: programIn(release ?? ''), peer }, async cluster => {
+        const keys = await cluster.keyOfEach('orders')
+        const load = new Load(cluster, keys)
+        const awaitWrites = (): Promise<void> => {
+          const now = keys.map(key => ({ key, at: performance.now(), node: 0 }))
+          return until(() => gaps(load.notes, now).every(Number.isFinite), 'writes', 60_000, 50)
+        }
+        await load.start()
         await awaitWrites()
-        node.start()
-        await cluster.awaitReady()
-        await awaitWrites()
-      }
-      await load.stop()
-      assert.deepEqual(
-        load.seen.filter(({ word }) => !RETRIED.has(word)),
-        [],
-      )
-      console.log(`upgraded with ${name}: ${await load.judge()}`)
-    })
-  })
+        for (const node of cluster.nodes) {
+          assert.equal((await node.terminate()).code, 0)
+          // While n2 is away, each write needs one node of each build.
+          await awaitWrites()
+          node.start()
+          await cluster.awaitReady()
+          await awaitWrites()
+        }
+        await load.stop()
+        assert.deepEqual(
+          load.seen.filter(({ word }) => !RETRIED.has(word)),
+          [],
+        )
+        console.log(`upgraded with ${name}: ${await load.judge()}`)
+      })
+    },
+  )
 }

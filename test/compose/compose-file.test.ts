@@ -279,32 +279,36 @@ fullTest(
   },
 )
 
-test('the profile `grow` adds two nodes, which lead clients to all data', patience, async () => {
-  compose('--profile', 'grow', 'up', '-d')
-  for (const port of [7304, 7305]) await eventually(() => isReady(port))
-  assert.match(
-    compose('exec', '-T', 'node-1', 'slotcast', 'ctl', 'nodes'),
-    /n4[\s\S]*n5|n5[\s\S]*n4/,
-  )
-  await eventually(
-    () => runCompose('exec', '-T', 'node-1', 'cluster/health', '/can-stop').status === 0,
-  )
-  const inside = await runDocker(
-    'exec',
-    ...containersOf('node-4'),
-    'slotcast',
-    'ctl',
-    'exec',
-    'CLUSTER',
-    'NODES',
-  )
-  for (const n of [1, 2, 3, 4, 5]) assert.ok(inside.includes(`node-${n}:700${n}@`), inside)
-  const client = clusterAt(7005)
-  for (let i = 0; i < 50; i += 1) assert.equal(await client.xlen(`stream ${i}`), 1)
-  client.disconnect()
-})
+fullTest(
+  'the profile `grow` adds two nodes, which lead clients to all data',
+  patience,
+  async () => {
+    compose('--profile', 'grow', 'up', '-d')
+    for (const port of [7304, 7305]) await eventually(() => isReady(port))
+    assert.match(
+      compose('exec', '-T', 'node-1', 'slotcast', 'ctl', 'nodes'),
+      /n4[\s\S]*n5|n5[\s\S]*n4/,
+    )
+    await eventually(
+      () => runCompose('exec', '-T', 'node-1', 'cluster/health', '/can-stop').status === 0,
+    )
+    const inside = await runDocker(
+      'exec',
+      ...containersOf('node-4'),
+      'slotcast',
+      'ctl',
+      'exec',
+      'CLUSTER',
+      'NODES',
+    )
+    for (const n of [1, 2, 3, 4, 5]) assert.ok(inside.includes(`node-${n}:700${n}@`), inside)
+    const client = clusterAt(7005)
+    for (let i = 0; i < 50; i += 1) assert.equal(await client.xlen(`stream ${i}`), 1)
+    client.disconnect()
+  },
+)
 
-test('the profile `backup` stores a point, and tells all five nodes', patience, async () => {
+fullTest('the profile `backup` stores a point, and tells all five nodes', patience, async () => {
   compose('--profile', 'backup', 'up', '-d', '--no-deps', 'backup')
   for (const port of [7301, 7302, 7303, 7304, 7305])
     await eventually(async () => {

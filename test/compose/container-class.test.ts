@@ -6,6 +6,7 @@ import { Redis } from 'ioredis'
 import { GenericContainer, Wait } from 'testcontainers'
 import { connect } from '../../src/client/index.ts'
 import { SlotcastContainer } from '../../src/testing/container.ts'
+import { fullTest } from '../support/full.ts'
 import { buildImage, noEngine } from './engine.ts'
 
 const patience = { skip: noEngine, timeout: 900_000 }
@@ -36,7 +37,7 @@ test('all clients reach the same data, without a password', patience, async () =
   assert.equal(await redis.xlen('orders'), 2)
 })
 
-test('with a password, only those who know it do', patience, async () => {
+fullTest('with a password, only those who know it do', patience, async () => {
   await using node = await new SlotcastContainer(image).withPassword('p@ss word').start()
   const redis = new Redis(node.getRedisUrl(), { retryStrategy: null })
   assert.equal(await redis.lpush('jobs', 'one'), 1)

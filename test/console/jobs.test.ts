@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { inspect } from 'node:util'
 import type { Page } from 'playwright-core'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import {
   cells,
@@ -138,24 +139,28 @@ test(
   },
 )
 
-test('tabs and jobs without an id survive a reload and the way back', needsChromium, async () => {
-  await create('tabs', [null])
-  await fail('tabs', 'FATAL')
-  await create('tabs', [null])
-  await stage().visit('queues/tabs', async page => {
-    const openJob = (): Promise<void> => section(page, 'Jobs').locator('tbody a').click()
-    await openJob()
-    await page.getByText('There is no stack.').waitFor()
-    await page.goBack()
-    await click(page, 'Waiting 1')
-    await page.reload()
-    await openJob()
-    await settles(() => figure(page, 'State'), 'waiting')
-    await page.goBack()
-    await page.goBack()
-    await settles(() => textOf(page.locator('.switch [aria-current=true]')), 'Dead 1')
-  })
-})
+fullTest(
+  'tabs and jobs without an id survive a reload and the way back',
+  needsChromium,
+  async () => {
+    await create('tabs', [null])
+    await fail('tabs', 'FATAL')
+    await create('tabs', [null])
+    await stage().visit('queues/tabs', async page => {
+      const openJob = (): Promise<void> => section(page, 'Jobs').locator('tbody a').click()
+      await openJob()
+      await page.getByText('There is no stack.').waitFor()
+      await page.goBack()
+      await click(page, 'Waiting 1')
+      await page.reload()
+      await openJob()
+      await settles(() => figure(page, 'State'), 'waiting')
+      await page.goBack()
+      await page.goBack()
+      await settles(() => textOf(page.locator('.switch [aria-current=true]')), 'Dead 1')
+    })
+  },
+)
 
 test('"Retry all" retries each dead job once, although they die again', needsChromium, async () => {
   const jobs = 1_200
@@ -182,32 +187,36 @@ test('"Retry all" retries each dead job once, although they die again', needsChr
   })
 })
 
-test('the dead jobs of a further group are counted, shown and retried', needsChromium, async () => {
-  const [name, group] = ['audited', 'audit & <b>']
-  await create(name, [null, 'second'], [group])
-  await fail(name, 'FATAL', FAILURE, group)
-  await stage().visit('queues', async page => {
-    await click(page, `2 dead in ${name}`)
-    await click(page, 'workers 0')
-    await page.getByText('No dead jobs were found').waitFor()
-    await page.locator('.switch a', { hasText: 'audit' }).click()
-    await page.reload()
-    await section(page, 'Jobs')
-      .getByRole('link', { name: /^dead:/ })
-      .click()
-    await page.reload()
-    await page.getByText('at charge (billing.js:12:9)').waitFor()
-    await press(page, 'Retry')
-    await confirm(page)
-    await page.getByText(/The job has moved on|It was retried/).waitFor()
-    await page.goBack()
-    await settles(() => cells(section(page, 'Jobs'), 'Job'), [['second']])
-    await press(page, 'Retry all')
-    assert.equal(await confirm(page), 'Retried 1 job.')
-    await page.getByText('No dead jobs were found').waitFor()
-  })
-  assert.equal((await stage().client.queue(name).describe()).counts.waiting, 2)
-})
+fullTest(
+  'the dead jobs of a further group are counted, shown and retried',
+  needsChromium,
+  async () => {
+    const [name, group] = ['audited', 'audit & <b>']
+    await create(name, [null, 'second'], [group])
+    await fail(name, 'FATAL', FAILURE, group)
+    await stage().visit('queues', async page => {
+      await click(page, `2 dead in ${name}`)
+      await click(page, 'workers 0')
+      await page.getByText('No dead jobs were found').waitFor()
+      await page.locator('.switch a', { hasText: 'audit' }).click()
+      await page.reload()
+      await section(page, 'Jobs')
+        .getByRole('link', { name: /^dead:/ })
+        .click()
+      await page.reload()
+      await page.getByText('at charge (billing.js:12:9)').waitFor()
+      await press(page, 'Retry')
+      await confirm(page)
+      await page.getByText(/The job has moved on|It was retried/).waitFor()
+      await page.goBack()
+      await settles(() => cells(section(page, 'Jobs'), 'Job'), [['second']])
+      await press(page, 'Retry all')
+      assert.equal(await confirm(page), 'Retried 1 job.')
+      await page.getByText('No dead jobs were found').waitFor()
+    })
+    assert.equal((await stage().client.queue(name).describe()).counts.waiting, 2)
+  },
+)
 
 test(
   'a stack stays text, says when it is cut, and is only for those who may read its queue',

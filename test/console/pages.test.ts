@@ -179,7 +179,7 @@ fullTest(
   },
 )
 
-test('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
+fullTest('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
   await fill('paged', 60)
   await stage().visit('streams/paged', async page => {
     const entries = section(page, 'Entries')
@@ -202,7 +202,7 @@ test('entries are paged, found by ID, deleted and trimmed', needsChromium, async
   })
 })
 
-test('a list shows its items, and is deleted', needsChromium, async () => {
+fullTest('a list shows its items, and is deleted', needsChromium, async () => {
   await run('jobs', 'RPUSH jobs resize mail')
   await stage().visit('lists', async page => {
     await settles(() => cells(page.locator('main'), 'Name', 'Length'), [['jobs', '2']])
@@ -262,7 +262,7 @@ test('selected entries are claimed, acked, nacked and rejected', needsChromium, 
   })
 })
 
-test(
+fullTest(
   'its settings, pause, position and consumers are changed, and it is deleted',
   needsChromium,
   () =>
@@ -387,7 +387,7 @@ fullTest(
   },
 )
 
-test(
+fullTest(
   'jobs are counted, found, retried and removed, and their texts stay text',
   needsChromium,
   async () => {
@@ -464,7 +464,7 @@ test(
   },
 )
 
-test(
+fullTest(
   'a partitioned queue is created, mended, replayed and deleted by its name',
   needsChromium,
   () =>
@@ -564,7 +564,7 @@ test('a leader is transferred, slots move, and the picture follows', needsChromi
   }),
 )
 
-test('a node is maintained, a token is made, and settings are changed', needsChromium, () =>
+fullTest('a node is maintained, a token is made, and settings are changed', needsChromium, () =>
   stage().visit('cluster', async page => {
     const row = section(page, 'Nodes').getByRole('row', { name: 'n3' })
     for (const [action = '', state = ''] of [

@@ -116,7 +116,7 @@ fullTest(
   },
 )
 
-test('a payload is shown as text, JSON or hex', needsChromium, () =>
+fullTest('a payload is shown as text, JSON or hex', needsChromium, () =>
   stage().visit(HOSTILE_STREAM, async page => {
     await page.setViewportSize({ width: 390, height: 800 })
     await section(page, 'Entries').getByRole('button', { name: /^\d+-/ }).click()

@@ -3,9 +3,9 @@
 
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
-import { after, test } from 'node:test'
+import { after } from 'node:test'
 import type { Page } from 'playwright-core'
-import { fullTest } from '../support/full.ts'
+import { fullTest, ONLY_FULL } from '../support/full.ts'
 import {
   cells,
   confirm,
@@ -24,7 +24,7 @@ after(() => shop?.kill())
 const stage = Stage.shared(async own => {
   await own.configure('stuck-after-ms', 2_000)
   shop = await own.openShop()
-})
+}, ONLY_FULL)
 
 const finding = (page: Page, text: RegExp) => page.getByRole('listitem').filter({ hasText: text })
 
@@ -33,7 +33,7 @@ async function pendingOf(key: string, group: string, consumer: string): Promise<
   return pending.filter(entry => entry.consumer === consumer).map(({ id }) => id)
 }
 
-test('the entries of a dead worker go to the living ones', needsChromium, () =>
+fullTest('the entries of a dead worker go to the living ones', needsChromium, () =>
   stage().visit('', async page => {
     const { groups } = stage().client
     const lost = await pendingOf('shop:orders', 'billing', 'worker-3')
@@ -121,7 +121,7 @@ fullTest('a live tail goes on when the leader of its stream is killed', needsChr
   })
 })
 
-test(
+fullTest(
   'without its node the page keeps its data, offers the others, and recovers',
   needsChromium,
   () =>

@@ -36,14 +36,17 @@ export class Stage {
     })
   }
 
-  /** Runs a stage from before the first test of the file until after the last. */
-  static shared(prepare: (stage: Stage) => Promise<void> = async () => {}): () => Stage {
+  /** Runs a stage from before the first test of the file until after the last, unless all of them are skipped. */
+  static shared(
+    prepare: (stage: Stage) => Promise<void> = async () => {},
+    skip: string | false = false,
+  ): () => Stage {
     const ready = Promise.withResolvers<void>()
     const over = Promise.withResolvers<void>()
     let shared: Stage
     let ended: Promise<void> | undefined
     before(async () => {
-      if (needsChromium.skip) return
+      if (skip || needsChromium.skip) return
       ended = Stage.run(async stage => {
         shared = stage
         await prepare(stage)

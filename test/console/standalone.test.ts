@@ -4,14 +4,14 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { ask, SlotcastProcess } from '../integration/slotcast-process.ts'
+import { fullTest } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { cells, goTo, launch, loaded, needsChromium, settles, visit } from './browser.ts'
 
 const HOUR_MS = 60 * 60_000
 
-test(
+fullTest(
   'a standalone node has every page, shows the age of its backup, and offers no change of a cluster',
   needsChromium,
   async t => {

@@ -10,7 +10,7 @@ import { IS_FULL } from '../support/full.ts'
 import { plain, Runner, recordsOf, snapshotBytes } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, writes } from './arguments.ts'
 
-const { SLOTCAST_COPIES = IS_FULL ? '50' : '20' } = process.env
+const { SLOTCAST_COPIES = IS_FULL ? '50' : '10' } = process.env
 
 /** Runs the same on all runners, which must return equal replies. */
 function play(args: ArgvBuilder, [first, ...others]: readonly [Runner, ...Runner[]]): void {

@@ -14,7 +14,7 @@ import { IS_FULL } from '../support/full.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { filled, writes } from './arguments.ts'
 
-const { SLOTCAST_DRAINS = IS_FULL ? '150' : '50', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_DRAINS = IS_FULL ? '150' : '20', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 /** Longer than any backoff. */
 const WAIT_MS = 61_000

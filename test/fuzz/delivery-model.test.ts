@@ -11,8 +11,9 @@ import { Followers } from '../support/delivery/followers.ts'
 import { Leader } from '../support/delivery/leader.ts'
 import { Model } from '../support/delivery/model.ts'
 import { GROUPS, KEYS, ModelCommands } from '../support/delivery/model-commands.ts'
+import { repeats } from '../support/full.ts'
 
-const { SLOTCAST_DELIVERY_LOGS = '30', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_DELIVERY_LOGS = repeats(30), SLOTCAST_SEED = '1' } = process.env
 const STEPS = 300
 /** Number of steps that a failure prints. */
 const SHOWN = 400

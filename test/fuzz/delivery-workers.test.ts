@@ -11,7 +11,7 @@ import { Jobs } from '../support/delivery/jobs.ts'
 import { Leader } from '../support/delivery/leader.ts'
 import { IS_FULL } from '../support/full.ts'
 
-const { SLOTCAST_WORKER_RUNS = IS_FULL ? '12' : '6', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_WORKER_RUNS = IS_FULL ? '12' : '3', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 1200
 const LEASE_MS = 200
 const HOUR_MS = 3_600_000

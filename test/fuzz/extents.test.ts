@@ -24,7 +24,7 @@ import { runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES, type Make } from './families.ts'
 
-const { SLOTCAST_EXTENT_LOGS = IS_FULL ? '16' : '8', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_EXTENT_LOGS = IS_FULL ? '16' : '4', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 300
 const KEYS = ['s', 's', 's', 's', 't', '{s}:later', '{s}x', '{s}:dead:g0']
 

@@ -9,13 +9,14 @@ import type { ValueType } from '../../src/machine/keys/value.ts'
 import { IF_EXISTS, KEY_KINDS, typeOfParts } from '../../src/machine/load/frames.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import { Prng } from '../sim/prng.ts'
+import { repeats } from '../support/full.ts'
 import { framesOf, LoadingShard, storedKey, storedOf } from '../unit/machine/load/loading-shard.ts'
 import { samples } from '../unit/machine/load/samples.ts'
 import { recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { assertSound } from '../unit/machine/soundness.ts'
 import { filled, KEYS, writes } from './arguments.ts'
 
-const { SLOTCAST_LOAD_LOGS = '5', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_LOAD_LOGS = repeats(5), SLOTCAST_SEED = '1' } = process.env
 const STEPS = 400
 
 /** The leader gets replies. Its follower does not, and is restored now and then. */

@@ -22,7 +22,7 @@ import { CALL, runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES, type Make } from './families.ts'
 
-const { SLOTCAST_REPLICA_LOGS = IS_FULL ? '25' : '10', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_REPLICA_LOGS = IS_FULL ? '25' : '3', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 1000
 /** Number of commands that a failure prints. */
 const SHOWN = 80

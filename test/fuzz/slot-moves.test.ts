@@ -22,12 +22,13 @@ import { Prng as EntryPrng } from '../../src/machine/prng.ts'
 import { NULL_ARRAY, OK, type Reply } from '../../src/machine/replies/reply.ts'
 import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
 import { Prng } from '../sim/prng.ts'
+import { repeats } from '../support/full.ts'
 import { markOf, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 import { COUNTER_KEYS } from './sort-arguments.ts'
 
-const { SLOTCAST_MOVE_LOGS = '3', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_MOVE_LOGS = repeats(3), SLOTCAST_SEED = '1' } = process.env
 const STEPS = 2500
 const TAGS = ['one', 'two', 'three']
 

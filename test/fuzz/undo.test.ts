@@ -17,11 +17,12 @@ import { SnapshotCut } from '../../src/machine/snapshot.ts'
 import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
 import { NO_ELECTION } from '../../src/machine/stream/delivery/election.ts'
 import { Prng } from '../sim/prng.ts'
+import { repeats } from '../support/full.ts'
 import { runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES } from './families.ts'
 
-const { SLOTCAST_UNDO_LOGS = '12', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_UNDO_LOGS = repeats(12), SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 const MILLION = 1e6
 /** After a costly stop, the next calls of the script are also told why they get less work. */

@@ -54,28 +54,34 @@ const OF_LEADERS: Readonly<Record<string, readonly (readonly [string, (i: number
     SlotcastDeadLetters: [[`slotcast_group_dead{${GROUP}`, () => 1]],
   }
 
-test('alerts hold through an election of a minute, and end after their cause', needsPromtool, t => {
-  // Four samples a minute. Node a leads for 20 minutes, nobody for one, and node b for 19.
-  const values = (from: number, to: number, at: (i: number) => number): string =>
-    Array.from({ length: to + 1 }, (_, i) => (i < from ? '_' : i < to ? at(i) : 'stale')).join(' ')
-  const tests = Object.entries(OF_LEADERS).map(([alert, series]) => ({
-    name: alert,
-    interval: '15s',
-    input_series: [
-      { series: 'slotcast_peer_up{peer="n3"}', values: '1x200' },
-      ...series.flatMap(([name, at]) => [
-        { series: `${name}, instance="a"}`, values: values(0, 80, at) },
-        { series: `${name}, instance="b"}`, values: values(84, 160, at) },
-      ]),
-    ],
-    promql_expr_test: ['19m', '20m30s', '21m30s', '23m', '25m', '39m', '43m'].map(at => ({
-      expr: `count(ALERTS{alertname="${alert}", alertstate="firing"})`,
-      eval_time: at,
-      exp_samples: at === '43m' ? [] : [{ labels: '{}', value: 1 }],
-    })),
-  }))
-  testRules(t, tests)
-})
+fullTest(
+  'alerts hold through an election of a minute, and end after their cause',
+  needsPromtool,
+  t => {
+    // Four samples a minute. Node a leads for 20 minutes, nobody for one, and node b for 19.
+    const values = (from: number, to: number, at: (i: number) => number): string =>
+      Array.from({ length: to + 1 }, (_, i) => (i < from ? '_' : i < to ? at(i) : 'stale')).join(
+        ' ',
+      )
+    const tests = Object.entries(OF_LEADERS).map(([alert, series]) => ({
+      name: alert,
+      interval: '15s',
+      input_series: [
+        { series: 'slotcast_peer_up{peer="n3"}', values: '1x200' },
+        ...series.flatMap(([name, at]) => [
+          { series: `${name}, instance="a"}`, values: values(0, 80, at) },
+          { series: `${name}, instance="b"}`, values: values(84, 160, at) },
+        ]),
+      ],
+      promql_expr_test: ['19m', '20m30s', '21m30s', '23m', '25m', '39m', '43m'].map(at => ({
+        expr: `count(ALERTS{alertname="${alert}", alertstate="firing"})`,
+        eval_time: at,
+        exp_samples: at === '43m' ? [] : [{ labels: '{}', value: 1 }],
+      })),
+    }))
+    testRules(t, tests)
+  },
+)
 
 fullTest(
   'a node is down once for the alert and the panel, also if it is no target',

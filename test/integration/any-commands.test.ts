@@ -4,12 +4,12 @@
 // SLOTCAST_ANY_SECONDS says how long, SLOTCAST_SEED with which commands.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import fc from 'fast-check'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { type ArgvBuilder, reads, writes } from '../fuzz/arguments.ts'
 import { Prng } from '../sim/prng.ts'
+import { fullTest } from '../support/full.ts'
 import { commandsOf, extremesOf, LEFT_OUT, send } from './extremes.ts'
 
 const { SLOTCAST_ANY_SECONDS = '5', SLOTCAST_SEED = '1' } = process.env
@@ -47,18 +47,22 @@ async function bustle(cluster: LocalCluster, commands: Commands, prng: Prng): Pr
   return sent
 }
 
-test(`${seconds} s of any commands end no node`, { timeout: (seconds + 200) * 1000 }, async t => {
-  await LocalCluster.run({ heapMiB: 300 }, async cluster => {
-    const first = await Connection.open(cluster.respPort(1))
-    const commands = await commandsOf(first)
-    const clients = Array.from({ length: CLIENTS }, (_, i) =>
-      bustle(cluster, commands, new Prng(`any ${SLOTCAST_SEED} ${i}`)),
-    )
-    const sent = await Promise.all(clients)
-    t.diagnostic(`${sent.reduce((sum, one) => sum + one, 0)} commands`)
-    for (const { number, isRunning } of cluster.nodes) assert.ok(isRunning, `n${number} ended`)
-    await cluster.awaitReady()
-    for (const { number } of cluster.nodes)
-      assert.match(await cluster.metrics(number), /^slotcast_internal_errors_total 0$/m)
-  })
-})
+fullTest(
+  `${seconds} s of any commands end no node`,
+  { timeout: (seconds + 200) * 1000 },
+  async t => {
+    await LocalCluster.run({ heapMiB: 300 }, async cluster => {
+      const first = await Connection.open(cluster.respPort(1))
+      const commands = await commandsOf(first)
+      const clients = Array.from({ length: CLIENTS }, (_, i) =>
+        bustle(cluster, commands, new Prng(`any ${SLOTCAST_SEED} ${i}`)),
+      )
+      const sent = await Promise.all(clients)
+      t.diagnostic(`${sent.reduce((sum, one) => sum + one, 0)} commands`)
+      for (const { number, isRunning } of cluster.nodes) assert.ok(isRunning, `n${number} ended`)
+      await cluster.awaitReady()
+      for (const { number } of cluster.nodes)
+        assert.match(await cluster.metrics(number), /^slotcast_internal_errors_total 0$/m)
+    })
+  },
+)

@@ -148,22 +148,40 @@ test('with a node', async t => {
         check({ ask, address, server: `${seaweed?.endpoint}` }),
       )
 
-    await t.test('a server that ignores If-None-Match needs --single-agent', async () => {
-      const objects = new Map<string, Buffer>()
-      await using server = carelessServer(objects)
-      await once(server.listen(0, '127.0.0.1'), 'listening')
-      const words = ['backup', 'now', 's3://acme', '--s3-endpoint', endpointOf(server), ...address]
-      const hasPoint = (): boolean => [...objects.keys()].some(name => name.includes('/points/'))
-      const { code, stderr } = await command(...words)
-      assert.match(stderr, /^slotcast: s3:..acme ignores If-None-Match.*--single-agent\n$/)
-      assert.deepEqual([code, hasPoint()], [1, false])
-      await jsonOf(...words, '--single-agent')
-      assert.ok(hasPoint())
-    })
+    await t.test(
+      'a server that ignores If-None-Match needs --single-agent',
+      { skip: ONLY_FULL },
+      async () => {
+        const objects = new Map<string, Buffer>()
+        await using server = carelessServer(objects)
+        await once(server.listen(0, '127.0.0.1'), 'listening')
+        const words = [
+          'backup',
+          'now',
+          's3://acme',
+          '--s3-endpoint',
+          endpointOf(server),
+          ...address,
+        ]
+        const hasPoint = (): boolean => [...objects.keys()].some(name => name.includes('/points/'))
+        const { code, stderr } = await command(...words)
+        assert.match(stderr, /^slotcast: s3:..acme ignores If-None-Match.*--single-agent\n$/)
+        assert.deepEqual([code, hasPoint()], [1, false])
+        await jsonOf(...words, '--single-agent')
+        assert.ok(hasPoint())
+      },
+    )
 
-    await t.test('neither the node nor ctl loads the client of S3', async () => {
-      assert.equal((await slotcast('ctl', ['ctl', 'health', ...address])).code, 0)
-      assert.deepEqual([hasLoadedS3(loadsOf('node')), hasLoadedS3(loadsOf('ctl'))], [false, false])
-    })
+    await t.test(
+      'neither the node nor ctl loads the client of S3',
+      { skip: ONLY_FULL },
+      async () => {
+        assert.equal((await slotcast('ctl', ['ctl', 'health', ...address])).code, 0)
+        assert.deepEqual(
+          [hasLoadedS3(loadsOf('node')), hasLoadedS3(loadsOf('ctl'))],
+          [false, false],
+        )
+      },
+    )
   })
 })

@@ -18,15 +18,15 @@ import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
 import { WHOLE } from './backup/whole.ts'
 
-/** The default run has the first cases of each subject. */
+/** The default run has the first case of each subject. */
 const CASES = [
-  ...variants(Object.entries(OPERATING), 2),
-  ...variants(Object.entries(MISTAKES), 3),
-  ...variants(Object.entries(SINGLE_KEYS), 3),
-  ...variants(Object.entries(QUEUES), 3),
+  ...variants(Object.entries(OPERATING)),
+  ...variants(Object.entries(MISTAKES)),
+  ...variants(Object.entries(SINGLE_KEYS)),
+  ...variants(Object.entries(QUEUES)),
   ...variants(Object.entries(PARTITIONED)),
-  ...variants(Object.entries(LATE_ENTRIES), 4),
-  ...variants(Object.entries(WHOLE), 2),
+  ...variants(Object.entries(LATE_ENTRIES)),
+  ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
   ...variants(Object.entries(LARGE), 0),
 ]

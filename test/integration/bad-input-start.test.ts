@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { variants } from '../support/full.ts'
+import { fullTest, variants } from '../support/full.ts'
 import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
@@ -56,7 +56,7 @@ test('an unknown option in a file', patience, async () => {
   assert.match(line, /node\.data_dirs is unknown, did you mean node\.data_dir\?/)
 })
 
-test('a file that is not there', patience, async () => {
+fullTest('a file that is not there', patience, async () => {
   const { code, line } = await failure(['node', '--config', join(root, 'absent.yaml')])
   assert.equal(code, 1)
   assert.match(line, /no such file/)
@@ -76,7 +76,7 @@ for (const [listener, offset] of variants(
   })
 }
 
-test('a data directory that a living process holds', patience, async () => {
+fullTest('a data directory that a living process holds', patience, async () => {
   const { file } = await nodeFile(join(root, 'locked'))
   const first = new SlotcastProcess(['node', '--config', file])
   await first.line(/doors open/)
@@ -112,7 +112,7 @@ test('a configuration that contradicts the data directory', patience, async () =
   await whole.line(/^ok: /)
 })
 
-test('flags that make no sense', patience, async () => {
+fullTest('flags that make no sense', patience, async () => {
   for (const flags of [
     ['--nodes', '0'],
     ['--nodes', 'three'],

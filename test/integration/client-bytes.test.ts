@@ -100,33 +100,36 @@ function repeated(times: number, ...args: readonly (string | number)[]): Buffer 
 
 const word = (bytes: number): string => 'x'.repeat(bytes)
 
-test('a reply that would be larger than there is room for is refused and not made', async () => {
-  await bounded(async ({ port, client }) => {
-    await client.ask(['SADD', 's', word(10_000)])
-    await client.ask(['SET', 'v', word(16 * MiB)])
-    for (let i = 0; i < 100; i += 1) {
-      await client.ask(['RPUSH', 'l', ...new Array<string>(100).fill(word(10_000))])
-      await client.ask(['XADD', 'x', '*', 'f', word(1_000_000)])
-    }
-    const asked: readonly (readonly (string | number)[])[] = [
-      ['SRANDMEMBER', 's', -1_000_000],
-      ['MGET', ...new Array<string>(1_000).fill('v')],
-      ['LRANGE', 'l', 0, -1],
-      ['XRANGE', 'x', '-', '+'],
-      ['XINFO', 'STREAM', 'x', 'FULL', 'COUNT', 0],
-    ]
-    for (const args of asked) {
-      const reply = await client.ask(args, 60_000)
-      assert.ok(reply instanceof Refused && /too large/.test(reply.text), `${args[0]}: ${reply}`)
-    }
-    // A client that continues from the last entry gets the rest in parts.
-    await answered(
-      port,
-      encode(['XREAD', 'STREAMS', 'x', 0]),
-      /^\*1\r\n\*2\r\n\$1\r\nx\r\n\*[1-9]\d?\r\n/,
-    )
-  })
-})
+fullTest(
+  'a reply that would be larger than there is room for is refused and not made',
+  async () => {
+    await bounded(async ({ port, client }) => {
+      await client.ask(['SADD', 's', word(10_000)])
+      await client.ask(['SET', 'v', word(16 * MiB)])
+      for (let i = 0; i < 100; i += 1) {
+        await client.ask(['RPUSH', 'l', ...new Array<string>(100).fill(word(10_000))])
+        await client.ask(['XADD', 'x', '*', 'f', word(1_000_000)])
+      }
+      const asked: readonly (readonly (string | number)[])[] = [
+        ['SRANDMEMBER', 's', -1_000_000],
+        ['MGET', ...new Array<string>(1_000).fill('v')],
+        ['LRANGE', 'l', 0, -1],
+        ['XRANGE', 'x', '-', '+'],
+        ['XINFO', 'STREAM', 'x', 'FULL', 'COUNT', 0],
+      ]
+      for (const args of asked) {
+        const reply = await client.ask(args, 60_000)
+        assert.ok(reply instanceof Refused && /too large/.test(reply.text), `${args[0]}: ${reply}`)
+      }
+      // A client that continues from the last entry gets the rest in parts.
+      await answered(
+        port,
+        encode(['XREAD', 'STREAMS', 'x', 0]),
+        /^\*1\r\n\*2\r\n\$1\r\nx\r\n\*[1-9]\d?\r\n/,
+      )
+    })
+  },
+)
 
 fullTest('a transaction has room for its replies as a whole', async () => {
   await bounded(async ({ port, client }) => {

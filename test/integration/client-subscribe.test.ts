@@ -76,27 +76,31 @@ test('channels, patterns and sharded channels of all nodes come, in order and wi
   })
 })
 
-test('a leader that stops in order hands its subscribers on, who are told a gap', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({}, async cluster => {
-    const seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
-    const client = await connect({ seeds })
-    const [channel = ''] = await cluster.keyOfEach('shard')
-    const subscription = client.subscribe({ channels: ['news'], sharded: [channel] })
-    await subscription.ready
-    const seen = collect(subscription)
-    await client.publish(channel, 'before', { sharded: true })
-    const leader = await cluster.leaderOf(channel)
-    await cluster.node(leader).terminate()
-    await eventually(() => texts(seen).includes(`gap ${channel}`))
-    assert.equal(await client.publish(channel, 'after', { sharded: true }), 1)
-    const ofChannel = (): string[] => texts(seen).filter(text => text !== 'gap news')
-    await eventually(() => ofChannel().length === 3)
-    assert.deepEqual(ofChannel(), ['before', `gap ${channel}`, 'after'])
-    await client.close()
-  })
-})
+fullTest(
+  'a leader that stops in order hands its subscribers on, who are told a gap',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({}, async cluster => {
+      const seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
+      const client = await connect({ seeds })
+      const [channel = ''] = await cluster.keyOfEach('shard')
+      const subscription = client.subscribe({ channels: ['news'], sharded: [channel] })
+      await subscription.ready
+      const seen = collect(subscription)
+      await client.publish(channel, 'before', { sharded: true })
+      const leader = await cluster.leaderOf(channel)
+      await cluster.node(leader).terminate()
+      await eventually(() => texts(seen).includes(`gap ${channel}`))
+      assert.equal(await client.publish(channel, 'after', { sharded: true }), 1)
+      const ofChannel = (): string[] => texts(seen).filter(text => text !== 'gap news')
+      await eventually(() => ofChannel().length === 3)
+      assert.deepEqual(ofChannel(), ['before', `gap ${channel}`, 'after'])
+      await client.close()
+    })
+  },
+)
 
 fullTest(
   'a slow subscriber is disconnected, is told the reason, and continues',

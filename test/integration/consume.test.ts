@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumeResponse } from '../../src/gen/slotcast/v1/consume.ts'
 import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { Consumer } from './consumer.ts'
 
@@ -95,31 +96,35 @@ test('a consumer of many streams gets what is there and what comes, and never ag
   })
 })
 
-test('a cancelled call leaves no waiter and takes no entry that comes later', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({ nodes: 1 }, async cluster => {
-    const resp = await Connection.open(cluster.respPort(1))
-    const keys = Array.from({ length: 20 }, (_, i) => `k${i}`)
-    const consumer = new Consumer(cluster.grpcAddress(1), {
-      open: open('me'),
-      add: keys.map(key => ({ key: b(key) })),
-      credit: { entries: 100n, bytes: 0n },
+fullTest(
+  'a cancelled call leaves no waiter and takes no entry that comes later',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({ nodes: 1 }, async cluster => {
+      const resp = await Connection.open(cluster.respPort(1))
+      const keys = Array.from({ length: 20 }, (_, i) => `k${i}`)
+      const consumer = new Consumer(cluster.grpcAddress(1), {
+        open: open('me'),
+        add: keys.map(key => ({ key: b(key) })),
+        credit: { entries: 100n, bytes: 0n },
+      })
+      const blocked = async (): Promise<number> => {
+        const info = String(await resp.ask(['INFO', 'clients'], WAIT_MS))
+        return Number(/blocked_clients:(\d+)/.exec(info)?.[1])
+      }
+      for (let i = 0; i < 100 && (await blocked()) < keys.length; i += 1) await sleep(50)
+      assert.equal(await blocked(), keys.length)
+      consumer.close()
+      for (let i = 0; i < 100 && (await blocked()) > 0; i += 1) await sleep(50)
+      assert.equal(await blocked(), 0)
+      await resp.ask(['XADD', 'k0', '*', 'item', '1'], WAIT_MS)
+      assert.deepEqual(await resp.ask(['XPENDING', 'k0', 'g'], WAIT_MS), [0, null, null, null])
+      resp.close()
     })
-    const blocked = async (): Promise<number> => {
-      const info = String(await resp.ask(['INFO', 'clients'], WAIT_MS))
-      return Number(/blocked_clients:(\d+)/.exec(info)?.[1])
-    }
-    for (let i = 0; i < 100 && (await blocked()) < keys.length; i += 1) await sleep(50)
-    assert.equal(await blocked(), keys.length)
-    consumer.close()
-    for (let i = 0; i < 100 && (await blocked()) > 0; i += 1) await sleep(50)
-    assert.equal(await blocked(), 0)
-    await resp.ask(['XADD', 'k0', '*', 'item', '1'], WAIT_MS)
-    assert.deepEqual(await resp.ask(['XPENDING', 'k0', 'g'], WAIT_MS), [0, null, null, null])
-    resp.close()
-  })
-})
+  },
+)
 
 function isBeat({ opened, entries, settled, ended, goAway }: ConsumeResponse): boolean {
   return !opened && !goAway && entries.length + settled.length + ended.length === 0

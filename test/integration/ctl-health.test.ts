@@ -7,6 +7,7 @@ import type { Overview } from '../../src/api/schemas/overview.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
 import { earlierBuild, NO_EARLIER_BUILD, RELEASE_0_4 } from '../support/earlier-build.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { freePort } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { type Environment, Program, run, SLOTCAST } from './ctl-process.ts'
@@ -128,13 +129,15 @@ test('health of three nodes on one machine', patience, t =>
 
     await t.test(
       'the ctl of 0.4 keeps its verdict: a small node is a problem, and equally full ones are not',
-      { skip: earlier === null && NO_EARLIER_BUILD },
+      { skip: ONLY_FULL || (earlier === null && NO_EARLIER_BUILD) },
       () =>
         awaitProblem(/so its shards answer OOM/).then(() => askEarlierCtl(cluster, environment)),
     )
 
-    await t.test('--wait outlasts a start, and a restart in the middle of it', t =>
-      waitThroughStart(t, cluster),
+    await t.test(
+      '--wait outlasts a start, and a restart in the middle of it',
+      { skip: ONLY_FULL },
+      t => waitThroughStart(t, cluster),
     )
   }),
 )

@@ -10,6 +10,7 @@ import { gunzipSync } from 'node:zlib'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { type Environment, NO_TERMINAL, Program, run, SLOTCAST, Terminal } from './ctl-process.ts'
 import { ask } from './slotcast-process.ts'
@@ -451,9 +452,11 @@ test('ctl knows queues', { timeout: 300_000 }, async t => {
       entries(bench),
     )
     await t.test('the commands that health prints get stuck groups going', () => stuckGroups(bench))
-    await t.test('claim, ack, configure and seek', () => remedies(bench))
+    await t.test('claim, ack, configure and seek', { skip: ONLY_FULL }, () => remedies(bench))
     await t.test('jobs are added, shown, retried, awaited and removed', () => jobs(bench))
-    await t.test('a partitioned queue goes by its name', () => partitions(bench))
+    await t.test('a partitioned queue goes by its name', { skip: ONLY_FULL }, () =>
+      partitions(bench),
+    )
     await t.test('top draws in place, and restores the terminal', { skip: NO_TERMINAL }, own =>
       top(bench, own),
     )

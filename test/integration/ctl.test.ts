@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { slotcast } from '../chaos/operator.ts'
+import { IS_FULL, ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
@@ -145,15 +146,15 @@ test('ctl and redis-cli grow, repair and shrink a cluster', { timeout: 600_000 }
     try {
       await ctl(cluster, 'set auto-balance off')
       for (const key of KEYS) await ctl(cluster, `exec SET ${key} ${VALUE}`, /OK/)
-      await refusals(cluster, started)
+      if (IS_FULL) await refusals(cluster, started)
       await addNode(cluster, 4, started)
       await ctl(cluster, 'rebalance --dry-run', /make shard 4, led by n4/)
       await ctl(cluster, 'rebalance --apply')
       await ctl(cluster, 'shards', /│ 4 .*│ 409\d +│ n4 /)
       await lostMachine(cluster, started)
       await ctl(cluster, 'transfer 1 n4', /n4 leads shard 1/)
-      if (HAS_REDIS_CLI) await withRedisCli(cluster, started)
-      else await t.test('redis-cli --cluster', { skip: 'redis-cli is not installed' })
+      if (IS_FULL && HAS_REDIS_CLI) await withRedisCli(cluster, started)
+      else await t.test('redis-cli --cluster', { skip: ONLY_FULL || 'redis-cli is not installed' })
       await ctl(cluster, 'moves --watch --json', /"changes":\[\].*\n$/)
       await ctl(cluster, 'upgrade --hold', /and it is held/)
       await ctl(cluster, 'exec STRLEN orders', new RegExp(`${VALUE.length}`))

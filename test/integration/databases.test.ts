@@ -9,6 +9,7 @@ import { KeyServiceService } from '../../src/gen/slotcast/v1/key_service.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { exchange, slotcast } from '../chaos/operator.ts'
+import { ONLY_FULL } from '../support/full.ts'
 
 const STANDALONE = { enabled: false, shards: 1, replicas_per_shard: 1 }
 
@@ -78,12 +79,16 @@ test('a standalone node has databases', t =>
       assert.equal(await say(cluster, 'DBSIZE'), 0)
     })
 
-    await t.test('ctl shows the queues of the database that it is given', async () => {
-      const streams = async (...flags: string[]) =>
-        (await slotcast('ctl', '--address', address, ...flags, 'streams')).text
-      assert.match(await streams('--database', '5'), /five/)
-      assert.doesNotMatch(await streams(), /five/)
-    })
+    await t.test(
+      'ctl shows the queues of the database that it is given',
+      { skip: ONLY_FULL },
+      async () => {
+        const streams = async (...flags: string[]) =>
+          (await slotcast('ctl', '--address', address, ...flags, 'streams')).text
+        assert.match(await streams('--database', '5'), /five/)
+        assert.doesNotMatch(await streams(), /five/)
+      },
+    )
 
     await t.test('verify accepts its directory, and recover keeps all databases', async () => {
       await say(cluster, 'SAVE, SELECT 5, MOVE k 6, SWAPDB 6 7')

@@ -1,11 +1,11 @@
 // A managed group on real nodes: a consumer that follows its leader, and `slotcast ctl` at a node that does not lead.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { NackMode } from '../../src/gen/slotcast/v1/consume.ts'
 import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { slotcast } from '../chaos/operator.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 import { Consumer } from './consumer.ts'
 
@@ -14,63 +14,67 @@ const KEY = 'orders'
 const key = Buffer.from(KEY)
 const HOSTILE = '\x1b]0;owned\x07\x9b2J'
 
-test('entries survive a new leader uncounted, and ctl shows and redrives their dead letters', {
-  timeout: 180_000,
-}, async () => {
-  await LocalCluster.run({ settings: PATIENT }, async cluster => {
-    await cluster.awaitHome()
-    const old = await cluster.leaderOf(KEY)
-    const resp = await Connection.open(cluster.respPort(old))
-    const ask = (words: string) =>
-      resp.ask(Buffer.from(words).toString('latin1').split(' '), WAIT_MS)
-    // The other group shares the dead-letter stream.
-    for (const group of ['g', 'other']) {
-      await ask(`XGROUP CREATE ${KEY} ${group} 0 MKSTREAM`)
-      const settings = `LEASE 90000 MAXDELIVERIES 2 BACKOFF 20 20 DEADLETTER {${KEY}}:failed`
-      assert.equal(await ask(`XGROUP CFGSET ${KEY} ${group} ${settings}`), 'OK')
-    }
-    const ids = ['1-0', '2-0', '3-0']
-    for (const id of ids) await ask(`XADD ${KEY} ${id} item ${HOSTILE}`)
-    await ask(`XREADGROUP GROUP other x COUNT 1 STREAMS ${KEY} >`)
-    await ask(`XNACK ${KEY} other FATAL IDS 1 1-0`)
-    resp.close()
+fullTest(
+  'entries survive a new leader uncounted, and ctl shows and redrives their dead letters',
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    await LocalCluster.run({ settings: PATIENT }, async cluster => {
+      await cluster.awaitHome()
+      const old = await cluster.leaderOf(KEY)
+      const resp = await Connection.open(cluster.respPort(old))
+      const ask = (words: string) =>
+        resp.ask(Buffer.from(words).toString('latin1').split(' '), WAIT_MS)
+      // The other group shares the dead-letter stream.
+      for (const group of ['g', 'other']) {
+        await ask(`XGROUP CREATE ${KEY} ${group} 0 MKSTREAM`)
+        const settings = `LEASE 90000 MAXDELIVERIES 2 BACKOFF 20 20 DEADLETTER {${KEY}}:failed`
+        assert.equal(await ask(`XGROUP CFGSET ${KEY} ${group} ${settings}`), 'OK')
+      }
+      const ids = ['1-0', '2-0', '3-0']
+      for (const id of ids) await ask(`XADD ${KEY} ${id} item ${HOSTILE}`)
+      await ask(`XREADGROUP GROUP other x COUNT 1 STREAMS ${KEY} >`)
+      await ask(`XNACK ${KEY} other FATAL IDS 1 1-0`)
+      resp.close()
 
-    const consume = (node: number, resumeToken: Buffer) =>
-      new Consumer(cluster.grpcAddress(node), {
-        open: { group: Buffer.from('g'), consumer: Buffer.from('w1') },
-        add: [{ key, resumeToken }],
-        credit: { entries: 100n },
-      })
-    const first = consume(old, Buffer.alloc(0))
-    await until(() => first.ids(KEY).length === 3, 'the entries', WAIT_MS)
-    await cluster.node(old).kill()
-    first.close()
-    const leader = await cluster.leaderOf(KEY)
-    const second = consume(leader, first.token(KEY))
-    try {
-      await until(() => second.ids(KEY).length === 3, 'the replay', WAIT_MS)
-      second.send({ nacks: [{ key, ids, reason: 'HTTP 500' }] })
-      await until(() => second.ids(KEY).length === 6, 'the retries', WAIT_MS)
-      const entries = second.frames.flatMap(f => f.entries).flatMap(batch => batch.entries)
-      const counts = entries.map(
-        ({ deliveriesBefore, lease }) => `${deliveriesBefore}/${lease?.seconds}`,
-      )
-      assert.equal(counts.join(' '), '0/90 0/90 0/90 1/90 1/90 1/90')
+      const consume = (node: number, resumeToken: Buffer) =>
+        new Consumer(cluster.grpcAddress(node), {
+          open: { group: Buffer.from('g'), consumer: Buffer.from('w1') },
+          add: [{ key, resumeToken }],
+          credit: { entries: 100n },
+        })
+      const first = consume(old, Buffer.alloc(0))
+      await until(() => first.ids(KEY).length === 3, 'the entries', WAIT_MS)
+      await cluster.node(old).kill()
+      first.close()
+      const leader = await cluster.leaderOf(KEY)
+      const second = consume(leader, first.token(KEY))
+      try {
+        await until(() => second.ids(KEY).length === 3, 'the replay', WAIT_MS)
+        second.send({ nacks: [{ key, ids, reason: 'HTTP 500' }] })
+        await until(() => second.ids(KEY).length === 6, 'the retries', WAIT_MS)
+        const entries = second.frames.flatMap(f => f.entries).flatMap(batch => batch.entries)
+        const counts = entries.map(
+          ({ deliveriesBefore, lease }) => `${deliveriesBefore}/${lease?.seconds}`,
+        )
+        assert.equal(counts.join(' '), '0/90 0/90 0/90 1/90 1/90 1/90')
 
-      const follower = cluster.nodes.find(({ number }) => number !== old && number !== leader)
-      const ctl = ctlAt(cluster.grpcAddress(follower?.number ?? 0))
-      const leased =
-        /^group g: leased, consumer w1, deliveries 2, since 20.*\n {2}20\S+ w1: "HTTP 500"$/m
-      await ctl(`entry ${KEY} 2-0`, leased)
-      second.send({ nacks: [{ key, ids, mode: NackMode.NACK_MODE_FAIL, reason: HOSTILE }] })
-      await until(() => second.settled.length === 2, 'the nacks', WAIT_MS)
-      await operate(ctl)
-      await until(() => second.ids(KEY).length === 9, 'the redriven entries', WAIT_MS)
-    } finally {
-      second.close()
-    }
-  })
-})
+        const follower = cluster.nodes.find(({ number }) => number !== old && number !== leader)
+        const ctl = ctlAt(cluster.grpcAddress(follower?.number ?? 0))
+        const leased =
+          /^group g: leased, consumer w1, deliveries 2, since 20.*\n {2}20\S+ w1: "HTTP 500"$/m
+        await ctl(`entry ${KEY} 2-0`, leased)
+        second.send({ nacks: [{ key, ids, mode: NackMode.NACK_MODE_FAIL, reason: HOSTILE }] })
+        await until(() => second.settled.length === 2, 'the nacks', WAIT_MS)
+        await operate(ctl)
+        await until(() => second.ids(KEY).length === 9, 'the redriven entries', WAIT_MS)
+      } finally {
+        second.close()
+      }
+    })
+  },
+)
 
 function ctlAt(address: string) {
   return async (words: string, says = /./, code = 0): Promise<string> => {

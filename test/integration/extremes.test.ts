@@ -21,8 +21,8 @@ const STALL_MS_MAX = 100
 const TRIES = 4
 const ELEMENTS = 20_000
 
-/** All commands in the full run, and otherwise every eighth. */
-const isTried = (_: unknown, i: number) => IS_FULL || (i + Number(SLOTCAST_SEED)) % 8 === 0
+/** All commands in the full run, and otherwise every 24th. */
+const isTried = (_: unknown, i: number) => IS_FULL || (i + Number(SLOTCAST_SEED)) % 24 === 0
 
 /** Milliseconds that the first thread of a process has run. */
 function ranMs(pid: number): number {

@@ -54,7 +54,7 @@ test('a Python client made from proto/ does a whole session and follows redirect
 })
 
 test('cancelled calls, long errors and a slow reply do no harm to a connection of grpcio', {
-  skip: missing(),
+  skip: ONLY_FULL || missing(),
   timeout: 120_000,
 }, async t => {
   const calls = 1_500

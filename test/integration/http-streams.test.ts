@@ -2,9 +2,9 @@
 // while the leader is killed.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
+import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
 
 const ENTRIES = 60
@@ -97,35 +97,39 @@ async function post(cluster: LocalCluster, path: string, body: unknown): Promise
   throw new Error(`nobody takes ${path}`)
 }
 
-test('a watcher sees every entry in order and workers do all of them, while the leader is killed', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({}, async cluster => {
-    const [key = ''] = await cluster.keyOfEach('orders')
-    const appended: string[] = []
-    const done = new Set<string>()
-    const watcher = new Follower(cluster, 'GET', `${key}/events?after=0`, async () => {})
-    const workers = ['w1', 'w2'].map(
-      name =>
-        new Follower(
-          cluster,
-          'POST',
-          `${key}/groups/g/events?consumer=${name}&create=0&prefetch=4&claim_min_idle=500`,
-          async id => {
-            await post(cluster, `${key}/groups/g/ack`, { ids: [id] })
-            done.add(id)
-          },
-        ),
-    )
-    for (let i = 1; i <= ENTRIES; i += 1) {
-      if (i === ENTRIES / 2) await cluster.node(await cluster.leaderOf(key)).kill()
-      await post(cluster, `${key}?id=${i}-0`, { n: i })
-      appended.push(`${i}-0`)
-    }
-    await until(() => watcher.ids.length >= ENTRIES, 'the watcher', WAIT_MS)
-    await until(() => done.size >= ENTRIES, 'the workers', WAIT_MS)
-    assert.deepEqual(watcher.ids, appended)
-    assert.deepEqual([...done].sort(), [...appended].sort())
-    for (const follower of [watcher, ...workers]) follower.stop()
-  })
-})
+fullTest(
+  'a watcher sees every entry in order and workers do all of them, while the leader is killed',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({}, async cluster => {
+      const [key = ''] = await cluster.keyOfEach('orders')
+      const appended: string[] = []
+      const done = new Set<string>()
+      const watcher = new Follower(cluster, 'GET', `${key}/events?after=0`, async () => {})
+      const workers = ['w1', 'w2'].map(
+        name =>
+          new Follower(
+            cluster,
+            'POST',
+            `${key}/groups/g/events?consumer=${name}&create=0&prefetch=4&claim_min_idle=500`,
+            async id => {
+              await post(cluster, `${key}/groups/g/ack`, { ids: [id] })
+              done.add(id)
+            },
+          ),
+      )
+      for (let i = 1; i <= ENTRIES; i += 1) {
+        if (i === ENTRIES / 2) await cluster.node(await cluster.leaderOf(key)).kill()
+        await post(cluster, `${key}?id=${i}-0`, { n: i })
+        appended.push(`${i}-0`)
+      }
+      await until(() => watcher.ids.length >= ENTRIES, 'the watcher', WAIT_MS)
+      await until(() => done.size >= ENTRIES, 'the workers', WAIT_MS)
+      assert.deepEqual(watcher.ids, appended)
+      assert.deepEqual([...done].sort(), [...appended].sort())
+      for (const follower of [watcher, ...workers]) follower.stop()
+    })
+  },
+)

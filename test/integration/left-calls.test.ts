@@ -11,8 +11,9 @@ import { ConsumeRequest } from '../../src/gen/slotcast/v1/consume.ts'
 import { GroupServiceClient } from '../../src/gen/slotcast/v1/group_service.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, listOf } from '../chaos/connection.ts'
+import { repeats } from '../support/full.ts'
 
-const ROUNDS = 15
+const ROUNDS = repeats(15)
 const SOON_MS = 10_000
 const b = (text: string): Buffer => Buffer.from(text)
 

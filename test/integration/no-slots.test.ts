@@ -12,6 +12,7 @@ import { askAt, Connection, fieldOf, listOf, Refused } from '../chaos/connection
 import { said, slotcast } from '../chaos/operator.ts'
 import { RedisServer, ServerTarget } from '../compat/conformance/server-target.ts'
 import type { Wire } from '../compat/conformance/wire.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { freePort, freePorts } from '../support/ports.ts'
 import { until } from '../support/until.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
@@ -238,13 +239,19 @@ test('a cluster without slots', async t => {
     await t.test('answers as Sentinel and Redis do', { skip: missing(SENTINEL) }, () =>
       likeSentinel(cluster),
     )
-    await t.test('HAProxy finds the leader, also when one hangs', { skip: missing(HAPROXY) }, () =>
-      behindHaproxy(cluster),
+    await t.test(
+      'HAProxy finds the leader, also when one hangs',
+      { skip: ONLY_FULL || missing(HAPROXY) },
+      () => behindHaproxy(cluster),
     )
     await t.test('gRPC, HTTP and ctl work at every node', () => otherServers(cluster))
     await t.test('applications may ask for the leader, and not change it', () =>
       loginsAndRights(cluster),
     )
-    await t.test('a directory keeps its mode, and a lost one is replaced', () => lostDisk(cluster))
+    await t.test(
+      'a directory keeps its mode, and a lost one is replaced',
+      { skip: ONLY_FULL },
+      () => lostDisk(cluster),
+    )
   })
 })

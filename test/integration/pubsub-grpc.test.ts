@@ -13,6 +13,7 @@ import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection, type Plain } from '../chaos/connection.ts'
 import { CHANNEL, PATTERN, SHARDED, StreamSubscriber } from '../chaos/stream-subscriber.ts'
 import { Listening } from '../chaos/subscriber.ts'
+import { fullTest } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 
 const b = (text: string): Buffer => Buffer.from(text)
@@ -143,95 +144,106 @@ test('messages reach gRPC subscribers of all nodes from both servers, and RESP o
   })
 })
 
-test('a sharded channel belongs to its leader, and its subscribers are told where it went', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({ settings: PATIENT }, async cluster => {
-    await cluster.awaitHome()
-    const [channel = '', other = ''] = await cluster.keyOfEach('orders')
-    const leader = await cluster.leaderOf(channel)
-    const elsewhere = (leader % 3) + 1
-    const wrong = new StreamSubscriber(cluster.grpcAddress(elsewhere))
-    await wrong.subscribe(SHARDED, channel)
-    const [refused] = wrong.events
-    assert.ok(refused?.$case === 'refused' && refused.value.reason?.$case === 'redirect')
-    assert.equal(refused.value.reason.value.moved?.leader?.nodeId, `n${leader}`)
+fullTest(
+  'a sharded channel belongs to its leader, and its subscribers are told where it went',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({ settings: PATIENT }, async cluster => {
+      await cluster.awaitHome()
+      const [channel = '', other = ''] = await cluster.keyOfEach('orders')
+      const leader = await cluster.leaderOf(channel)
+      const elsewhere = (leader % 3) + 1
+      const wrong = new StreamSubscriber(cluster.grpcAddress(elsewhere))
+      await wrong.subscribe(SHARDED, channel)
+      const [refused] = wrong.events
+      assert.ok(refused?.$case === 'refused' && refused.value.reason?.$case === 'redirect')
+      assert.equal(refused.value.reason.value.moved?.leader?.nodeId, `n${leader}`)
 
-    const right = new StreamSubscriber(cluster.grpcAddress(leader))
-    await right.subscribe(SHARDED, channel)
-    await right.subscribe(CHANNEL, channel)
-    const publisher = new Publisher(cluster.grpcAddress(leader))
-    assert.equal(await publisher.publish(channel, 'sharded', true), 1)
-    assert.deepEqual(await publisher.counts(true, channel), [1])
-    const far = new Publisher(cluster.grpcAddress(elsewhere))
-    const failure = await far.publish(channel, 'x', true).catch((error: ServiceError) => error)
-    assert.ok(typeof failure === 'object' && failure.code === codes.FAILED_PRECONDITION)
-    assert.match(failure.details, /^MOVED \d+ 127/)
-    const items = [channel, other].map(name => ({
-      channel: b(name),
-      payload: b('y'),
-      sharded: true,
-    }))
-    const { outcomes } = await publisher.batch([
-      ...items,
-      { ...items[0], channel: b('') } as Publication,
-    ])
-    const cases = outcomes.map(({ outcome }) => outcome?.$case)
-    const isBoth = (await cluster.leaderOf(other)) === leader
-    assert.deepEqual(cases, ['receivers', isBoth ? 'receivers' : 'redirect', 'error'])
-    await eventually(() => right.messages.length === 2)
-    assert.ok(right.messages.every(({ sharded }) => sharded))
+      const right = new StreamSubscriber(cluster.grpcAddress(leader))
+      await right.subscribe(SHARDED, channel)
+      await right.subscribe(CHANNEL, channel)
+      const publisher = new Publisher(cluster.grpcAddress(leader))
+      assert.equal(await publisher.publish(channel, 'sharded', true), 1)
+      assert.deepEqual(await publisher.counts(true, channel), [1])
+      const far = new Publisher(cluster.grpcAddress(elsewhere))
+      const failure = await far.publish(channel, 'x', true).catch((error: ServiceError) => error)
+      assert.ok(typeof failure === 'object' && failure.code === codes.FAILED_PRECONDITION)
+      assert.match(failure.details, /^MOVED \d+ 127/)
+      const items = [channel, other].map(name => ({
+        channel: b(name),
+        payload: b('y'),
+        sharded: true,
+      }))
+      const { outcomes } = await publisher.batch([
+        ...items,
+        { ...items[0], channel: b('') } as Publication,
+      ])
+      const cases = outcomes.map(({ outcome }) => outcome?.$case)
+      const isBoth = (await cluster.leaderOf(other)) === leader
+      assert.deepEqual(cases, ['receivers', isBoth ? 'receivers' : 'redirect', 'error'])
+      await eventually(() => right.messages.length === 2)
+      assert.ok(right.messages.every(({ sharded }) => sharded))
 
-    // An orderly stop: leadership goes first.
-    const stopped = cluster.node(leader).terminate()
-    await right.ended
-    const moved = right.events.at(-1)
-    assert.ok(moved?.$case === 'moved', moved?.$case)
-    assert.equal(moved.value.channel.toString(), channel)
-    assert.notEqual(moved.value.moved?.leader?.nodeId, `n${leader}`)
-    assert.equal(right.goAway, 'the node stops')
-    await stopped
-    // A kill: the stream ends with it.
-    const next = await cluster.leaderOf(channel)
-    const last = new StreamSubscriber(cluster.grpcAddress(next))
-    await last.subscribe(SHARDED, channel)
-    assert.equal(last.events[0]?.$case, 'started')
-    await cluster.node(next).kill()
-    await last.ended
-    assert.equal(last.failure?.code, codes.UNAVAILABLE)
-    for (const one of [wrong, right, last, publisher, far]) one.close()
-  })
-})
+      // An orderly stop: leadership goes first.
+      const stopped = cluster.node(leader).terminate()
+      await right.ended
+      const moved = right.events.at(-1)
+      assert.ok(moved?.$case === 'moved', moved?.$case)
+      assert.equal(moved.value.channel.toString(), channel)
+      assert.notEqual(moved.value.moved?.leader?.nodeId, `n${leader}`)
+      assert.equal(right.goAway, 'the node stops')
+      await stopped
+      // A kill: the stream ends with it.
+      const next = await cluster.leaderOf(channel)
+      const last = new StreamSubscriber(cluster.grpcAddress(next))
+      await last.subscribe(SHARDED, channel)
+      assert.equal(last.events[0]?.$case, 'started')
+      await cluster.node(next).kill()
+      await last.ended
+      assert.equal(last.failure?.code, codes.UNAVAILABLE)
+      for (const one of [wrong, right, last, publisher, far]) one.close()
+    })
+  },
+)
 
-test('a subscriber that does not read is disconnected with a reason, and others miss nothing', {
-  timeout: 120_000,
-}, async () => {
-  await LocalCluster.run({ nodes: 1 }, async cluster => {
-    const resp = await Connection.open(cluster.respPort(1))
-    const ask = (...args: string[]): Promise<Plain> => resp.ask(args)
-    await ask('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 4mb 0 0')
-    const slow = new StreamSubscriber(cluster.grpcAddress(1))
-    const ear = new StreamSubscriber(cluster.grpcAddress(1))
-    await slow.subscribe(CHANNEL, 'news')
-    await ear.subscribe(CHANNEL, 'news')
-    slow.pause()
-    const payload = 'x'.repeat(20_000)
-    const count = 2_000
-    let receivers: Plain = null
-    for (let i = 0; i < count; i += 20) {
-      const all = Array.from({ length: 20 }, () => ask('PUBLISH', 'news', payload))
-      receivers = (await Promise.all(all)).at(-1) ?? null
-    }
-    assert.equal(receivers, 1, 'the slow one is gone')
-    await eventually(() => ear.messages.length === count)
-    assert.equal(ear.missed, 0)
-    slow.resume()
-    await slow.ended
-    assert.equal(slow.failure?.code, codes.RESOURCE_EXHAUSTED)
-    assert.match(slow.failure?.details ?? '', /does not read: messages piled up/)
-    assert.match(String(await ask('INFO', 'stats')), /client_output_buffer_limit_disconnections:1/)
-    assert.match(cluster.node(1).log, /slow client cut off/)
-    for (const one of [slow, ear]) one.close()
-    resp.close()
-  })
-})
+fullTest(
+  'a subscriber that does not read is disconnected with a reason, and others miss nothing',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    await LocalCluster.run({ nodes: 1 }, async cluster => {
+      const resp = await Connection.open(cluster.respPort(1))
+      const ask = (...args: string[]): Promise<Plain> => resp.ask(args)
+      await ask('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 4mb 0 0')
+      const slow = new StreamSubscriber(cluster.grpcAddress(1))
+      const ear = new StreamSubscriber(cluster.grpcAddress(1))
+      await slow.subscribe(CHANNEL, 'news')
+      await ear.subscribe(CHANNEL, 'news')
+      slow.pause()
+      const payload = 'x'.repeat(20_000)
+      const count = 2_000
+      let receivers: Plain = null
+      for (let i = 0; i < count; i += 20) {
+        const all = Array.from({ length: 20 }, () => ask('PUBLISH', 'news', payload))
+        receivers = (await Promise.all(all)).at(-1) ?? null
+      }
+      assert.equal(receivers, 1, 'the slow one is gone')
+      await eventually(() => ear.messages.length === count)
+      assert.equal(ear.missed, 0)
+      slow.resume()
+      await slow.ended
+      assert.equal(slow.failure?.code, codes.RESOURCE_EXHAUSTED)
+      assert.match(slow.failure?.details ?? '', /does not read: messages piled up/)
+      assert.match(
+        String(await ask('INFO', 'stats')),
+        /client_output_buffer_limit_disconnections:1/,
+      )
+      assert.match(cluster.node(1).log, /slow client cut off/)
+      for (const one of [slow, ear]) one.close()
+      resp.close()
+    })
+  },
+)

@@ -10,13 +10,13 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt, entriesOf } from '../chaos/connection.ts'
 import { exchange, slotcast } from '../chaos/operator.ts'
 import { asking, moveSlot, runLines } from '../support/backup/asking.ts'
-import { ONLY_FULL } from '../support/full.ts'
+import { fullTest, ONLY_FULL } from '../support/full.ts'
 import { addEntries, damage, extentFiles, SMALL_EXTENTS } from '../support/long-stream.ts'
 import { until } from '../support/until.ts'
 
 const OPTIONS = { nodes: 3, settings: { storage: SMALL_EXTENTS } }
 
-test('recover mends extents from all directories, and drops a lost one only if it is named', () =>
+fullTest('recover mends extents from all directories, and drops a lost one only by name', () =>
   LocalCluster.run(OPTIONS, async cluster => {
     let ask = asking(cluster)
     const ids = async () => entriesOf(await ask('XRANGE', 's', '-', '+')).map(({ id }) => id)
@@ -88,7 +88,8 @@ test('recover mends extents from all directories, and drops a lost one only if i
     assert.deepEqual([await ids(), await ask('XLEN', 's')], [kept, kept.length])
     const [, , gone] = (await runLines(ask, `XAUTOCLAIM s g other 0 ${first} COUNT 1`)) as unknown[]
     assert.deepEqual(gone, [`${first}-1`])
-  }))
+  }),
+)
 
 test(
   'recover drops any number of lost extents by one flag, and its notice stays short',

@@ -27,7 +27,6 @@ import {
   LAST_RELEASE,
   NO_EARLIER_BUILD,
   programIn,
-  RELEASE_0_2,
   RELEASES,
   UNRELEASED,
 } from '../support/earlier-build.ts'
@@ -149,7 +148,7 @@ async function raiseLevel(cluster: LocalCluster, level: Level): Promise<void> {
 }
 
 // In the default run, test/golden and test/fuzz/released-logs.test.ts stand for the other releases.
-for (const build of IS_FULL ? [...RELEASES, ...UNRELEASED] : [RELEASE_0_2, LAST_RELEASE]) {
+for (const build of IS_FULL ? [...RELEASES, ...UNRELEASED] : [LAST_RELEASE]) {
   const { name, level } = build
   const directory = earlierBuild(build)
   const hasBackups = level >= REDIS_8_LEVEL
@@ -180,10 +179,8 @@ for (const build of IS_FULL ? [...RELEASES, ...UNRELEASED] : [RELEASE_0_2, LAST_
       for (const node of cluster.nodes) node.start()
       await cluster.awaitReady()
       assert.deepEqual(await contents(cluster, level), written)
-      if (IS_FULL || build === RELEASE_0_2) {
-        await raiseLevel(cluster, level)
-        assert.deepEqual(await contents(cluster, level), written)
-      }
+      await raiseLevel(cluster, level)
+      assert.deepEqual(await contents(cluster, level), written)
       if (!hasBackups) return
 
       await LocalCluster.run({ nodes: 1 }, async target => {

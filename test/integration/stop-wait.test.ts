@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster, type LocalNode } from '../chaos/cluster.ts'
-import { ONLY_FULL } from '../support/full.ts'
+import { fullTest, ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { run, SLOTCAST } from './ctl-process.ts'
 import { ask } from './slotcast-process.ts'
@@ -22,7 +22,7 @@ async function tell(node: LocalNode, line: string): Promise<void> {
   await eventually(() => node.log.includes(line, from))
 }
 
-test('a node that is needed serves on after SIGTERM', { timeout: 180_000 }, async () => {
+fullTest('a node that is needed serves on after SIGTERM', { timeout: 180_000 }, async () => {
   await LocalCluster.run({ node: DAY }, async cluster => {
     const [n1, n2, n3] = [cluster.node(1), cluster.node(2), cluster.node(3)]
     const waits = 'was told to stop and waits, because'

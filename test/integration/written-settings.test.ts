@@ -161,57 +161,64 @@ if (IS_FULL)
     },
   )
 
-test('`dev` shows each warning once, and `ctl` reads what Windows writes', patience, async t => {
-  const site = new Site(t)
-  const base = await freePortBase(3)
-  const args = [
-    'dev',
-    '--port-base',
-    `${base}\r`,
-    '--data-dir',
-    '~/dev\r',
-    '--enable-debug-command',
-    'False',
-  ]
-  const first = site.start(args, { SLOTCAST_NODE_SECURITY_PASSWORD: 'hunter2\r' })
-  await first.line(/^ready/)
-  assert.equal(await ask(base + 1, ['AUTH', 'hunter2']), '+OK\r\n')
-  await stop(first)
-  const dev = site.start(args, {
-    SLOTCAST_NODE_SECURITY_PASSWORD: 'other',
-    SLOTCAST_LOG_LEVEL: 'debug',
-  })
-  await dev.line(/^ready/)
-  const warnings = dev.lines.filter(line => line.startsWith('slotcast: warning: '))
-  assert.equal(warnings.length, 2, dev.lines.join('\n'))
-  assert.match(
-    warnings.join(),
-    /did you mean SLOTCAST_NODE_LOG_LEVEL.*differs from the stored password/,
-  )
-  assert.match(
-    readFileSync(join(site.path, 'dev/n2.log'), 'utf8'),
-    /"warn".*differs from the stored/,
-  )
+fullTest(
+  '`dev` shows each warning once, and `ctl` reads what Windows writes',
+  patience,
+  async t => {
+    const site = new Site(t)
+    const base = await freePortBase(3)
+    const args = [
+      'dev',
+      '--port-base',
+      `${base}\r`,
+      '--data-dir',
+      '~/dev\r',
+      '--enable-debug-command',
+      'False',
+    ]
+    const first = site.start(args, { SLOTCAST_NODE_SECURITY_PASSWORD: 'hunter2\r' })
+    await first.line(/^ready/)
+    assert.equal(await ask(base + 1, ['AUTH', 'hunter2']), '+OK\r\n')
+    await stop(first)
+    const dev = site.start(args, {
+      SLOTCAST_NODE_SECURITY_PASSWORD: 'other',
+      SLOTCAST_LOG_LEVEL: 'debug',
+    })
+    await dev.line(/^ready/)
+    const warnings = dev.lines.filter(line => line.startsWith('slotcast: warning: '))
+    assert.equal(warnings.length, 2, dev.lines.join('\n'))
+    assert.match(
+      warnings.join(),
+      /did you mean SLOTCAST_NODE_LOG_LEVEL.*differs from the stored password/,
+    )
+    assert.match(
+      readFileSync(join(site.path, 'dev/n2.log'), 'utf8'),
+      /"warn".*differs from the stored/,
+    )
 
-  const variables = {
-    SLOTCAST_ADDRESS: `"127.0.0.1:${base + 101}"\r`,
-    SLOTCAST_PASSWORD: 'hunter2\r',
-    SLOTCAST_USER: 'default\r',
-  }
-  const add = new Program([SLOTCAST, 'ctl', 'add', 'jobs'], { ...variables, SLOTCAST_ADRESS: 'x' })
-  add.child.stdin.end(Buffer.from('\ufeff{"a":1}\r\n{"a":2}\r\n', 'utf16le'))
-  const added = await add.ended
-  assert.match(added.stdout, /^\d+-\d+\n\d+-\d+\n$/)
-  assert.match(added.stderr, /^slotcast: warning: [^\n]*did you mean SLOTCAST_ADDRESS[^\n]*\n$/)
-  const ctl = async (...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await run([SLOTCAST, 'ctl', ...words], variables)
-    assert.equal(code, 0, stderr)
-    return stdout
-  }
-  await ctl('exec', '--', 'XGROUP', 'CREATE', 'jobs', 'workers', '0')
-  assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '30000'), /lease +30s\n/)
-  assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '1.5 min'), /lease +1m 30s\n/)
-  await ctl('set', 'auto-balance', 'False')
-  await ctl('set', 'replace-after', '1h30m')
-  assert.match(await ctl('set'), /replace-after +1h 30m\nauto-balance +off/)
-})
+    const variables = {
+      SLOTCAST_ADDRESS: `"127.0.0.1:${base + 101}"\r`,
+      SLOTCAST_PASSWORD: 'hunter2\r',
+      SLOTCAST_USER: 'default\r',
+    }
+    const add = new Program([SLOTCAST, 'ctl', 'add', 'jobs'], {
+      ...variables,
+      SLOTCAST_ADRESS: 'x',
+    })
+    add.child.stdin.end(Buffer.from('\ufeff{"a":1}\r\n{"a":2}\r\n', 'utf16le'))
+    const added = await add.ended
+    assert.match(added.stdout, /^\d+-\d+\n\d+-\d+\n$/)
+    assert.match(added.stderr, /^slotcast: warning: [^\n]*did you mean SLOTCAST_ADDRESS[^\n]*\n$/)
+    const ctl = async (...words: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await run([SLOTCAST, 'ctl', ...words], variables)
+      assert.equal(code, 0, stderr)
+      return stdout
+    }
+    await ctl('exec', '--', 'XGROUP', 'CREATE', 'jobs', 'workers', '0')
+    assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '30000'), /lease +30s\n/)
+    assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '1.5 min'), /lease +1m 30s\n/)
+    await ctl('set', 'auto-balance', 'False')
+    await ctl('set', 'replace-after', '1h30m')
+    assert.match(await ctl('set'), /replace-after +1h 30m\nauto-balance +off/)
+  },
+)

@@ -54,7 +54,7 @@ async function failsWith(args: readonly string[], port: number, text: string): P
   assert.deepEqual(ended, { code: 1, stdout: '', stderr }, args.join(' '))
 }
 
-test('each command of ctl says that nobody is there', async () => {
+fullTest('each command of ctl says that nobody is there', async () => {
   const commands = ['status', 'nodes', 'shards', 'topology', 'keyslot k', 'exec PING']
   for (const command of commands)
     await failsWith(['ctl', ...command.split(' ')], base + 2, 'connection refused')

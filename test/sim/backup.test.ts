@@ -11,6 +11,7 @@ import { prune } from '../../src/backup/store/retention.ts'
 import { survey } from '../../src/backup/store/survey.ts'
 import { OperationalError } from '../../src/base/errors.ts'
 import { StoreError } from '../../src/objects/object-store.ts'
+import { repeats } from '../support/full.ts'
 import { BackupScenario } from './backup-scenario.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { SHELF } from './fake-disk.ts'
@@ -27,7 +28,7 @@ const storage = {
 }
 /** A node whose clock is wrong stamps a time that is off by 250 ms, and by the age of its peers' readings. */
 const SKEW_MS = 260
-const [FIRST_SEED = 1, LAST_SEED = 2] =
+const [FIRST_SEED = 1, LAST_SEED = repeats(2)] =
   process.env.SLOTCAST_BACKUP_SEEDS?.split('..').map(Number) ?? []
 
 const spansOf = async (story: BackupScenario) => (await survey(story.catalog)).spans

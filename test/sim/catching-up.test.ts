@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { earlierBuild, NO_EARLIER_BUILD, RELEASE_0_4 } from '../support/earlier-build.ts'
+import { variants } from '../support/full.ts'
 import { type Build, loadBuild, PRESENT } from './build.ts'
 import { Cluster } from './cluster.ts'
 import type { Knobs } from './knobs.ts'
@@ -218,7 +219,7 @@ for (const from of ['this build', '0.4']) {
 }
 
 for (const how of ['stop', 'kill', 'power'] as const)
-  for (const seed of [1, 2, 3])
+  for (const seed of variants([1, 2, 3]))
     test(`after a leader's ${how} the voter that has caught up leads, although it was slow (${seed})`, () => {
       const story = new Story(`${how} ${seed}`)
       story.cluster.crash(1, 'kill')

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { flawsOf } from '../../src/machine/stream/extents/extent-file.ts'
+import { variants } from '../support/full.ts'
 import { entriesOf } from './actor.ts'
 import { ExtentScenario, FOLLOWER, idOf, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 import { SOURCE } from './move-scenario.ts'
@@ -41,7 +42,7 @@ function behind(name, part) {
   return [story, extent]
 }
 
-for (const part of ['block', 'index', 'end', 'file'])
+for (const part of variants(['block', 'index', 'end', 'file'], 2))
   for (const restarts of [false, true])
     test(`snapshot-with-damage: the ${part} of an extent is repaired later${restarts ? ', after restarts' : ''}`, () => {
       const [story, extent] = behind(`lost ${part}`, part)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
+import { variants } from '../support/full.ts'
 import type { Client } from './client.ts'
 import { RedisClient } from './redis-client.ts'
 import { KEY, PLAIN_KNOBS, Scenario } from './scenario.ts'
@@ -57,7 +58,7 @@ for (const ms of [250, 700, 5_000, NEVER]) {
 }
 
 for (const count of [1, 2]) {
-  for (const since of [0, 4_000, 12_000]) {
+  for (const since of variants([0, 4_000, 12_000])) {
     test(`a hung leader hands over ${since} ms after ${count} followers were slow for the second time`, () => {
       const scenario = new Scenario(`slow earlier ${count} ${since}`)
       const client = scenario.client()
@@ -152,7 +153,7 @@ for (const other of ['slow', 'down']) {
   })
 }
 
-for (const ms of [500, 1_200, 3_000]) {
+for (const ms of variants([500, 1_200, 3_000])) {
   test(`slow-election: a leader is found although a vote takes ${ms} ms`, () => {
     const scenario = new Scenario(`slow votes ${ms}`)
     const { cluster } = scenario

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobCommands } from '../../src/broker/jobs/commands.ts'
-import { IS_FULL } from '../support/full.ts'
+import { IS_FULL, variants } from '../support/full.ts'
 import { done, RELEASED } from './job-callers.ts'
 import { jobOf, numbered, Site } from './job-site.ts'
 import { cut, kill, pause, replicaOn } from './pop-faults.ts'
@@ -204,7 +204,7 @@ test('a worker outlives its queue, and a drain leaves no job leased at whichever
   }
 })
 
-for (const [name, fault] of Object.entries({ kill, pause, cut }))
+for (const [name, fault] of variants(Object.entries({ kill, pause, cut })))
   test(`a batch is added once and in order, and each job runs once, when the leader fails: ${name}`, () => {
     const site = new Site(name, { noSlots: name === 'kill' ? 'refuse' : undefined })
     const database = name === 'kill' ? 3 : 0

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { OperationalError } from '../../src/base/errors.ts'
 import type { JoinAnswer } from '../../src/base/roster.ts'
 import type { NodeId } from '../../src/base/types.ts'
+import { variants } from '../support/full.ts'
 import { DATA_DIR } from './cluster.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { SHELF } from './fake-disk.ts'
@@ -60,7 +61,7 @@ test('join-cut-off-at-each-step: the power of the new node fails before each cha
 })
 
 test('join-cut-off-at-each-step: the asked node, the meta leader or all nodes die', () => {
-  for (const victims of ['asked', 'all'] as const) {
+  for (const victims of variants(['asked', 'all'] as const)) {
     for (const step of ['proposed', 'applied', 'answered', 'learner'] as const) {
       const scenario = new ElasticScenario(`${victims} ${step}`)
       const { cluster } = scenario

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import { IS_FULL } from '../support/full.ts'
+import { IS_FULL, variants } from '../support/full.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, STAYING, STEPS, TARGET } from './move-scenario.ts'
 import type { Plain } from './plain.ts'
@@ -163,7 +163,7 @@ test('target-runs-out-of-memory', () => {
 })
 
 test('flushall-during-each-step', () => {
-  for (const flushed of ['source', 'target', 'both on one node'] as const) {
+  for (const flushed of variants(['source', 'target', 'both on one node'] as const)) {
     const story = new MoveScenario(`flush ${flushed}`)
     if (flushed === 'both on one node') story.lead(TARGET, 2)
     const line = story.line(flushed === 'target' ? 3 : 2)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { META_SHARD } from '../../src/base/types.ts'
+import { variants } from '../support/full.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, STAYING, STEPS, TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
@@ -17,7 +18,9 @@ function loaded(name: string): MoveScenario {
   return story
 }
 
-for (const [role, shard] of Object.entries({ source: SOURCE, target: TARGET, meta: META_SHARD })) {
+for (const [role, shard] of variants(
+  Object.entries({ source: SOURCE, target: TARGET, meta: META_SHARD }),
+)) {
   test(`${role}-leader-dies-at-each-step`, () => {
     for (const step of STEPS) {
       const story = loaded(`${role} ${step}`)

@@ -1,15 +1,16 @@
 // A partitioned queue under load, while primaries and workers are killed and the cluster grows from three nodes to five.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
-import { IS_FULL } from '../support/full.ts'
+import { fullTest } from '../support/full.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { callJobs, done, SimWorker } from './job-callers.ts'
 import { kill } from './pop-faults.ts'
 import { Prng } from './prng.ts'
 
-const [JOBS, KEYS, WORKERS] = IS_FULL ? [100_000, 1_000, 40] : [2_000, 40, 6]
+const JOBS = 100_000
+const KEYS = 1_000
+const WORKERS = 40
 const BATCH = JOBS / 200
 const PARTITIONS = partitionKeysOf('q', 16)
 
@@ -75,7 +76,7 @@ class Load {
   }
 }
 
-test('no job is lost or added twice, and each key keeps its order', () => {
+fullTest('no job is lost or added twice, and each key keeps its order', () => {
   const site = new ElasticScenario('partition growth', { shards: 3 })
   const load = new Load(site)
   const disturb = () => {

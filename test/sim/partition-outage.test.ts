@@ -6,6 +6,7 @@ import { Argv } from '../../src/base/argv.ts'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { FINDINGS } from '../../src/broker/queue-monitor/reports.ts'
+import { variants } from '../support/full.ts'
 import { numbered, Site } from './job-site.ts'
 import { kill, pause } from './pop-faults.ts'
 import { RedisClient } from './redis-client.ts'
@@ -80,7 +81,7 @@ test('no list is missed while a queue is created and deleted', () => {
 })
 
 for (const [name, fault] of Object.entries({ kill, pause }))
-  for (const index of [0, 5])
+  for (const index of variants([0, 5]))
     test(`a list of jobs is partial only on request: ${name} of the shard of partition ${index}`, () => {
       const site = filled(`${name} ${index}`)
       const down = site.leader(KEYS[index])

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32 } from 'node:zlib'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
+import { variants } from '../support/full.ts'
 import { done, SimWorker } from './job-callers.ts'
 import { numbered, Site } from './job-site.ts'
 import { kill, pause } from './pop-faults.ts'
@@ -177,7 +178,7 @@ test('a job goes to another node if the first that hears of it has no room', () 
   )
 })
 
-for (const [name, fault] of Object.entries({ kill, pause }))
+for (const [name, fault] of variants(Object.entries({ kill, pause })))
   test(`the other partitions are served while the shard of the name is down: ${name}`, () => {
     const site = new Parted(name, 64, {}, { replicas: 1 })
     const down = site.leader('q')

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
 import { countSlots } from '../../src/topology/slot-ranges.ts'
+import { variants } from '../support/full.ts'
 import { state } from '../unit/topology/rig.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 
@@ -121,7 +122,7 @@ test('a single node grows to five replicas, and shrinks to one on another node',
   for (const key of KEYS) assert.equal(scenario.read(scenario.client(), key).length, 4)
 })
 
-for (const shards of [3, 10]) {
+for (const shards of variants([3, 10])) {
   test(`after a rebalance of ${shards} shards each of five nodes leads a fifth, although the controller died`, () => {
     const scenario = new ElasticScenario(`rebalance ${shards}`, { shards })
     write(scenario)

@@ -8,11 +8,12 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { Publication } from '../../src/broker/pubsub/publication.ts'
 import type { PubSub } from '../../src/broker/pubsub/pubsub.ts'
 import { type Subscriber, Subscriptions } from '../../src/broker/pubsub/subscriber.ts'
+import { repeats } from '../support/full.ts'
 import { Prng } from './prng.ts'
 import { RedisClient } from './redis-client.ts'
 import { KEY, Scenario } from './scenario.ts'
 
-const SEEDS = 40
+const SEEDS = repeats(40)
 const ROUNDS = 30
 const CHANNELS = ['a', 'ab', 'b', 'c']
 const PATTERNS = ['a*', '*', '?']
@@ -164,7 +165,7 @@ test('under cuts and kills messages come in order and once, and all come when li
 })
 
 test('a leader that is cut off serves no sharded channel once another node serves it', () => {
-  for (let seed = 1; seed <= 10; seed += 1) {
+  for (let seed = 1; seed <= repeats(10); seed += 1) {
     const scenario = new Scenario(`cut off ${seed}`)
     const old = scenario.leader()
     const others = scenario.followers()

@@ -10,7 +10,7 @@ import { Prng } from './prng.ts'
 import { RedisClient } from './redis-client.ts'
 import { PLAIN_KNOBS, Scenario } from './scenario.ts'
 
-const { SLOTCAST_POP_SEEDS: SEEDS = IS_FULL ? '6' : '2' } = process.env
+const { SLOTCAST_POP_SEEDS: SEEDS = IS_FULL ? '6' : '1' } = process.env
 const JOBS = 3_000
 const FAULTS = 12
 const TAKE_DUE = `

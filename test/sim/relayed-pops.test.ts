@@ -57,7 +57,7 @@ for (const [name, fault] of variants(Object.entries({ kill, pause, cut, killAll 
   })
 }
 
-for (const [name, fault] of Object.entries({ kill, pause, cut, transfer, killAll })) {
+for (const [name, fault] of variants(Object.entries({ kill, pause, cut, transfer, killAll }), 2)) {
   test(`relayed pops come back within their window, and other pops do not: ${name}`, () => {
     const scenario = start(`relayed-${name}`)
     ask(scenario, 'RPUSH tasks task', 'RPUSH jobs a b', 'ZADD due 1 job')

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import { WAIT_MS_MAX } from '../../src/broker/replays/replay-pacer.ts'
+import { variants } from '../support/full.ts'
 import { plain } from '../unit/machine/run.ts'
 import { ExtentScenario, FOLLOWER, idOf, LEADER, OTHER, STREAM } from './extent-scenario.ts'
 
@@ -157,7 +158,7 @@ test('a pace of 0 sets no limit', () => {
   assert.equal(waited(story), 0)
 })
 
-for (const name of ['XREADGROUP', 'XREAD'])
+for (const name of variants(['XREADGROUP', 'XREAD']))
   test(`${name} catches up with a producer that is faster than the pace`, () => {
     const story = stored(`catch up ${name}`)
     const producer = repeat(story, () => ['XADD', STREAM, '*', 'v', 'x'.repeat(100)], { ms: 10 })

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { fullTest, IS_FULL } from '../support/full.ts'
 import { type RunResult, runSeed } from './run.ts'
 
-const SEEDS = Array.from({ length: IS_FULL ? 40 : 8 }, (_, i) => 1 + i)
+const SEEDS = Array.from({ length: IS_FULL ? 40 : 3 }, (_, i) => 1 + i)
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [

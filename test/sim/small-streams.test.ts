@@ -7,6 +7,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { Runs } from '../../src/machine/stream/runs.ts'
 import type { Node } from '../../src/node/node.ts'
+import { fullTest } from '../support/full.ts'
 import { DirectSession } from './direct-session.ts'
 import { EXTENTS_DIR } from './extent-invariants.ts'
 import { residentBytes } from './fake-memory.ts'
@@ -77,7 +78,7 @@ class Backlogs extends Scenario {
   }
 }
 
-test('small streams of twice the memory are taken, and survive a power cut', () => {
+fullTest('small streams of twice the memory are taken, and survive a power cut', () => {
   const story = new Backlogs('in turn', {
     shards: 3,
     memories: [1, 2, 3].map(() => memory(2 * MiB)),

@@ -55,7 +55,7 @@ for (const [name, fault] of variants(Object.entries({ kill, pause, cut, killAll,
   })
 }
 
-for (const [name, fault] of Object.entries({ kill, pause, cut, transfer })) {
+for (const [name, fault] of variants(Object.entries({ kill, pause, cut, transfer }), 2)) {
   test(`lost-before-it-was-stored: only the pops within the window come back: ${name}`, () => {
     const knobs = { noSlots: 'refuse', redeliversPops: true, redeliverWindowMs: 2_000 } as const
     const scenario = new Scenario(`window-${name}`, knobs)
@@ -163,7 +163,7 @@ test('answered pops stay done through failovers and a restart of all nodes', () 
 })
 
 test('answered-after-a-pause: a leader that resumes does not answer a pop that the next one has put back', () => {
-  for (const seed of ['a', 'b', 'c']) {
+  for (const seed of variants(['a', 'b', 'c'])) {
     const counts = copies(start(`resumed-${seed}`), pause)
     assert.match(counts.join(''), /^1+$/)
   }

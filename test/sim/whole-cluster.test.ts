@@ -10,7 +10,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { Operation } from '../support/checkers/history.ts'
 import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
-import { fullTest } from '../support/full.ts'
+import { fullTest, repeats } from '../support/full.ts'
 import { type Build, loadBuild, PRESENT } from './build.ts'
 import { ElasticScenario, slotsOf } from './elastic-scenario.ts'
 import type { Knobs, Part } from './knobs.ts'
@@ -138,7 +138,7 @@ fullTest('rolling-restart-of-two-builds', { skip }, () => {
 
 test('two builds run together under faults', { skip }, () => {
   const build = loadBuild(EARLIER ?? '')
-  const { SLOTCAST_TWO_BUILDS_SEEDS: seeds = 2 } = process.env
+  const { SLOTCAST_TWO_BUILDS_SEEDS: seeds = repeats(2) } = process.env
   const adjust = (knobs: Knobs): Knobs => ({
     ...knobs,
     operator: knobs.operator && { ...knobs.operator, upgrades: true },

@@ -14,6 +14,11 @@ export const fullTest = IS_FULL
   ? test
   : (((name: string) => test(name, { skip: ONLY_FULL })) as typeof test)
 
+/** A number of random inputs or rounds, of which the default run takes a quarter. */
+export function repeats(count: number): number {
+  return IS_FULL ? count : Math.ceil(count / 4)
+}
+
 /** All rows of a matrix in the full run. Otherwise the first `count` stand for the rest. */
 export function variants<const Row>(rows: readonly Row[], count = 1): readonly Row[] {
   return IS_FULL ? rows : rows.slice(0, count)

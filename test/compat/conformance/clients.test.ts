@@ -15,7 +15,7 @@ import type { Protocol } from './wire.ts'
 
 type ArgvBuilder = readonly string[]
 
-const { SLOTCAST_WAITING_SCRIPTS = IS_FULL ? '100' : '30', SLOTCAST_SEED = '41' } = process.env
+const { SLOTCAST_WAITING_SCRIPTS = IS_FULL ? '100' : '12', SLOTCAST_SEED = '41' } = process.env
 
 const ENDING: readonly ArgvBuilder[] = [
   ...['l', 'm', 'n', 's', 't', 'x'].map(key => ['TYPE', key]),

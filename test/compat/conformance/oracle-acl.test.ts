@@ -16,6 +16,7 @@ import { CATEGORIES, isError } from '../../../src/machine/command.ts'
 import { COMMANDS } from '../../../src/machine/commands/table.ts'
 import { keysOf } from '../../../src/machine/keys-of.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
+import { repeats } from '../../support/full.ts'
 import { anyCommand, beginnings, rules } from './random-users.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
@@ -154,7 +155,7 @@ suite('random users have the rights that a real Redis gives them', {
           }
         },
       ),
-      { seed: 13, numRuns: 1_000 },
+      { seed: 13, numRuns: repeats(1_000) },
     )
   })
 })

@@ -3,13 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { repeats } from '../../support/full.ts'
 import { Duel } from './duel.ts'
 import { printWire } from './notation.ts'
 import { type Pair, withPair } from './pair.ts'
 import type { Move } from './random-waiting.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 
-const { SLOTCAST_DATABASE_SCRIPTS = '15', SLOTCAST_SEED = '7' } = process.env
+const { SLOTCAST_DATABASE_SCRIPTS = repeats(15), SLOTCAST_SEED = '7' } = process.env
 const CONNECTIONS = 4
 const DATABASES = ['0', '1', '15']
 

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
+import { repeats } from '../../support/full.ts'
 import { MachineTarget } from './machine-target.ts'
 import { changing, growing, withConsumers } from './random-commands.ts'
 import { onHashes } from './random-hashes.ts'
@@ -123,32 +124,35 @@ suite('what happens to keys is told as Redis 7.0 tells it', { skip: RedisServer.
   }
 
   test('on streams that only grow', () =>
-    fc.assert(fc.asyncProperty(growing, compare), { seed: 1, numRuns: 150 }))
+    fc.assert(fc.asyncProperty(growing, compare), { seed: 1, numRuns: repeats(150) }))
 
   test('on streams that lose entries', () =>
-    fc.assert(fc.asyncProperty(changing, compare), { seed: 2, numRuns: 150 }))
+    fc.assert(fc.asyncProperty(changing, compare), { seed: 2, numRuns: repeats(150) }))
 
-  test('on lists', () => fc.assert(fc.asyncProperty(onLists, compare), { seed: 3, numRuns: 150 }))
+  test('on lists', () =>
+    fc.assert(fc.asyncProperty(onLists, compare), { seed: 3, numRuns: repeats(150) }))
 
-  test('on hashes', () => fc.assert(fc.asyncProperty(onHashes, compare), { seed: 6, numRuns: 60 }))
+  test('on hashes', () =>
+    fc.assert(fc.asyncProperty(onHashes, compare), { seed: 6, numRuns: repeats(60) }))
 
   test('by SORT', () => {
     // Only the elements of a list are looked up in a defined order.
     const ofLists = onSorts.map(all => all.filter(([, key]) => key !== 's' && key !== 'z'))
-    return fc.assert(fc.asyncProperty(ofLists, compare), { seed: 7, numRuns: 60 })
+    return fc.assert(fc.asyncProperty(ofLists, compare), { seed: 7, numRuns: repeats(60) })
   })
 
   test('on parts of strings', () =>
-    fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 8, numRuns: 60 }))
+    fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 8, numRuns: repeats(60) }))
 
   test('on sorted sets', () =>
-    fc.assert(fc.asyncProperty(onSortedSets, compare), { seed: 9, numRuns: 100 }))
+    fc.assert(fc.asyncProperty(onSortedSets, compare), { seed: 9, numRuns: repeats(100) }))
 
-  test('on sets', () => fc.assert(fc.asyncProperty(onSets, compare), { seed: 4, numRuns: 150 }))
+  test('on sets', () =>
+    fc.assert(fc.asyncProperty(onSets, compare), { seed: 4, numRuns: repeats(150) }))
 
   test('on strings, expiry and names', () =>
     fc.assert(fc.asyncProperty(fc.array(onKeys, { minLength: 10, maxLength: 50 }), compare), {
       seed: 5,
-      numRuns: 150,
+      numRuns: repeats(150),
     }))
 })

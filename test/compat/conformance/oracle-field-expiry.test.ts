@@ -7,6 +7,7 @@ import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { REDIS_8_LEVEL } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { repeats } from '../../support/full.ts'
 import { REDIS_8 } from '../../support/redis-servers.ts'
 import { Runner } from '../../unit/machine/run.ts'
 import { onFieldExpiry } from './random-field-expiry.ts'
@@ -86,7 +87,7 @@ suite('fields expire as in Redis 8.8', { skip: REDIS_8.missing }, () => {
         assert.deepEqual(events.splice(0), told[i], said)
       }
     }
-    await fc.assert(fc.asyncProperty(onFieldExpiry, play), { seed: 8, numRuns: 1000 })
+    await fc.assert(fc.asyncProperty(onFieldExpiry, play), { seed: 8, numRuns: repeats(1000) })
   })
 
   test('dumps go both ways', () =>
@@ -107,6 +108,6 @@ suite('fields expire as in Redis 8.8', { skip: REDIS_8.missing }, () => {
         assert.equal(textOf(done), 'OK')
         assert.deepEqual(got, want)
       }),
-      { seed: 9, numRuns: 200 },
+      { seed: 9, numRuns: repeats(200) },
     ))
 })

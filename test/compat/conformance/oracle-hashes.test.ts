@@ -7,6 +7,7 @@ import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { repeats } from '../../support/full.ts'
 import { ZIPLIST_PAYLOADS } from '../../unit/machine/encoding/rdb/payloads.ts'
 import { Runner } from '../../unit/machine/run.ts'
 import { onHashes } from './random-hashes.ts'
@@ -86,7 +87,7 @@ suite('hashes are as in Redis 7.0', { skip }, () => {
           assert.deepEqual(ask(runner, encoding(args)), wantEncoding, said)
         }
       }),
-      { seed: 5, numRuns: 200 },
+      { seed: 5, numRuns: repeats(200) },
     ))
 })
 
@@ -120,7 +121,7 @@ suite('dumps go both ways between here and Redis 7.0', { skip }, () => {
           assert.deepEqual(sorted(name, ask(runner, read)), sorted(name, want as Wire))
         }
       }),
-      { seed: 6, numRuns: 60 },
+      { seed: 6, numRuns: repeats(60) },
     ))
 
   test('Redis takes the dump of a hash', () =>
@@ -134,7 +135,7 @@ suite('dumps go both ways between here and Redis 7.0', { skip }, () => {
         assert.equal(textOf(done), 'OK')
         assert.deepEqual(sorted('HGETALL', got as Wire), sorted('HGETALL', ask(runner, read)))
       }),
-      { seed: 7, numRuns: 40 },
+      { seed: 7, numRuns: repeats(40) },
     ))
 
   test('ziplists of Redis 6 are read as Redis reads them', async () => {

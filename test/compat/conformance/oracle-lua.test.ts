@@ -15,7 +15,7 @@ import { MachineTarget } from './machine-target.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { type Protocol, toWire } from './wire.ts'
 
-const { LUA_SCRIPTS = IS_FULL ? '1000' : '400', LUA_SEED = '1' } = process.env
+const { LUA_SCRIPTS = IS_FULL ? '1000' : '150', LUA_SEED = '1' } = process.env
 const [KEYS, ARGS] = [['key'], ['one', '']]
 /** Casts and the sign of NaN differ among processors, and the engine behaves as Redis does on x64. */
 const skip = RedisServer.missing || (process.arch !== 'x64' && 'Redis must run on x64')

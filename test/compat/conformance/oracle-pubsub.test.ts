@@ -7,6 +7,7 @@ import fc from 'fast-check'
 import { Glob } from '../../../src/machine/glob.ts'
 import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
+import { repeats } from '../../support/full.ts'
 import { quiet } from '../../support/logger.ts'
 import { Rig } from '../../unit/broker/rig.ts'
 import { command } from './random-commands.ts'
@@ -160,7 +161,7 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
           for (const [i, { on, args: asked }] of said.entries())
             assert.deepEqual(mine[i], theirs[i], `${on}: ${asked.join(' ')}`)
         }),
-        { seed: protocol, numRuns: 60 },
+        { seed: protocol, numRuns: repeats(60) },
       )
       await redis.close()
       await ours.close()
@@ -198,7 +199,7 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
         const mine = [...new Set(names)].filter(matches).sort()
         assert.deepEqual(mine, theirs, glob)
       }),
-      { seed: 7, numRuns: 1500 },
+      { seed: 7, numRuns: repeats(1500) },
     )
     await redis.close()
   })

@@ -8,6 +8,7 @@ import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { repeats } from '../../support/full.ts'
 import { MachineTarget } from './machine-target.ts'
 import { onSets } from './random-sets.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
@@ -55,6 +56,6 @@ suite('random commands on sets are answered as Redis 7.0 answers them', {
           assert.deepEqual(comparable(args, toWire(outcome, 3)), want, args.join(' '))
         }
       }),
-      { seed: 5, numRuns: 300 },
+      { seed: 5, numRuns: repeats(300) },
     ))
 })

@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { limits } from '../../../src/base/limits.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { repeats } from '../../support/full.ts'
 import { MachineTarget } from './machine-target.ts'
 import { onHyperLogLogs, onSorts, onStringParts } from './random-sorts.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
@@ -36,11 +37,12 @@ suite('replies are those of Redis 7.0', { skip: RedisServer.missing }, () => {
     }
   }
 
-  test('of SORT', () => fc.assert(fc.asyncProperty(onSorts, compare), { seed: 1, numRuns: 300 }))
+  test('of SORT', () =>
+    fc.assert(fc.asyncProperty(onSorts, compare), { seed: 1, numRuns: repeats(300) }))
 
   test('of HyperLogLogs, with their bytes', () =>
-    fc.assert(fc.asyncProperty(onHyperLogLogs, compare), { seed: 3, numRuns: 40 }))
+    fc.assert(fc.asyncProperty(onHyperLogLogs, compare), { seed: 3, numRuns: repeats(40) }))
 
   test('of parts of strings', () =>
-    fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 2, numRuns: 150 }))
+    fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 2, numRuns: repeats(150) }))
 })

@@ -8,14 +8,14 @@ import fc from 'fast-check'
 import { doubleOfText } from '../../../src/base/double-text.ts'
 import { SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
-import { IS_FULL } from '../../support/full.ts'
+import { IS_FULL, repeats } from '../../support/full.ts'
 import { sealed, ziplist } from '../../unit/machine/encoding/rdb/payloads.ts'
 import { Runner } from '../../unit/machine/run.ts'
 import { anyScore, onSortedSets } from './random-zsets.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
 
-const { ZSET_RUNS: runs = IS_FULL ? '300' : '100' } = process.env
+const { ZSET_RUNS: runs = IS_FULL ? '300' : '40' } = process.env
 
 function ask(runner: Runner, args: readonly string[]): Wire {
   const outcome = runner.reply(...args.map(word => Buffer.from(word, 'latin1')))
@@ -104,7 +104,7 @@ suite('sorted sets are as in Redis 7.0', { skip: RedisServer.missing }, () => {
         assert.deepEqual(ours, theirs.map(plain))
         assert.deepEqual(ours[1], plain(original as Wire))
       }),
-      { seed: 6, numRuns: 40 },
+      { seed: 6, numRuns: repeats(40) },
     )
   })
 

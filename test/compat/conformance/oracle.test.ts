@@ -8,6 +8,7 @@ import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { repeats } from '../../support/full.ts'
 import { MachineTarget } from './machine-target.ts'
 import { ManagedNeighbours, withNeighbours, withoutNeighbour } from './managed-neighbours.ts'
 import { changing, growing, withConsumers } from './random-commands.ts'
@@ -139,13 +140,13 @@ suite('random commands are answered as Redis 7.0 answers them', {
   test('on streams that only grow', () =>
     fc.assert(
       fc.asyncProperty(growing, commands => compare(commands, new Set())),
-      { seed: 1, numRuns: 400 },
+      { seed: 1, numRuns: repeats(400) },
     ))
 
   test('on streams that lose entries', () =>
     fc.assert(
       fc.asyncProperty(changing, commands => compare(commands, COUNTERS)),
-      { seed: 2, numRuns: 400 },
+      { seed: 2, numRuns: repeats(400) },
     ))
 
   test('with a managed group beside the plain ones', async () => {
@@ -156,7 +157,7 @@ suite('random commands are answered as Redis 7.0 answers them', {
     ] as const)
       await fc.assert(
         fc.asyncProperty(lists, commands => compare(commands, hidden, neighbours)),
-        { seed: 3, numRuns: 200 },
+        { seed: 3, numRuns: repeats(200) },
       )
     assert.ok(neighbours.deadLetters > 0)
   })

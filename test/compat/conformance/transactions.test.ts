@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
+import { repeats } from '../../support/full.ts'
 import { BrokerTarget } from './broker-target.ts'
 import { ENDING, type Step, transactionScripts } from './random-transactions.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
@@ -44,5 +45,5 @@ suite('random transactions are answered as Redis 7.0 answers them', {
   }
 
   test('with watches, changes by others, mistakes and ends of all sorts', () =>
-    fc.assert(fc.asyncProperty(transactionScripts, compare), { seed: 3, numRuns: 400 }))
+    fc.assert(fc.asyncProperty(transactionScripts, compare), { seed: 3, numRuns: repeats(400) }))
 })

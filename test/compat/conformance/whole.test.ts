@@ -19,7 +19,7 @@ import type { Protocol, Wire } from './wire.ts'
 
 type ArgvBuilder = readonly string[]
 
-const { SLOTCAST_SCRIPTS = IS_FULL ? '300' : '100', SLOTCAST_SEED = '31' } = process.env
+const { SLOTCAST_SCRIPTS = IS_FULL ? '300' : '40', SLOTCAST_SEED = '31' } = process.env
 
 /** Commands whose replies are of the clock, or of another version: compared elsewhere (oracle.test.ts). */
 const ELSEWHERE = new Set(['XINFO', 'XPENDING', 'XREADGROUP', 'XGROUP', 'XCLAIM', 'XAUTOCLAIM'])

@@ -12,6 +12,7 @@ import { follow } from '../../../src/migrate/follow/follow.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { SlotcastProcess } from '../../integration/slotcast-process.ts'
 import { Prng } from '../../sim/prng.ts'
+import { fullTest, variants } from '../../support/full.ts'
 import { REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
 import { Rig, writeRandomly } from './follow-rig.ts'
@@ -48,11 +49,14 @@ function gated(gate: { isShut: boolean }): Executor {
   }
 }
 
-for (const [program, diskless] of [
-  [REDIS_7, 'no'],
-  [REDIS_8, 'yes'],
-  [VALKEY, 'yes'],
-] as const)
+for (const [program, diskless] of variants(
+  [
+    [REDIS_7, 'no'],
+    [REDIS_8, 'yes'],
+    [VALKEY, 'yes'],
+  ],
+  2,
+))
   test(`${program.name}: random writes arrive once, also across a restart`, {
     skip: program.missing,
   }, async t => {
@@ -100,46 +104,50 @@ test('databases, flushes and functions come along, and a restart knows what is s
   assert.equal(rig.copies, 1)
 })
 
-test('a lock that the source renews survives a lag that is longer than its life', {
-  skip,
-}, async t => {
-  const rig = await rigOf(t)
-  const gate = { isShut: false }
-  void rig.start({ target: gated(gate) })
-  await rig.catchUp()
-  await rig.real.call('SET', 'lock', 'mine', 'EX', 600)
-  await rig.catchUp()
-  // As if its life were nearly over. A short one at the source would end there on a busy machine.
-  await rig.ask(link => link.write(0, [['PEXPIRE', 'lock', '100']]))
-  gate.isShut = true
-  await rig.real.call('EXPIRE', 'lock', 600)
-  const lagMs = async () => (await rig.ask(link => link.status())).primaries[0]?.lagMs ?? 0
-  await eventually(async () => (await lagMs()) > Number(SLOTCAST_FOLLOW_LAG_MS), 'it lags')
-  assert.deepEqual(
-    [await client.command('GET', 'lock'), await client.command('PTTL', 'lock')],
-    ['mine', 0],
-  )
-  gate.isShut = false
-  await rig.catchUp()
-  await rig.ask(link => link.end())
-  assert.ok(Number(await client.command('TTL', 'lock')) > 400)
+fullTest(
+  'a lock that the source renews survives a lag that is longer than its life',
+  {
+    skip,
+  },
+  async t => {
+    const rig = await rigOf(t)
+    const gate = { isShut: false }
+    void rig.start({ target: gated(gate) })
+    await rig.catchUp()
+    await rig.real.call('SET', 'lock', 'mine', 'EX', 600)
+    await rig.catchUp()
+    // As if its life were nearly over. A short one at the source would end there on a busy machine.
+    await rig.ask(link => link.write(0, [['PEXPIRE', 'lock', '100']]))
+    gate.isShut = true
+    await rig.real.call('EXPIRE', 'lock', 600)
+    const lagMs = async () => (await rig.ask(link => link.status())).primaries[0]?.lagMs ?? 0
+    await eventually(async () => (await lagMs()) > Number(SLOTCAST_FOLLOW_LAG_MS), 'it lags')
+    assert.deepEqual(
+      [await client.command('GET', 'lock'), await client.command('PTTL', 'lock')],
+      ['mine', 0],
+    )
+    gate.isShut = false
+    await rig.catchUp()
+    await rig.ask(link => link.end())
+    assert.ok(Number(await client.command('TTL', 'lock')) > 400)
 
-  await rig.real.call('DEL', 'lock')
-  await rig.real.call('SET', 'late', 1)
-  await eventually(
-    () => rig.said.some(text => /has run SET for the key late/.test(text)),
-    'a warning',
-  )
-  const { outcome, lateWrites, loss } = (await rig.stop()) ?? {}
-  assert.deepEqual([outcome, lateWrites], ['ended', 1])
-  assert.match(`${loss}`, /has run SET/)
-  assert.deepEqual(
-    [await client.command('GET', 'lock'), await client.command('GET', 'late')],
-    ['mine', null],
-  )
-})
+    await rig.real.call('DEL', 'lock')
+    await rig.real.call('SET', 'late', 1)
+    await eventually(
+      () => rig.said.some(text => /has run SET for the key late/.test(text)),
+      'a warning',
+    )
+    const { outcome, lateWrites, loss } = (await rig.stop()) ?? {}
+    assert.deepEqual([outcome, lateWrites], ['ended', 1])
+    assert.match(`${loss}`, /has run SET/)
+    assert.deepEqual(
+      [await client.command('GET', 'lock'), await client.command('GET', 'late')],
+      ['mine', null],
+    )
+  },
+)
 
-test('a full target makes it wait and say so', { skip }, async t => {
+fullTest('a full target makes it wait and say so', { skip }, async t => {
   const rig = await rigOf(t)
   void rig.start()
   await rig.catchUp()
@@ -155,23 +163,27 @@ test('a full target makes it wait and say so', { skip }, async t => {
   assert.deepEqual([await client.command('GET', 'n'), await waiting()], ['1', null])
 })
 
-test('a backlog that is too short means a new copy, without the keys that are gone', {
-  skip,
-}, async t => {
-  const rig = await rigOf(t, 'repl-backlog-size 16kb')
-  await rig.real.call('MSET', 'gone', 1, 'stays', 1)
-  void rig.start()
-  await rig.catchUp()
-  await rig.stop()
-  await rig.real.call('DEL', 'gone')
-  for (let i = 0; i < 40; i += 1) await rig.real.call('APPEND', 'long', 'x'.repeat(20_000))
-  void rig.start()
-  await rig.catchUp()
-  assert.equal(await rig.assertEqual(), 2)
-  assert.equal(rig.copies, 2)
-})
+fullTest(
+  'a backlog that is too short means a new copy, without the keys that are gone',
+  {
+    skip,
+  },
+  async t => {
+    const rig = await rigOf(t, 'repl-backlog-size 16kb')
+    await rig.real.call('MSET', 'gone', 1, 'stays', 1)
+    void rig.start()
+    await rig.catchUp()
+    await rig.stop()
+    await rig.real.call('DEL', 'gone')
+    for (let i = 0; i < 40; i += 1) await rig.real.call('APPEND', 'long', 'x'.repeat(20_000))
+    void rig.start()
+    await rig.catchUp()
+    assert.equal(await rig.assertEqual(), 2)
+    assert.equal(rig.copies, 2)
+  },
+)
 
-test('a primary with another history replaces a copy that is under way', { skip }, async t => {
+fullTest('a primary with another history replaces a copy that is under way', { skip }, async t => {
   const rig = await rigOf(t, 'enable-debug-command yes')
   const { real } = rig
   const gate = { isShut: false }
@@ -230,7 +242,7 @@ test('a write that cannot be migrated stops it by name, and --skip-keys goes on'
   assert.deepEqual(await client.command('KEYS', '*'), ['after'])
 })
 
-test('a source that forbids PSYNC is refused, and a full spool stops it', { skip }, async t => {
+fullTest('a source that forbids PSYNC is refused, and a full spool stops it', { skip }, async t => {
   const rig = await rigOf(t)
   await rig.real.call('ACL', 'SETUSER', 'default', '-psync')
   await assert.rejects(
@@ -297,7 +309,7 @@ async function paused(rig: Rig): Promise<Pause> {
   return pause
 }
 
-for (const isSaved of [false, true])
+for (const isSaved of variants([false, true]))
   test(`a source that restarts ${isSaved ? 'with' : 'without'} its history after the cut-over is reported and closed`, {
     skip,
   }, async t => {
@@ -321,31 +333,39 @@ for (const isSaved of [false, true])
     await assert.rejects(rig.real.call('SET', 'lost', 1), /NOREPLICAS/)
   })
 
-test('a cut-over that is finished later reports a source that was open meanwhile', {
-  skip,
-}, async t => {
-  const rig = await rigOf(t)
-  const pause = await paused(rig)
-  pause.decide()
-  await rig.ask(link => link.end())
-  await rig.stop()
-  await rig.real.restart()
-  await rig.real.call('SET', 'lost', 1)
-  await rig.real.call('CONFIG', 'SET', 'min-replicas-to-write', 1000)
-  assert.match(await ended('cutover', rig), /^10 .*may have taken writes/s)
-})
+fullTest(
+  'a cut-over that is finished later reports a source that was open meanwhile',
+  {
+    skip,
+  },
+  async t => {
+    const rig = await rigOf(t)
+    const pause = await paused(rig)
+    pause.decide()
+    await rig.ask(link => link.end())
+    await rig.stop()
+    await rig.real.restart()
+    await rig.real.call('SET', 'lost', 1)
+    await rig.real.call('CONFIG', 'SET', 'min-replicas-to-write', 1000)
+    assert.match(await ended('cutover', rig), /^10 .*may have taken writes/s)
+  },
+)
 
-test('a pause that a killed cut-over has left is reported, and an abort by others undoes it', {
-  skip,
-}, async t => {
-  const rig = await rigOf(t)
-  await paused(rig)
-  await hasSaid(rig, /a cut-over was interrupted/)
-  assert.match(await ended('status', rig), /^10 .*a cut-over was interrupted/s)
-  await abortLoad(client, await loadId())
-  await rig.result
-  assert.equal(await rig.real.call('SET', 'a', 1), 'OK')
-})
+fullTest(
+  'a pause that a killed cut-over has left is reported, and an abort by others undoes it',
+  {
+    skip,
+  },
+  async t => {
+    const rig = await rigOf(t)
+    await paused(rig)
+    await hasSaid(rig, /a cut-over was interrupted/)
+    assert.match(await ended('status', rig), /^10 .*a cut-over was interrupted/s)
+    await abortLoad(client, await loadId())
+    await rig.result
+    assert.equal(await rig.real.call('SET', 'a', 1), 'OK')
+  },
+)
 
 test('a source that has lost its keys leaves the target as it is, and a new copy needs a new verify', {
   skip,
@@ -369,52 +389,60 @@ test('a source that has lost its keys leaves the target as it is, and a new copy
   assert.deepEqual(await client.command('MGET', 'a', 'b', 'c'), ['1', '1', '1'])
 })
 
-test('a broken load names a way on that works, and the directory takes no other source', {
-  skip,
-}, async t => {
-  const rig = await rigOf(t)
-  const wayOn = /is broken.*big.*migrate abort.*--skip-keys/s
-  const flags = { from: rig.real.url, skipKeys: ['big'] }
-  await rig.real.call('SET', 'a', 1)
-  const stopped = rig.start()
-  await rig.catchUp()
-  await rig.real.call('SETRANGE', 'big', 20_000_000, 'x')
-  await assert.rejects(stopped, wayOn)
-  await assert.rejects(rig.start({ flags }), wayOn)
-  await abortLoad(client, await loadId())
-  void rig.start({ flags })
-  await rig.catchUp()
-  assert.deepEqual(await client.command('KEYS', '*'), ['a'])
-  await rig.stop()
-  const other = await RealSource.standalone(REDIS_7)
-  t.after(() => other.stop())
-  await assert.rejects(
-    rig.start({ source: other.source, flags: { from: other.url } }),
-    /belongs to the source/,
-  )
-})
+fullTest(
+  'a broken load names a way on that works, and the directory takes no other source',
+  {
+    skip,
+  },
+  async t => {
+    const rig = await rigOf(t)
+    const wayOn = /is broken.*big.*migrate abort.*--skip-keys/s
+    const flags = { from: rig.real.url, skipKeys: ['big'] }
+    await rig.real.call('SET', 'a', 1)
+    const stopped = rig.start()
+    await rig.catchUp()
+    await rig.real.call('SETRANGE', 'big', 20_000_000, 'x')
+    await assert.rejects(stopped, wayOn)
+    await assert.rejects(rig.start({ flags }), wayOn)
+    await abortLoad(client, await loadId())
+    void rig.start({ flags })
+    await rig.catchUp()
+    assert.deepEqual(await client.command('KEYS', '*'), ['a'])
+    await rig.stop()
+    const other = await RealSource.standalone(REDIS_7)
+    t.after(() => other.stop())
+    await assert.rejects(
+      rig.start({ source: other.source, flags: { from: other.url } }),
+      /belongs to the source/,
+    )
+  },
+)
 
 for (const program of [REDIS_8, VALKEY])
-  test(`${program.name}: far expiries are clamped, and an expired field that is not yet removed is no difference`, {
-    skip: program.missing,
-  }, async t => {
-    const real = await RealSource.standalone(program, 'enable-debug-command yes')
-    const rig = new Rig(t, real, client)
-    const never = `${2n ** 63n - 1n}`
-    const fieldNever = program === VALKEY ? never : 2 ** 46 - 1
-    const write = async (key: string): Promise<void> => {
-      await real.call('SET', key, 1, 'PXAT', never)
-      await real.call('HSETEX', `${key}:h`, 'PXAT', fieldNever, 'FIELDS', 1, 'f', 1)
-      await real.call('HSET', `${key}:h`, 'g', 1, 'short', 1)
-      await real.call('HPEXPIREAT', `${key}:h`, fieldNever, 'FIELDS', 1, 'g')
-    }
-    await real.call('DEBUG', 'SET-ACTIVE-EXPIRE', 0)
-    await write('copied')
-    void rig.start()
-    await rig.catchUp()
-    await write('followed')
-    await real.call('HPEXPIRE', 'followed:h', 5, 'FIELDS', 1, 'short')
-    await rig.catchUp()
-    assert.match(await ended('verify', rig), /^0 ok: compared 4 keys/)
-    assert.equal(await client.command('PEXPIRETIME', 'copied'), Number.MAX_SAFE_INTEGER)
-  })
+  fullTest(
+    `${program.name}: far expiries are clamped, and an expired field that is not yet removed is no difference`,
+    {
+      skip: program.missing,
+    },
+    async t => {
+      const real = await RealSource.standalone(program, 'enable-debug-command yes')
+      const rig = new Rig(t, real, client)
+      const never = `${2n ** 63n - 1n}`
+      const fieldNever = program === VALKEY ? never : 2 ** 46 - 1
+      const write = async (key: string): Promise<void> => {
+        await real.call('SET', key, 1, 'PXAT', never)
+        await real.call('HSETEX', `${key}:h`, 'PXAT', fieldNever, 'FIELDS', 1, 'f', 1)
+        await real.call('HSET', `${key}:h`, 'g', 1, 'short', 1)
+        await real.call('HPEXPIREAT', `${key}:h`, fieldNever, 'FIELDS', 1, 'g')
+      }
+      await real.call('DEBUG', 'SET-ACTIVE-EXPIRE', 0)
+      await write('copied')
+      void rig.start()
+      await rig.catchUp()
+      await write('followed')
+      await real.call('HPEXPIRE', 'followed:h', 5, 'FIELDS', 1, 'short')
+      await rig.catchUp()
+      assert.match(await ended('verify', rig), /^0 ok: compared 4 keys/)
+      assert.equal(await client.command('PEXPIRETIME', 'copied'), Number.MAX_SAFE_INTEGER)
+    },
+  )

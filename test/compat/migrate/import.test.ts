@@ -18,6 +18,7 @@ import { Selection } from '../../../src/migrate/selection.ts'
 import { bytesOf, plain } from '../../../src/migrate/verify/sides.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { fullRead, narrowed } from '../../golden/rdb/full-read.ts'
+import { fullTest } from '../../support/full.ts'
 import { GOLDEN_RDB, rdbFile, Scratch, strings } from '../../support/rdb-files.ts'
 import { migrate } from './command-line.ts'
 
@@ -157,7 +158,7 @@ test('the command takes over an interrupted import, and brings scripts and users
   assert.match(`${list}`, /user app on .*~app:\*.*user default on/)
 })
 
-test('an import survives the death of a leader', async () => {
+fullTest('an import survives the death of a leader', async () => {
   // Each of the three nodes leads a shard.
   const leader = Number(readFileSync(join(cluster.dataDir, 'n2', 'node.pid'), 'utf8'))
   let isKilled = false

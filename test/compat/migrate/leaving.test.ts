@@ -13,6 +13,7 @@ import { type ExportOptions, exportCluster } from '../../../src/cli/export/expor
 import { ALL_SLOTS } from '../../../src/machine/slot-states.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { askAt, Connection, fieldOf, listOf, type Plain, Refused } from '../../chaos/connection.ts'
+import { ONLY_FULL } from '../../support/full.ts'
 import { freePort } from '../../support/ports.ts'
 import { PROGRAM } from '../../support/program.ts'
 import { REDIS_7, REDIS_8, type ServerProgram, VALKEY } from '../../support/redis-servers.ts'
@@ -321,10 +322,16 @@ test('data leaves a cluster, and comes by MIGRATE', { skip }, t =>
       await t.test('what Redis cannot hold needs --lossy', () => byCommandLine(clients))
       await clients.flush()
       await t.test('MIGRATE of Redis and of a Redis Cluster', () => byMigrate(clients))
-      await t.test('redis-cli --cluster import', () => byClusterImport(clients))
+      await t.test('redis-cli --cluster import', { skip: ONLY_FULL }, () =>
+        byClusterImport(clients),
+      )
       await clients.flush()
-      await t.test('an export is whole while slots move', () => whileSlotsMove(clients))
-      await t.test('an export needs a leader for each slot', () => withNodesDown(t, clients))
+      await t.test('an export is whole while slots move', { skip: ONLY_FULL }, () =>
+        whileSlotsMove(clients),
+      )
+      await t.test('an export needs a leader for each slot', { skip: ONLY_FULL }, () =>
+        withNodesDown(t, clients),
+      )
     } finally {
       await clients.close()
     }

@@ -18,7 +18,7 @@ import { isEqual, verify } from '../../../src/migrate/verify/verify.ts'
 import { Watch } from '../../../src/migrate/verify/watch.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { Authority } from '../../support/authority.ts'
-import { ONLY_FULL, variants } from '../../support/full.ts'
+import { fullTest, ONLY_FULL, variants } from '../../support/full.ts'
 import { freePorts } from '../../support/ports.ts'
 import { REDIS_6, REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
@@ -136,24 +136,28 @@ for (const program of variants([REDIS_7, REDIS_8, VALKEY]))
     assert.equal(await rig.assertEqual(), 2)
   })
 
-test('Redis 6.2.6 is refused until its writers are stopped, and then loses nothing', {
-  skip: REDIS_6.missing,
-}, async t => {
-  const rig = await rigOf(t, REDIS_6)
-  const reason = /is Redis 6.2.6: before 6.2.7, scripts ignore.*--writers-stopped/s
-  const writers = startWriters(t, rig)
-  assert.match(await refusals(rig.real.source), reason)
-  const check = ['check', '--from', rig.real.url, '--writers-stopped']
-  assert.match(await ended(migrate(cluster, check)), /^0 .*ok: 2 keys can be migrated/s)
-  await follow(rig)
-  assert.match(rig.said.join(), reason)
-  await assert.rejects(move(rig), /still takes a script's write/)
-  assert.match(await cutover(rig), new RegExp(`^10 .*${reason.source}`, 's'))
-  await send(rig, 'SET open 1')
-  await writers.stop()
-  assert.match(await cutover(rig, '--writers-stopped'), /^0 /)
-  await writers.assertArrived()
-})
+fullTest(
+  'Redis 6.2.6 is refused until its writers are stopped, and then loses nothing',
+  {
+    skip: REDIS_6.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, REDIS_6)
+    const reason = /is Redis 6.2.6: before 6.2.7, scripts ignore.*--writers-stopped/s
+    const writers = startWriters(t, rig)
+    assert.match(await refusals(rig.real.source), reason)
+    const check = ['check', '--from', rig.real.url, '--writers-stopped']
+    assert.match(await ended(migrate(cluster, check)), /^0 .*ok: 2 keys can be migrated/s)
+    await follow(rig)
+    assert.match(rig.said.join(), reason)
+    await assert.rejects(move(rig), /still takes a script's write/)
+    assert.match(await cutover(rig), new RegExp(`^10 .*${reason.source}`, 's'))
+    await send(rig, 'SET open 1')
+    await writers.stop()
+    assert.match(await cutover(rig, '--writers-stopped'), /^0 /)
+    await writers.assertArrived()
+  },
+)
 
 for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
   test(`${program.name}: missing rights are found before anything changes`, {
@@ -201,26 +205,30 @@ for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
     }
   })
 
-test('cutover changes nothing for a user who may not make the trial writes', {
-  skip: REDIS_7.missing,
-}, async t => {
-  const rig = await rigOf(t, REDIS_7)
-  const fromPasswordFile = join(rig.workDir, 'password')
-  writeFileSync(fromPasswordFile, 'p')
-  await send(rig, `ACL SETUSER mover on >p ${RIGHTS} -del -eval +acl, ACL SETUSER uncopied`)
-  const flags = { from: rig.real.url, fromUser: 'mover', fromPasswordFile }
-  await follow(rig, { source: sourceOf(flags), flags })
-  await watching(rig, passVerify)
-  const refusal = /^10 (?!.*pausing).*need \+del \+eval.*--writers-stopped/s
-  assert.match(await cutover(rig, '--users'), refusal)
-  assert.doesNotMatch(`${await askTarget('ACL', 'USERS')}`, /uncopied/)
-  await send(rig, 'ACL SETUSER mover -acl')
-  assert.match(await cutover(rig), refusal)
-  assert.equal(Pause.isNoted(rig.workDir), false)
-  await send(rig, 'SET open 1, ACL SETUSER mover +del +eval')
-  assert.match(await cutover(rig), /^0 /)
-  assert.equal(await askTarget('GET', 'open'), '1')
-})
+fullTest(
+  'cutover changes nothing for a user who may not make the trial writes',
+  {
+    skip: REDIS_7.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, REDIS_7)
+    const fromPasswordFile = join(rig.workDir, 'password')
+    writeFileSync(fromPasswordFile, 'p')
+    await send(rig, `ACL SETUSER mover on >p ${RIGHTS} -del -eval +acl, ACL SETUSER uncopied`)
+    const flags = { from: rig.real.url, fromUser: 'mover', fromPasswordFile }
+    await follow(rig, { source: sourceOf(flags), flags })
+    await watching(rig, passVerify)
+    const refusal = /^10 (?!.*pausing).*need \+del \+eval.*--writers-stopped/s
+    assert.match(await cutover(rig, '--users'), refusal)
+    assert.doesNotMatch(`${await askTarget('ACL', 'USERS')}`, /uncopied/)
+    await send(rig, 'ACL SETUSER mover -acl')
+    assert.match(await cutover(rig), refusal)
+    assert.equal(Pause.isNoted(rig.workDir), false)
+    await send(rig, 'SET open 1, ACL SETUSER mover +del +eval')
+    assert.match(await cutover(rig), /^0 /)
+    assert.equal(await askTarget('GET', 'open'), '1')
+  },
+)
 
 for (const program of variants([REDIS_7, REDIS_6, REDIS_8, VALKEY]))
   test(`${program.name}: check finds one oversized element among small ones`, {
@@ -262,49 +270,64 @@ test('verify compares a run of large elements that the samples of Redis miss', {
   assert.deepEqual([...differences], [['0:jobs', 'the elements 1000 to 1999 differ']])
 })
 
-test("check warns of Valkey's constants, and passes a source on which scripts were debugged", {
-  skip: VALKEY.missing,
-}, async t => {
-  const rig = await rigOf(t, VALKEY)
-  const code =
-    "#!lua name=v\nserver.register_function('v', function() return server.SERVER_NAME end)"
-  await rig.real.call('FUNCTION', 'LOAD', code)
-  await send(rig, 'SCRIPT DEBUG NO')
-  const found = await surveySource(rig.real.source, { selection: new Selection(), now: 0 })
-  assert.deepEqual(found.refusals, [])
-  assert.match(`${[...found.warnings]}`, /library v reads SERVER_NAME, which is nil/)
-})
+fullTest(
+  "check warns of Valkey's constants, and passes a source on which scripts were debugged",
+  {
+    skip: VALKEY.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, VALKEY)
+    const code =
+      "#!lua name=v\nserver.register_function('v', function() return server.SERVER_NAME end)"
+    await rig.real.call('FUNCTION', 'LOAD', code)
+    await send(rig, 'SCRIPT DEBUG NO')
+    const found = await surveySource(rig.real.source, { selection: new Selection(), now: 0 })
+    assert.deepEqual(found.refusals, [])
+    assert.match(`${[...found.warnings]}`, /library v reads SERVER_NAME, which is nil/)
+  },
+)
 
-test("follow finds the rights that the target's user lacks before it begins", {
-  skip: REDIS_7.missing,
-}, async t => {
-  const rig = await rigOf(t, REDIS_7)
-  await rig.real.call(
-    'FUNCTION',
-    'LOAD',
-    "#!lua name=r\nredis.register_function('r', function() end)",
-  )
-  await askTarget(...'ACL SETUSER weak on >p ~* +@all -@read -function'.split(' '))
-  const target = await cluster.connect({ username: 'weak', password: 'p' })
-  await assert.rejects(rig.start({ target }), /the target refuses libraries.*Nothing was changed/s)
-  assert.match(rig.said.join(), /warning: the target forbids reads that `verify` needs/)
-})
+fullTest(
+  "follow finds the rights that the target's user lacks before it begins",
+  {
+    skip: REDIS_7.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, REDIS_7)
+    await rig.real.call(
+      'FUNCTION',
+      'LOAD',
+      "#!lua name=r\nredis.register_function('r', function() end)",
+    )
+    await askTarget(...'ACL SETUSER weak on >p ~* +@all -@read -function'.split(' '))
+    const target = await cluster.connect({ username: 'weak', password: 'p' })
+    await assert.rejects(
+      rig.start({ target }),
+      /the target refuses libraries.*Nothing was changed/s,
+    )
+    assert.match(rig.said.join(), /warning: the target forbids reads that `verify` needs/)
+  },
+)
 
-test('a deleted entry that Redis 6.2 claims is no difference, but a lost one is', {
-  skip: REDIS_6.missing,
-}, async t => {
-  const rig = await rigOf(t, REDIS_6)
-  await rig.real.call('EVAL', "for i = 1, 1100 do redis.call('XADD', 's', i, 'f', 1) end", 0)
-  await send(rig, 'XGROUP CREATE s g 0, XREADGROUP GROUP g a STREAMS s >')
-  await follow(rig)
-  await send(rig, 'XTRIM s MINID 2, XAUTOCLAIM s g b 0 0')
-  await watching(rig, passVerify)
-  await rig.ask(link => link.write(0, [['XACK', 's', 'g', '1050']]))
-  assert.equal(
-    (await watching(rig, verify)).differences.get('0:s'),
-    'group g: the target lacks the pending entry 1050-0',
-  )
-})
+fullTest(
+  'a deleted entry that Redis 6.2 claims is no difference, but a lost one is',
+  {
+    skip: REDIS_6.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, REDIS_6)
+    await rig.real.call('EVAL', "for i = 1, 1100 do redis.call('XADD', 's', i, 'f', 1) end", 0)
+    await send(rig, 'XGROUP CREATE s g 0, XREADGROUP GROUP g a STREAMS s >')
+    await follow(rig)
+    await send(rig, 'XTRIM s MINID 2, XAUTOCLAIM s g b 0 0')
+    await watching(rig, passVerify)
+    await rig.ask(link => link.write(0, [['XACK', 's', 'g', '1050']]))
+    assert.equal(
+      (await watching(rig, verify)).differences.get('0:s'),
+      'group g: the target lacks the pending entry 1050-0',
+    )
+  },
+)
 
 test("Valkey's functions and users work after the cut-over", { skip: VALKEY.missing }, async t => {
   const rig = await rigOf(t, VALKEY)
@@ -349,32 +372,36 @@ test('AGGREGATE COUNT comes along, and verify outlasts closed idle connections',
   assert.equal(await rig.assertEqual(1, targets[1]), 4)
 })
 
-test('FLUSHDB in a Valkey cluster empties one database, and each primary is proved closed', {
-  skip: VALKEY.missing,
-}, async t => {
-  const real = await RealSource.cluster(VALKEY, 'cluster-databases 2')
-  const rig = new Rig(t, real, targets[0])
-  const primaries = await real.primaries()
-  for (const database of [0, 1]) {
-    for (const { address } of primaries) await send(rig, `SELECT ${database}`, address)
-    for (let i = 0; i < 100; i += 1) await real.call('SET', `k${i}`, database)
-  }
-  await follow(rig)
-  const flushed = await real.at(primaries[0].address, ['DBSIZE'])
-  await send(rig, 'FLUSHDB', primaries[0].address)
-  await move(rig)
-  assert.deepEqual(await Promise.all(targets.map(each => each.command('DBSIZE'))), [
-    100,
-    100 - flushed,
-  ])
-  await real.source.at(primaries[2].address, client =>
-    client.call('CONFIG', 'SET', 'min-replicas-to-write', 0),
-  )
-  await assert.rejects(
-    new Pause(rig.workDir, 0, real.source).prove(primaries),
-    /still takes a plain write/,
-  )
-})
+fullTest(
+  'FLUSHDB in a Valkey cluster empties one database, and each primary is proved closed',
+  {
+    skip: VALKEY.missing,
+  },
+  async t => {
+    const real = await RealSource.cluster(VALKEY, 'cluster-databases 2')
+    const rig = new Rig(t, real, targets[0])
+    const primaries = await real.primaries()
+    for (const database of [0, 1]) {
+      for (const { address } of primaries) await send(rig, `SELECT ${database}`, address)
+      for (let i = 0; i < 100; i += 1) await real.call('SET', `k${i}`, database)
+    }
+    await follow(rig)
+    const flushed = await real.at(primaries[0].address, ['DBSIZE'])
+    await send(rig, 'FLUSHDB', primaries[0].address)
+    await move(rig)
+    assert.deepEqual(await Promise.all(targets.map(each => each.command('DBSIZE'))), [
+      100,
+      100 - flushed,
+    ])
+    await real.source.at(primaries[2].address, client =>
+      client.call('CONFIG', 'SET', 'min-replicas-to-write', 0),
+    )
+    await assert.rejects(
+      new Pause(rig.workDir, 0, real.source).prove(primaries),
+      /still takes a plain write/,
+    )
+  },
+)
 
 test('the follower that a Sentinel lists with port 0 is not dialled', {
   skip: ONLY_FULL || REDIS_7.missing,
@@ -411,47 +438,51 @@ test('certificates need no IP address, and check dials the replicas', {
   await move(rig, source)
 })
 
-test('the work directory remembers the databases and the target, but no password', {
-  skip: REDIS_7.missing,
-}, async t => {
-  const rig = await rigOf(t, REDIS_7)
-  const inDirectory = ['--work-dir', rig.workDir]
-  const passwordFile = join(rig.workDir, 'password')
-  writeFileSync(passwordFile, 's3cret')
-  await askTarget(...'ACL SETUSER loader on >s3cret ~* +@all'.split(' '))
-  await send(rig, 'MSET page 1 jobs 1, SELECT 10, RPUSH jobs a')
-  const flags = [
-    '--only-db',
-    '10',
-    '--db',
-    '10:0',
-    '--user',
-    'loader',
-    '--password-file',
-    passwordFile,
-  ]
-  // The current context has changed since, and names no cluster.
-  const contexts = { current: 'other', contexts: { other: { address: rig.real.addressOf() } } }
-  mkdirSync(join(rig.workDir, 'slotcast'))
-  writeFileSync(join(rig.workDir, 'slotcast/contexts.json'), JSON.stringify(contexts))
-  const env = { ...process.env, XDG_CONFIG_HOME: rig.workDir }
-  const later = name => ended(migrate(null, [name, ...inDirectory], env))
-  const following = migrate(cluster, ['follow', '--from', rig.real.url, ...inDirectory, ...flags])
-  try {
-    await rig.catchUp()
-    await send(rig, 'RPUSH jobs b, SELECT 0, FLUSHDB, SET page 2')
-    assert.match(await later('verify'), /^0 ok: compared 1 key/)
-    assert.match(await later('cutover'), /^0 /)
-  } finally {
-    following.child.kill()
-    await following.ended
-  }
-  assert.deepEqual(
-    [await askTarget('KEYS', '*'), await askTarget('LRANGE', 'jobs', 0, -1)],
-    [['jobs'], ['a', 'b']],
-  )
-  assert.match(
-    readFileSync(join(rig.workDir, 'plan.json'), 'utf8'),
-    /^(?!.*s3cret).*"user":"loader"/,
-  )
-})
+fullTest(
+  'the work directory remembers the databases and the target, but no password',
+  {
+    skip: REDIS_7.missing,
+  },
+  async t => {
+    const rig = await rigOf(t, REDIS_7)
+    const inDirectory = ['--work-dir', rig.workDir]
+    const passwordFile = join(rig.workDir, 'password')
+    writeFileSync(passwordFile, 's3cret')
+    await askTarget(...'ACL SETUSER loader on >s3cret ~* +@all'.split(' '))
+    await send(rig, 'MSET page 1 jobs 1, SELECT 10, RPUSH jobs a')
+    const flags = [
+      '--only-db',
+      '10',
+      '--db',
+      '10:0',
+      '--user',
+      'loader',
+      '--password-file',
+      passwordFile,
+    ]
+    // The current context has changed since, and names no cluster.
+    const contexts = { current: 'other', contexts: { other: { address: rig.real.addressOf() } } }
+    mkdirSync(join(rig.workDir, 'slotcast'))
+    writeFileSync(join(rig.workDir, 'slotcast/contexts.json'), JSON.stringify(contexts))
+    const env = { ...process.env, XDG_CONFIG_HOME: rig.workDir }
+    const later = name => ended(migrate(null, [name, ...inDirectory], env))
+    const following = migrate(cluster, ['follow', '--from', rig.real.url, ...inDirectory, ...flags])
+    try {
+      await rig.catchUp()
+      await send(rig, 'RPUSH jobs b, SELECT 0, FLUSHDB, SET page 2')
+      assert.match(await later('verify'), /^0 ok: compared 1 key/)
+      assert.match(await later('cutover'), /^0 /)
+    } finally {
+      following.child.kill()
+      await following.ended
+    }
+    assert.deepEqual(
+      [await askTarget('KEYS', '*'), await askTarget('LRANGE', 'jobs', 0, -1)],
+      [['jobs'], ['a', 'b']],
+    )
+    assert.match(
+      readFileSync(join(rig.workDir, 'plan.json'), 'utf8'),
+      /^(?!.*s3cret).*"user":"loader"/,
+    )
+  },
+)

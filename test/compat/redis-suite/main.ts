@@ -27,6 +27,8 @@ const { SLOTCAST_REDIS_SOURCES: named = '' } = process.env
 const given = process.argv.slice(2)
 /** The slowest files whose commands the conformance suite compares too. */
 const SLOW = [
+  'unit/type/stream',
+  'unit/type/set',
   'unit/type/string',
   'unit/type/zset',
   'unit/acl',

@@ -8,6 +8,7 @@ import { parseMultibulk } from '../../../src/base/multibulk.ts'
 import { NODE_COMMANDS } from '../../../src/broker/commands/table.ts'
 import { CommandIndex } from '../../../src/broker/dispatch/command-index.ts'
 import { COMMANDS } from '../../../src/machine/commands/table.ts'
+import { fullTest } from '../../support/full.ts'
 import { Rig } from './rig.ts'
 
 const WORDS = 130_000
@@ -26,7 +27,7 @@ function wordsOf(name: string): Argv {
   return argv
 }
 
-test('every command accepts 130,000 arguments or refuses them @long', () => {
+fullTest('every command accepts 130,000 arguments or refuses them @long', () => {
   const commands = new CommandIndex(COMMANDS, NODE_COMMANDS)
   const names = [...commands.table.specs.values()].flatMap(facts => [
     facts.name,

@@ -8,6 +8,7 @@ import type { SlotMap } from '../../../src/topology/slot-map.ts'
 import { nextStep } from '../../../src/topology/steps/next-step.ts'
 import { DryRun, plan } from '../../../src/topology/steps/plan.ts'
 import { Prng } from '../../sim/prng.ts'
+import { fullTest } from '../../support/full.ts'
 import { after, mapOf, NOW, state, viewOf } from './rig.ts'
 
 /** The voters of each shard, the home first. */
@@ -109,7 +110,9 @@ function tryAll(
 }
 
 for (const first of ['active', 'draining', 'lost'] as const) {
-  test(`every small map ends in the best layout, or with a reason: n1 is ${first}`, () => {
+  // Only tests with @long in their name have a full form.
+  const [run, mark] = first === 'lost' ? [test, ''] : [fullTest, ' @long']
+  run(`every small map ends in the best layout, or with a reason: n1 is ${first}${mark}`, () => {
     let maps = 0
     for (let count = 1; count <= NODES_MAX; count += 1)
       for (const labels of labelings(count))

@@ -9,6 +9,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { COMMANDS } from '../../../../src/machine/commands/table.ts'
+import { fullTest } from '../../../support/full.ts'
 import { type Ask, CASES, WHOLE } from './cases.ts'
 import { World } from './world.ts'
 
@@ -34,7 +35,7 @@ test('each command has a test case, or a reason why its cost grows with the stat
   assert.deepEqual([...Object.keys(CASES), ...Object.keys(WHOLE)].sort(), [...names].sort())
 })
 
-test('no command is slower on a larger state @long', { timeout: 600_000 }, () => {
+fullTest('no command is slower on a larger state @long', { timeout: 600_000 }, () => {
   const small = new World(SMALL)
   const large = new World(LARGE)
   let turn = 0

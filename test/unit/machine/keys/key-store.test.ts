@@ -20,7 +20,7 @@ import { SlotCut } from '../../../../src/machine/moves/slot-cut.ts'
 import { Prng } from '../../../../src/machine/prng.ts'
 import { Text } from '../../../../src/machine/string/text.ts'
 import { SortedSet } from '../../../../src/machine/zset/sorted-set.ts'
-import { ONLY_FULL } from '../../../support/full.ts'
+import { fullTest, ONLY_FULL } from '../../../support/full.ts'
 
 const SEEDS = Number(process.env['KEY_STORE_SEEDS'] ?? 4)
 const ROUNDS = 24
@@ -279,41 +279,44 @@ function hashes(count: number): Keyspace {
   return keyspace
 }
 
-test('a small hash takes less memory than the 202 bytes of Redis, and gives it back @long', () => {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
-  const used = (): number => {
-    // The second collection waits until the buffers of the first are freed.
-    collect()
-    collect()
-    const { heapUsed, arrayBuffers } = process.memoryUsage()
-    return heapUsed + arrayBuffers
-  }
-  const COUNT = 100_000
-  const thin = (keyspace: Keyspace, tenths: number): void => {
-    for (let i = 0; i < COUNT; i += 1) {
-      if (i % 10 >= tenths) keyspace.delete(`h:${i}`)
-      keyspace.pack()
-      keyspace.shared.touched.take()
+fullTest(
+  'a small hash takes less memory than the 202 bytes of Redis, and gives it back @long',
+  () => {
+    setFlagsFromString('--expose-gc')
+    const collect = runInNewContext('gc') as () => void
+    const used = (): number => {
+      // The second collection waits until the buffers of the first are freed.
+      collect()
+      collect()
+      const { heapUsed, arrayBuffers } = process.memoryUsage()
+      return heapUsed + arrayBuffers
     }
-  }
-  // A first round keeps compiled code and shared buffers out of the figures, since they are no memory of keys.
-  thin(hashes(COUNT / 5), 0)
-  const before = used()
-  const keyspace = hashes(COUNT)
-  const full = (used() - before) / COUNT
-  assert.ok(full < 150, `${full} bytes for each key`)
-  /** Keeps so many tenths of the keys. @returns the bytes that are left, for each key of the start */
-  const keep = (tenths: number): number => {
-    thin(keyspace, tenths)
-    return (used() - before) / COUNT
-  }
-  const half = keep(4)
-  assert.ok(half < full * 0.65, `${half} of ${full} bytes are left for four tenths of the keys`)
-  const left = keep(1)
-  assert.ok(left < full / 4, `${left} of ${full} bytes are left for a tenth of the keys`)
-  assert.equal(keyspace.size, COUNT / 10)
-})
+    const COUNT = 100_000
+    const thin = (keyspace: Keyspace, tenths: number): void => {
+      for (let i = 0; i < COUNT; i += 1) {
+        if (i % 10 >= tenths) keyspace.delete(`h:${i}`)
+        keyspace.pack()
+        keyspace.shared.touched.take()
+      }
+    }
+    // A first round keeps compiled code and shared buffers out of the figures, since they are no memory of keys.
+    thin(hashes(COUNT / 5), 0)
+    const before = used()
+    const keyspace = hashes(COUNT)
+    const full = (used() - before) / COUNT
+    assert.ok(full < 150, `${full} bytes for each key`)
+    /** Keeps so many tenths of the keys. @returns the bytes that are left, for each key of the start */
+    const keep = (tenths: number): number => {
+      thin(keyspace, tenths)
+      return (used() - before) / COUNT
+    }
+    const half = keep(4)
+    assert.ok(half < full * 0.65, `${half} of ${full} bytes are left for four tenths of the keys`)
+    const left = keep(1)
+    assert.ok(left < full / 4, `${left} of ${full} bytes are left for a tenth of the keys`)
+    assert.equal(keyspace.size, COUNT / 10)
+  },
+)
 
 test('keys that are used often stay open until they are idle or memory is short', () => {
   const COUNT = 5000

@@ -12,6 +12,7 @@ import { LuaEngine } from '../../../../src/machine/lua/engine.ts'
 import type { Image } from '../../../../src/machine/lua/image.ts'
 import { Instance } from '../../../../src/machine/lua/instance.ts'
 import { luaPort } from '../../../../src/system/lua.ts'
+import { fullTest } from '../../../support/full.ts'
 import { SCRIPTS, sumOf } from './history.ts'
 import { engine, run } from './rig.ts'
 
@@ -69,39 +70,42 @@ test('a planted fault is found: compilations do not begin with the image', t => 
   assert.notDeepEqual(some, expected.slice(3, 20))
 })
 
-test('runs are equal on each Node.js of this machine, with either compiler and three quarters of the stack @long', async t => {
-  const directory = mkdtempSync(join(tmpdir(), 'slotcast-lua-'))
-  t.after(() => rmSync(directory, { recursive: true }))
-  symlinkSync(
-    resolve(import.meta.dirname, '../../../../node_modules'),
-    join(directory, 'node_modules'),
-  )
-  const outfile = join(directory, 'sums.mjs')
-  const contents = `import { SCRIPTS, sumOf } from './history.ts'
+fullTest(
+  'runs are equal on each Node.js of this machine, with either compiler and three quarters of the stack @long',
+  async t => {
+    const directory = mkdtempSync(join(tmpdir(), 'slotcast-lua-'))
+    t.after(() => rmSync(directory, { recursive: true }))
+    symlinkSync(
+      resolve(import.meta.dirname, '../../../../node_modules'),
+      join(directory, 'node_modules'),
+    )
+    const outfile = join(directory, 'sums.mjs')
+    const contents = `import { SCRIPTS, sumOf } from './history.ts'
     import { engine } from './rig.ts'
     console.log(JSON.stringify(SCRIPTS.map(source => sumOf(source, engine))))`
-  await build({
-    stdin: { contents, resolveDir: import.meta.dirname },
-    outfile,
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-  })
+    await build({
+      stdin: { contents, resolveDir: import.meta.dirname },
+      outfile,
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+    })
 
-  const { PATH = '' } = process.env
-  const onPath = PATH.split(delimiter).map(folder => join(folder, 'node'))
-  const nodes = new Set(
-    [process.execPath, ...onPath.filter(existsSync)].map(path => realpathSync(path)),
-  )
-  for (const node of nodes) {
-    const version = await execute(node, ['--version']).catch(() => null)
-    const [major = 0, minor = 0] = (version?.stdout ?? '').slice(1).split('.').map(Number)
-    // `hash` of node:crypto came with 20.12.
-    if (major < 20 || (major === 20 && minor < 12)) continue
-    for (const flags of [['--liftoff-only', '--no-opt', '--stack-size=738'], ['--no-liftoff']]) {
-      const { stdout } = await execute(node, [...flags, outfile], { maxBuffer: 2 ** 28 })
-      assert.deepEqual(JSON.parse(stdout), expected, `${node} ${flags.join(' ')}`)
-      t.diagnostic(`${version?.stdout.trim()} ${flags.join(' ')}`)
+    const { PATH = '' } = process.env
+    const onPath = PATH.split(delimiter).map(folder => join(folder, 'node'))
+    const nodes = new Set(
+      [process.execPath, ...onPath.filter(existsSync)].map(path => realpathSync(path)),
+    )
+    for (const node of nodes) {
+      const version = await execute(node, ['--version']).catch(() => null)
+      const [major = 0, minor = 0] = (version?.stdout ?? '').slice(1).split('.').map(Number)
+      // `hash` of node:crypto came with 20.12.
+      if (major < 20 || (major === 20 && minor < 12)) continue
+      for (const flags of [['--liftoff-only', '--no-opt', '--stack-size=738'], ['--no-liftoff']]) {
+        const { stdout } = await execute(node, [...flags, outfile], { maxBuffer: 2 ** 28 })
+        assert.deepEqual(JSON.parse(stdout), expected, `${node} ${flags.join(' ')}`)
+        t.diagnostic(`${version?.stdout.trim()} ${flags.join(' ')}`)
+      }
     }
-  }
-})
+  },
+)
