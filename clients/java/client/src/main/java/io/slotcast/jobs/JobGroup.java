@@ -2,8 +2,10 @@
 
 package io.slotcast.jobs;
 
+import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Safety;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -79,7 +81,7 @@ public final class JobGroup<T> {
 
   public int redrive(int count) {
     Values.atLeast(0, "the count", count);
-    long dead = name.equals(WORKERS) ? queue.describe().counts().dead() : queue.deadOfGroups().getOrDefault(name, 0L);
+    long dead = name.equals(WORKERS) ? queue.describe().counts().dead() : deadOfFurtherGroup();
     int wanted = (int) Math.min(count, dead);
     int done = 0;
     var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
@@ -91,6 +93,12 @@ public final class JobGroup<T> {
       if (moved == 0) searches--;
     }
     return done;
+  }
+
+  private long deadOfFurtherGroup() {
+    Long dead = queue.deadOfGroups().get(name);
+    if (dead != null) return dead;
+    throw new ReplyException("NOGROUP the queue " + queue.name() + " has no group " + name, Duration.ZERO, "NOGROUP");
   }
 
   public boolean retry(String id) {
