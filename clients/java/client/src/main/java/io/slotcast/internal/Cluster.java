@@ -58,6 +58,7 @@ public final class Cluster {
 
   public Cluster(List<String> seeds, ChannelCredentials credentials, Metadata headers, @Nullable Executor executor,
       Duration deadline) {
+    Channels.check();
     this.seeds = seeds.stream().distinct().toList();
     this.credentials = credentials;
     this.headers = headers;

@@ -12,7 +12,6 @@ import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
-import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -49,8 +48,7 @@ public final class Node extends Channel {
     this.address = address;
     this.headers = headers;
     // Nodes limit their replies. A lower limit here would break a call each time that a large entry is delivered.
-    channel = Grpc.newChannelBuilder(Resolver.target(address), credentials)
-        .maxInboundMessageSize(Integer.MAX_VALUE).disableRetry().build();
+    channel = Channels.builder(address, credentials).maxInboundMessageSize(Integer.MAX_VALUE).disableRetry().build();
   }
 
   public String address() {
