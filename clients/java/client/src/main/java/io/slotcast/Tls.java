@@ -3,9 +3,10 @@
 package io.slotcast;
 
 import io.grpc.ChannelCredentials;
-import io.grpc.Grpc;
-import io.grpc.ManagedChannelRegistry.ProviderNotFoundException;
 import io.grpc.TlsChannelCredentials;
+import io.slotcast.internal.Channels;
+import java.io.ByteArrayInputStream;
+import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import javax.net.ssl.KeyManager;
@@ -18,12 +19,7 @@ public final class Tls {
 
   private Tls(TlsChannelCredentials.Builder builder) {
     credentials = builder.build();
-    try {
-      // It parses the files, and does not connect.
-      Grpc.newChannelBuilder("localhost", credentials);
-    } catch (ProviderNotFoundException error) {
-      throw new IllegalArgumentException("TLS needs certificates and an unencrypted PKCS #8 key as PEM", error);
-    }
+    Check.that(Channels.accepts(credentials), "TLS needs certificates as PEM, and a key must be of RSA or ECDSA");
   }
 
   /** Trusts the authorities of the JVM. */
@@ -36,7 +32,10 @@ public final class Tls {
     return fromPem(authorities, null, null);
   }
 
-  /** Reads PEM files: the authorities (null for the JVM's), and for mutual TLS a certificate and its PKCS #8 key. */
+  /**
+   * Reads PEM files: the authorities (null for the JVM's), and for mutual TLS a certificate and its key. The key must
+   * be unencrypted, and may be in PKCS #8, SEC1 or PKCS #1.
+   */
   public static Tls fromPem(@Nullable Path authorities, @Nullable Path certificate, @Nullable Path key) {
     if ((certificate == null) != (key == null)) {
       throw new IllegalArgumentException("a client certificate and its key must be given together");
@@ -44,11 +43,22 @@ public final class Tls {
     var builder = TlsChannelCredentials.newBuilder();
     try {
       if (authorities != null) builder.trustManager(authorities.toFile());
-      if (certificate != null) builder.keyManager(certificate.toFile(), key.toFile());
+      if (certificate != null) {
+        byte[] chain = read(certificate);
+        byte[] pkcs8 = PemKeys.toPkcs8(read(key), chain);
+        builder.keyManager(new ByteArrayInputStream(chain), new ByteArrayInputStream(pkcs8));
+      }
     } catch (IOException error) {
       throw new IllegalArgumentException("a file for TLS cannot be read: " + error.getMessage(), error);
     }
     return new Tls(builder);
+  }
+
+  /** Unlike those of Files, the errors of a FileInputStream say why a file cannot be read. */
+  private static byte[] read(Path file) throws IOException {
+    try (var input = new FileInputStream(file.toFile())) {
+      return input.readAllBytes();
+    }
   }
 
   /** Uses key stores, such as those of a Spring SSL bundle. Null means no certificate, or the JVM's authorities. */
