@@ -1,0 +1,135 @@
+// The requests that the calls of a queue make.
+
+package io.slotcast.jobs;
+
+import static io.slotcast.Expect.fails;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
+import io.slotcast.FakeNode;
+import io.slotcast.ReplyException;
+import io.slotcast.Slotcast;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import slotcast.v1.JobServiceGrpc;
+import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceAddResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
+
+class JobQueueTest {
+  private final List<JobServiceAddRequest> adds = new CopyOnWriteArrayList<>();
+  private final FakeNode node = new FakeNode(new Service());
+  private final Slotcast client = FakeNode.clientOf(node.address()).connectLazily();
+  private final JobQueue<String> queue = client.queue("mail", String.class);
+  private volatile int answersToLose;
+  private volatile String partition = "";
+
+  JobQueueTest() throws IOException {
+    // The answer tells the client that the cluster has batches.
+    client.call("PING");
+  }
+
+  @AfterEach
+  void close() {
+    client.close();
+    node.close();
+  }
+
+  private static List<NewJob<String>> jobs(int count, String data) {
+    return IntStream.range(0, count).mapToObj(i -> new NewJob<>(data, AddOptions.NONE)).toList();
+  }
+
+  private List<Long> sequences() {
+    return adds.stream().map(add -> add.getProducer().getSequence()).toList();
+  }
+
+  @Test
+  void aBatchHasAtMost512Jobs() {
+    assertEquals(1100, queue.addMany(jobs(1100, "a")).size());
+    assertEquals(List.of(512, 512, 76), adds.stream().map(JobServiceAddRequest::getJobsCount).toList());
+    assertEquals(List.of(1L, 513L, 1025L), sequences());
+  }
+
+  @Test
+  void aBatchHasAtMostOneMebibyte() {
+    queue.addMany(jobs(3, "a".repeat(400_000)));
+    assertEquals(List.of(2, 1), adds.stream().map(JobServiceAddRequest::getJobsCount).toList());
+  }
+
+  @Test
+  void aRequestWhoseAnswerIsLostIsRepeatedUnchanged() {
+    answersToLose = 1;
+    queue.add("a");
+    assertEquals(List.of(adds.get(0), adds.get(0)), adds);
+  }
+
+  @Test
+  void addManyTellsWhichJobsAreStored() {
+    var all = List.of(jobs(1, "a").get(0), jobs(1, "bad").get(0), jobs(1, "c").get(0));
+    assertEquals(Set.of(0, 2), assertThrows(AddManyException.class, () -> queue.addMany(all)).added().keySet());
+  }
+
+  /** The node chooses the partition of a job without an order by its sequence. */
+  @Test
+  void theJobsOfAQueueWithPartitionsGetConsecutiveSequences() {
+    partition = "@3";
+    queue.addMany(jobs(2, "a"));
+    client.queue("other", String.class).addMany(jobs(5, "b"));
+    queue.addMany(jobs(1, "c"));
+    assertEquals(List.of(1L, 1L, 3L), sequences());
+    assertEquals(List.of(false, false, true), adds.stream().map(JobServiceAddRequest::getWasPartitioned).toList());
+  }
+
+  @Test
+  void redriveEndsAfterTheJobsThatAreDeadNow() {
+    assertEquals(2500, queue.group("audit").redrive());
+    assertEquals(7, queue.group("audit").redrive(7));
+    assertEquals(0, queue.group("clean").redrive());
+    assertEquals(0, queue.redrive());
+  }
+
+  @Test
+  void redriveRefusesAnUnknownGroup() {
+    var error = fails(ReplyException.class, "the queue mail has no group adit", queue.group("adit")::redrive);
+    assertEquals(List.of("NOGROUP", "NOGROUP"), List.of(error.code(), error.reason()));
+  }
+
+  private final class Service implements JobServiceGrpc.AsyncService {
+    @Override
+    public void addBatch(JobServiceAddRequest request, StreamObserver<JobServiceAddResponse> caller) {
+      adds.add(request);
+      if (adds.size() <= answersToLose) {
+        caller.onError(Status.UNAVAILABLE.asException());
+        return;
+      }
+      var response = JobServiceAddResponse.newBuilder();
+      for (var job : request.getJobsList()) {
+        if (job.getData().toStringUtf8().equals("\"bad\"")) response.addJobsBuilder().getErrorBuilder().setText("ERR");
+        else response.addJobsBuilder().setEntry("1-0" + partition);
+      }
+      FakeNode.answer(caller, response.build());
+    }
+
+    @Override
+    public void describe(JobServiceDescribeRequest request, StreamObserver<JobServiceDescribeResponse> caller) {
+      var response = JobServiceDescribeResponse.newBuilder().putDeadOfGroups("audit", 2500).putDeadOfGroups("clean", 0);
+      FakeNode.answer(caller, response.build());
+    }
+
+    /** Its jobs die again at once, so it always has enough of them. */
+    @Override
+    public void redrive(JobServiceRedriveRequest request, StreamObserver<JobServiceRedriveResponse> caller) {
+      FakeNode.answer(caller, JobServiceRedriveResponse.newBuilder().setCount(request.getCount()).build());
+    }
+  }
+}
