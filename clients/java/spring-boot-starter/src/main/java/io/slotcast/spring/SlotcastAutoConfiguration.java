@@ -9,6 +9,9 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Executor;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
@@ -20,6 +23,8 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.Environment;
+import org.springframework.core.task.VirtualThreadTaskExecutor;
 import org.springframework.util.Assert;
 import org.springframework.util.StringUtils;
 
@@ -46,15 +51,24 @@ public class SlotcastAutoConfiguration {
     String password = passwordOf(properties);
     if (password != null) builder.login(properties.user(), password);
     if (properties.tls() != null && properties.tls().enabled()) builder.tls(tlsOf(properties.tls(), bundles));
+    virtualThreadsOf(environment).ifPresent(builder::executor);
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     middleware.orderedStream().forEach(builder::middleware);
-    return builder.connect();
+    boolean isLazy = Objects.requireNonNullElse(properties.connectLazily(), !properties.autoStartup());
+    return isLazy ? builder.connectLazily() : builder.connect();
   }
 
   @Bean
   Workers slotcastWorkerLifecycle(
       ConfigurableApplicationContext context, Slotcast client, SlotcastProperties properties) {
     return new Workers(context, client, properties);
+  }
+
+  /** Spring Boot's own test for this, Threading, is in another package in each version. */
+  static Optional<Executor> virtualThreadsOf(Environment environment) {
+    boolean isEnabled = environment.getProperty("spring.threads.virtual.enabled", boolean.class, false);
+    if (!isEnabled || Runtime.version().feature() < 21) return Optional.empty();
+    return Optional.of(new VirtualThreadTaskExecutor("slotcast-handler-"));
   }
 
   /** A container may have the file although its application is given another password, so the file comes last. */

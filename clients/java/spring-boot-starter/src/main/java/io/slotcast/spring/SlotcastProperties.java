@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.util.Assert;
 import org.springframework.util.StringUtils;
 
@@ -22,6 +23,9 @@ import org.springframework.util.StringUtils;
  * @param shutdownTimeout How long a shutdown waits for running jobs, before it hands them to other workers.
  * @param autoStartup Whether the workers start with the application.
  * @param passwordFile A file with the password. It is read unless the password or the address gives one.
+ * @param connectLazily Whether the application starts without waiting for a node. By default it does so only if
+ *     auto-startup is false.
+ * @param phase The lifecycle phase of the workers. By default they start before the web server, and stop after it.
  */
 @ConfigurationProperties(prefix = "slotcast", ignoreUnknownFields = false)
 public record SlotcastProperties(
@@ -32,7 +36,15 @@ public record SlotcastProperties(
     @DefaultValue("10s") Duration deadline,
     @DefaultValue("25s") Duration shutdownTimeout,
     @DefaultValue("true") boolean autoStartup,
-    @Nullable String passwordFile) {
+    @Nullable String passwordFile,
+    @Nullable Boolean connectLazily,
+    @DefaultValue("" + SlotcastProperties.DEFAULT_PHASE) int phase) {
+
+  /**
+   * The web server drains 1024 below Spring's default phase, and stops 2048 below it. Executors, which {@code @Async}
+   * handlers need, stop at half of the default.
+   */
+  static final int DEFAULT_PHASE = SmartLifecycle.DEFAULT_PHASE - 3072;
 
   @ConstructorBinding
   public SlotcastProperties {
@@ -44,6 +56,12 @@ public record SlotcastProperties(
   public SlotcastProperties(List<String> address, @Nullable String user, @Nullable String password,
       @Nullable TlsProperties tls, Duration deadline, Duration shutdownTimeout, boolean autoStartup) {
     this(address, user, password, tls, deadline, shutdownTimeout, autoStartup, null);
+  }
+
+  public SlotcastProperties(List<String> address, @Nullable String user, @Nullable String password,
+      @Nullable TlsProperties tls, Duration deadline, Duration shutdownTimeout, boolean autoStartup,
+      @Nullable String passwordFile) {
+    this(address, user, password, tls, deadline, shutdownTimeout, autoStartup, passwordFile, null, DEFAULT_PHASE);
   }
 
   /** Without the password, which the address may hold too. */

@@ -35,7 +35,7 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
   private final Slotcast client;
   private final SlotcastProperties properties;
   private final List<WorkerMethod> methods = new ArrayList<>();
-  private final Map<WorkerMethod, Worker> running = new ConcurrentHashMap<>();
+  private final Map<WorkerMethod, Started> running = new ConcurrentHashMap<>();
 
   Workers(ConfigurableApplicationContext context, Slotcast client, SlotcastProperties properties) {
     this.context = context;
@@ -75,23 +75,37 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
   }
 
   @Override
+  public int getPhase() {
+    return properties.phase();
+  }
+
+  @Override
   public void start() {
     try {
-      methods.forEach(method -> running.put(method, method.start(client)));
-      running.forEach(this::awaitReady);
+      for (WorkerMethod method : methods) {
+        Worker worker = method.start(client);
+        running.put(method, new Started(worker, worker.ready()));
+      }
+      if (!Boolean.TRUE.equals(properties.connectLazily())) awaitReady();
     } catch (RuntimeException error) {
       stop();
       throw error;
     }
   }
 
-  /** Only a permanent error fails the start. A worker whose shard is down keeps trying. */
-  private void awaitReady(WorkerMethod method, Worker worker) {
-    try {
-      worker.ready().copy().completeOnTimeout(null, properties.deadline().toMillis(), TimeUnit.MILLISECONDS).join();
-    } catch (CompletionException error) {
-      throw method.cannotStart(error.getCause());
-    }
+  /**
+   * Only a permanent error fails the start. A worker whose shard is down keeps trying. The workers share one deadline,
+   * because the web server waits for them.
+   */
+  private void awaitReady() {
+    long end = System.nanoTime() + TimeUnit.NANOSECONDS.convert(properties.deadline());
+    running.forEach((method, started) -> {
+      try {
+        started.ready().copy().completeOnTimeout(null, end - System.nanoTime(), TimeUnit.NANOSECONDS).join();
+      } catch (CompletionException error) {
+        throw method.cannotStart(error.getCause());
+      }
+    });
   }
 
   /** Blocks, so that no bean is destroyed under a running job, whatever Spring's own timeout is. */
@@ -101,7 +115,7 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
     // All at once, so that they share the timeout.
     Executor threads = task -> new Thread(task, "slotcast-shutdown").start();
     running.values().stream()
-        .map(worker -> CompletableFuture.runAsync(() -> worker.close(timeout), threads))
+        .map(started -> CompletableFuture.runAsync(() -> started.worker().close(timeout), threads))
         .toList()
         .forEach(CompletableFuture::join);
     running.clear();
@@ -112,15 +126,21 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
     return !running.isEmpty();
   }
 
-  /** Throws if a worker has ended with an error, or the cluster does not answer. */
+  /** Throws if a worker has ended with an error or has yet to begin, or if the cluster does not answer. */
   void checkHealth() {
-    running.forEach((method, worker) -> {
+    running.forEach((method, started) -> {
       try {
-        worker.closed().getNow(null);
+        started.worker().closed().getNow(null);
       } catch (CompletionException error) {
         throw new IllegalStateException(method + " has ended: " + error.getCause().getMessage(), error.getCause());
       }
     });
+    running.forEach((method, started) -> {
+      if (!started.ready().isDone()) throw new IllegalStateException(method + " is waiting for the cluster");
+    });
     client.ping();
   }
+
+  /** The future is kept because each call of {@link Worker#ready} makes a new one, which completes a moment later. */
+  private record Started(Worker worker, CompletableFuture<Void> ready) {}
 }
