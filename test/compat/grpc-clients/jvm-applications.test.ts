@@ -1,4 +1,4 @@
-// The code of docs/java.md, as a Spring Boot application and a Kotlin program that are built outside the checkout.
+// Spring Boot applications, and the code of docs/java.md and docs/spring.md. All are built outside the checkout.
 
 import assert from 'node:assert/strict'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { ONLY_FULL, variants } from '../../support/full.ts'
 import { buildJavaProject, JVM_FLAGS, missingJava } from '../../support/maven.ts'
 import { until } from '../../support/until.ts'
 import { Watched } from '../../support/watched.ts'
+import { checkSpringExample, STATUS_AFTER_SIGTERM } from './spring-example.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), 'utf8')
 const BLOCKS = read('../../../docs/java.md').matchAll(/```\w+\n(.*?)```/gs)
@@ -25,7 +26,10 @@ class Manual {
   public static void main(String[] args) { ${JAVA.replace('"127.0.0.1:7101"', 'args[0]')} }
 }`
 const JOBS = 100
-const STATUS_AFTER_SIGTERM = 143
+const EXAMPLE = join(import.meta.dirname, '../../../examples/spring')
+/** The example shares a build with programs that have no web server and no pool of connections. */
+const JARS_OF_EXAMPLE =
+  /tomcat|webmvc|servlet|web-server|http-converter|Hikari|boot-(jdbc|sql|transaction|persistence)/
 const { SLOTCAST_CONTRACT_ONLY: only = 'java' } = process.env
 const skip = only === 'java' ? missingJava() : 'another was asked for'
 const timeout = 600_000
@@ -34,10 +38,12 @@ const tls = await makeCertificates()
 type Launch = (args: readonly string[], without?: RegExp) => Watched
 
 /** Builds a folder with further files. @returns what starts a class, if need be `without` some jars */
-function build(folder: string, files: Record<string, string>): Launch {
+function build(folder: string, files: Record<string, string>, ...sources: string[]): Launch {
   const scratch = mkdtempSync(join(tmpdir(), 'slotcast-jvm-'))
   try {
     cpSync(join(import.meta.dirname, folder), scratch, { recursive: true })
+    for (const source of sources)
+      cpSync(source, join(scratch, 'src/main/java'), { recursive: true })
     for (const [name, text] of Object.entries(files)) writeFileSync(join(scratch, name), text)
     const target = join(buildJavaProject(scratch), 'target')
     return (args, without) => {
@@ -116,6 +122,7 @@ async function callsEachKind(client): Promise<void> {
 async function namesCauses(launch: Launch, client, address: string, dead: string): Promise<void> {
   await client.command('ACL', 'SETUSER', 'bob', 'on', '>secret', '~*', '+@all')
   const bob = ['slotcast.user=bob', 'slotcast.password=secret']
+  const lazily = 'slotcast.connect-lazily=true'
   const bundle = `spring.ssl.bundle.pem.own.truststore.certificate=file:${tls.ca}`
   const file = join(tls.ca, '../password')
   writeFileSync(file, 'secret\n')
@@ -156,6 +163,8 @@ async function namesCauses(launch: Launch, client, address: string, dead: string
     [/^DOWN.*Good\.handle has ended.*NOPERM/, 'Revoked', ...bob],
     [/^failed.*Good\.handle.*NOPERM/, 'Good', ...bob],
     [/^UP/, 'Good', ...bob, 'slotcast.auto-startup=false'],
+    [/^DOWN.*WRONGPASS/, 'Good', ...bob, 'slotcast.password=wrong', 'slotcast.auto-startup=false'],
+    [/^DOWN.*has ended.*WRONGPASS/, 'Good', ...bob, 'slotcast.password=wrong', lazily],
   ] as const
   const args = cases.map(([, bean, ...rest]) =>
     [bean, `slotcast.address=${address}`, ...rest].join('\n'),
@@ -178,13 +187,24 @@ for (const version of variants(['4.2.0', '3.5.16']))
   test(`an application of Spring Boot ${version}`, { skip, timeout, concurrency: 3 }, async t => {
     const hasJackson3 = !version.startsWith('3.')
     const pom = read('spring/pom.xml').replace(/(?<=<version>)[^<]+/, version)
-    const launch = build('spring', {
-      'pom.xml': hasJackson3 ? pom : pom.replace(/<!-- Spring Boot 4 -->.*?<\/dependency>/s, ''),
+    const pomOf3 = pom
+      .replace(/<!-- Spring Boot 4 -->.*?<\/dependency>/s, '')
+      .replace('starter-webmvc', 'starter-web')
+    const files = {
+      'pom.xml': hasJackson3 ? pom : pomOf3,
       'src/main/java/shop/Manual.java': MANUAL,
       'src/main/java/Expect.java': read('java/src/main/java/checks/Expect.java'),
       'src/main/java/JsonChecks.java': read('java/src/main/java/checks/JsonChecks.java'),
       ...(!hasJackson3 && { 'src/main/java/mapping/Mapping.java': '' }),
-    })
+    }
+    const launchWithWeb = build('spring', files, join(EXAMPLE, 'src/main/java'))
+    const launch: Launch = (args, without = JARS_OF_EXAMPLE) =>
+      launchWithWeb(args, new RegExp(`${JARS_OF_EXAMPLE.source}|${without.source}`))
+    const example = [
+      'example.Application',
+      `--spring.config.location=file:${EXAMPLE}/src/main/resources/`,
+      `--spring.sql.init.schema-locations=file:${EXAMPLE}/src/main/resources/schema.sql`,
+    ]
     await withCluster(async (cluster: LocalCluster, client, address: string) => {
       using shop = launch(
         ['shop.Shop', `--slotcast.address=${address}`],
@@ -202,6 +222,13 @@ for (const version of variants(['4.2.0', '3.5.16']))
           await finishesAtSigterm(client, shop)
           assert.match(shop.output, /sent slow\..*destroyed\./s)
         }),
+        t.test('runs the example, which starts before its broker and stops gracefully', () =>
+          checkSpringExample(
+            args => launchWithWeb([...example, ...args], /tracing|opentelemetry/),
+            client,
+            alive,
+          ),
+        ),
         t.test('names why it cannot start, or is unhealthy', { skip: ONLY_FULL }, () =>
           namesCauses(launch, client, alive, dead),
         ),
@@ -223,6 +250,24 @@ for (const version of variants(['4.2.0', '3.5.16']))
       ])
     })
   })
+
+test('the jar of examples/spring', { skip: skip || ONLY_FULL, timeout }, async () => {
+  const java = ['java', ...JVM_FLAGS, '-jar', join(buildJavaProject(EXAMPLE), 'target/orders.jar')]
+  await withCluster((_cluster, client, address: string) =>
+    checkSpringExample(args => new Watched([...java, ...args]), client, address),
+  )
+})
+
+test('docs/spring.md begins with the code of examples/spring', () => {
+  const [page] = read('../../../docs/spring.md').split('\n## Workers')
+  const blocks = Array.from(page.matchAll(/```java\n(.*?)```/gs), ([, code]) => code)
+  const classOf = (name: string) =>
+    readFileSync(join(EXAMPLE, `src/main/java/example/${name}.java`), 'utf8').replace(
+      /^.*?^@/ms,
+      '@',
+    )
+  assert.deepEqual(blocks, ['Warehouse', 'Orders'].map(classOf))
+})
 
 test('a Kotlin program outlasts a primary, and finishes its job after SIGTERM', {
   skip: skip || ONLY_FULL,

@@ -1,4 +1,4 @@
-// The application around the code of docs/java.md, with a worker for each kind of method and bean.
+// An application with a worker for each kind of method and bean.
 
 package shop;
 

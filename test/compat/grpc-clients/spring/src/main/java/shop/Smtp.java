@@ -1,4 +1,4 @@
-// What the handler of docs/java.md calls.
+// What the handler of Mailer calls.
 
 package shop;
 

@@ -66,6 +66,7 @@ public class Starts {
         context.getBean(Slotcast.class).call("ACL", "SETUSER", "bob", "resetkeys");
         while (healthOf(context).startsWith("UP")) Thread.sleep(100);
       }
+      while (healthOf(context).contains("is waiting for the cluster")) Thread.sleep(100);
       return healthOf(context);
     } catch (RuntimeException error) {
       var causes = new StringBuilder("failed");
