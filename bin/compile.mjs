@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 
 const root = resolve(import.meta.dirname, '..')
 /** How long the files of earlier versions are kept. Running nodes need them to name the lines of an error. */
@@ -93,6 +93,12 @@ function onlyCtl() {
     build.onResolve({ filter: /\.ts$/ }, ({ kind, importer }) =>
       kind === 'dynamic-import' && !isOwn(importer) ? { external: true } : null,
     )
+    // Each start checks every source for changes, and the index of this folder would bring a dozen unused ones.
+    build.onResolve({ filter: /^@bufbuild.protobuf.wire$/ }, () => ({
+      path: fileURLToPath(
+        new URL('binary-encoding.js', import.meta.resolve('@bufbuild/protobuf/wire')),
+      ),
+    }))
     build.onResolve({ filter: /^(node:|@grpc.grpc-js$)/ }, ({ path, kind }) =>
       kind === 'import-statement' ? { path, namespace: 'light' } : null,
     )

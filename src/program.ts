@@ -12,6 +12,7 @@ import { addExportCommand } from './cli/export/command.ts'
 import { wholeNumber, withChoices } from './cli/flag-values.ts'
 import { addMigrateCommands } from './cli/migrate/command.ts'
 import { pointToMisplacedCommands } from './cli/misplaced-commands.ts'
+import { addOutboxCommands } from './cli/outbox/command.ts'
 import { warnOfVariables } from './cli/variable-warnings.ts'
 import { pathOfFlag, textOfFlag } from './config/command-line.ts'
 import { configurationHelp } from './config/page.ts'
@@ -178,6 +179,7 @@ export function makeProgram(): Command {
   addMigrateCommands(program)
   addExportCommand(program)
   addBackupCommands(program)
+  addOutboxCommands(program)
   addBenchCommand(program)
   addCompletionCommand(program)
   pointToMisplacedCommands(program)

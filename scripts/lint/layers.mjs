@@ -32,7 +32,8 @@ const IMPORTS = {
   migrate: 'base machine topology broker client config system load gen grpc',
   objects: 'base system',
   backup: 'base machine topology replica broker client system load replay objects',
-  cli: 'base api machine topology storage client config system recover load migrate objects backup testing gen grpc',
+  outbox: 'base client system',
+  cli: 'outbox base api machine topology storage client config system recover load migrate objects backup testing gen grpc',
 }
 /** These folders reach the outside world only through their ports. */
 const PORTED = ['base', 'raft', 'machine', 'topology', 'storage', 'replica', 'control', 'broker']

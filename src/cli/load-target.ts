@@ -12,9 +12,14 @@ const CONNECT_MS = 5_000
 
 /**
  * @param migrate the group of commands, which has the flags
+ * @param role    what errors call the cluster
  * @throws OperationalError
  */
-export async function connectTarget(migrate: Command, database = 0): Promise<Client> {
+export async function connectTarget(
+  migrate: Command,
+  database = 0,
+  role = 'the target',
+): Promise<Client> {
   const { addresses: seeds, access } = targetOf(migrate)
   try {
     return await withEachReading(access, ({ tls, username, password }) =>
@@ -29,7 +34,7 @@ export async function connectTarget(migrate: Command, database = 0): Promise<Cli
       }),
     )
   } catch (error) {
-    throw new OperationalError('PEER', `the target: ${safeText((error as Error).message)}`, error)
+    throw new OperationalError('PEER', `${role}: ${safeText((error as Error).message)}`, error)
   }
 }
 

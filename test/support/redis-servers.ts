@@ -32,3 +32,8 @@ export const VALKEY = program(
   `${INSTALLED}/valkey/bin/valkey-server`,
 )
 export const SEAWEEDFS = program('SeaweedFS', 'SEAWEEDFS_SERVER', `${INSTALLED}/seaweedfs/bin/weed`)
+export const POSTGRES = program(
+  'PostgreSQL',
+  'POSTGRES_SERVER',
+  `${INSTALLED}/postgres/bin/postgres`,
+)

@@ -1,24 +1,20 @@
 // `slotcast backup now` and `run`.
 
-import { once } from 'node:events'
-import { createServer } from 'node:http'
 import type { Command } from 'commander'
 import { Agent } from '../../backup/agent/agent.ts'
 import type { Catalog } from '../../backup/store/catalog.ts'
 import { prune } from '../../backup/store/retention.ts'
 import { isoTime } from '../../base/clock.ts'
 import { type Counter, Metrics } from '../../base/metrics.ts'
-import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../../base/prometheus.ts'
 import { spellBytes } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
-import { orRefuse } from '../../config/command-line.ts'
-import { readDuration } from '../../config/quantities.ts'
-import { parseAddress } from '../../config/values.ts'
 import { ambiguityOf, plainCronOf } from '../../machine/stream/delivery/cron-spelling.ts'
 import { asStoreError, type ObjectStore } from '../../objects/object-store.ts'
 import { calendar } from '../../system/calendar.ts'
 import { systemRandom } from '../../system/ports.ts'
 import { refuse, show, toJson } from '../ctl/output/output.ts'
+import { durationOf } from '../duration-flag.ts'
+import { serveMetrics } from '../metrics-server.ts'
 import { onSignals, run } from '../run.ts'
 import { AgentLoop } from './agent-loop.ts'
 import { nodePorts } from './node-calls.ts'
@@ -76,7 +72,7 @@ export function runCommand(backup: Command, written: string, flags: RunFlags): P
     const metrics = new Metrics()
     const { agent } = await agentOf(backup, written, flags, keepMs, say, metrics)
     const loop = new AgentLoop(agent, schedule, metrics, say)
-    const server = flags.metrics === undefined ? null : await serve(flags.metrics, metrics)
+    const server = flags.metrics === undefined ? null : await serveMetrics(flags.metrics, metrics)
     // An object is whole or absent, so the agent may end at any moment.
     onSignals(() => {
       loop.stop()
@@ -84,11 +80,6 @@ export function runCommand(backup: Command, written: string, flags: RunFlags): P
     })
     await loop.run().finally(() => server?.close().closeAllConnections())
   })
-}
-
-function durationOf(flag: string, text: string, least: Ms): Ms {
-  const ms = text.trim() === '0' ? 0 : orRefuse(flag, readDuration(text, 'ms', null))
-  return ms >= least ? ms : refuse(`${flag} must be at least ${least} ms`)
 }
 
 /** @returns when the round after one at `last` begins */
@@ -138,16 +129,4 @@ function counting(store: ObjectStore, uploaded: Counter): ObjectStore {
       return outcome
     },
   }
-}
-
-async function serve(address: string, metrics: Metrics): Promise<ReturnType<typeof createServer>> {
-  const { host, port } = orRefuse('--metrics', parseAddress(address))
-  const server = createServer(({ url }, response) => {
-    if (url?.split('?')[0] !== '/metrics') response.writeHead(404).end()
-    else response.setHeader('content-type', PROMETHEUS_CONTENT_TYPE).end(prometheusText(metrics))
-  })
-  await once(server.listen(port, host), 'listening').catch(({ message }: Error) =>
-    refuse(`--metrics: ${message}`),
-  )
-  return server
 }

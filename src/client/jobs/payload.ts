@@ -22,6 +22,15 @@ export type Schema<Output, Input = Output> = {
   }
 }
 
+/** Data that is JSON already. It is stored as it is, so that large numbers keep their digits. */
+export class JsonText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
 /**
  * The JSON of `data`. The schema checks what a worker will read, which differs from `data` if that has a Date.
  *
@@ -29,7 +38,7 @@ export type Schema<Output, Input = Output> = {
  * @throws UsageError
  */
 export function encode(data: unknown, schema: Schema<unknown> | null): string | Promise<string> {
-  const json = jsonOf('the data of a job', data)
+  const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
   if (schema === null) return json
   const judge = ({ issues }: Verdict<unknown>): string => {
     if (issues) throw new UsageError(complaintOf(issues))
