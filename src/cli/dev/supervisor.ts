@@ -84,7 +84,7 @@ export class Supervisor {
     })
   }
 
-  /** Resolves when all nodes were stopped by a signal or `stop`. @throws OperationalError when the cluster cannot start */
+  /** Resolves when all nodes were stopped. @throws OperationalError when the cluster cannot start */
   async run(): Promise<void> {
     // The reader of the output may exit before the nodes do.
     process.stdout.on('error', () => {})
