@@ -31,6 +31,7 @@ import { jobsPhase, workerPhase } from './phase-jobs.ts'
 import { KAFKA_ROWS, kafkaPhase } from './phase-kafka.ts'
 import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
+import { outboxPhase } from './phase-outbox.ts'
 import { packagesPhase } from './phase-packages.ts'
 import { partitionsPhase } from './phase-partitions.ts'
 import { RELEASE_ROWS, releasePhase } from './phase-release.ts'
@@ -106,6 +107,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   consume: consumePhase,
   jobs: jobsPhase,
   worker: workerPhase,
+  outbox: outboxPhase,
   java: javaPhase,
   partitions: partitionsPhase,
   scale: scalePhase,
