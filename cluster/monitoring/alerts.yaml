@@ -316,5 +316,5 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No relay turns the rows of the outbox into jobs.
-          action: Start `slotcast outbox run`, or read the end of its output. It must reach the database.
+          action: Start `slotcast outbox run`, or read the end of its output. It must reach the database and the cluster.
           runbook: docs/monitoring.md#slotcastoutboxwithoutrelay

@@ -11,9 +11,12 @@ import { Authority } from '../support/authority.ts'
 import { fullTest } from '../support/full.ts'
 import { dashboard, lacks, rules } from '../support/monitoring-files.ts'
 import { freePort } from '../support/ports.ts'
+import { startPostgres } from '../support/postgres.ts'
+import { POSTGRES } from '../support/redis-servers.ts'
 import { until } from '../support/until.ts'
 import { BACKUP_SETTINGS, loseAgent, troubledBackup } from './alert-backup.ts'
 import { EXTENT_SETTINGS, longStream, troubledExtents } from './alert-extents.ts'
+import { strandedRows, troubledRelay } from './alert-outbox.ts'
 import { Story } from './alert-story.ts'
 import { LocalCluster } from './cluster.ts'
 import { Refused } from './connection.ts'
@@ -175,6 +178,9 @@ async function provokeAll(
   agent: string,
 ): Promise<void> {
   const streams = await healthy(story)
+  await using ends = new AsyncDisposableStack()
+  const database = ends.adopt(await startPostgres(), it => it.stop())
+  ends.use(await troubledRelay(story, database))
   // Its writes would not fit on the third disk later.
   await loseAgent(story)
   await longStream(story)
@@ -197,10 +203,11 @@ async function provokeAll(
   await slowDisk(story)
   await pausedLeaders(story)
   await fullMemoryAndDeadNodes(story)
+  await strandedRows(story, database)
   assert.deepEqual([...story.provoked].sort(), rules.map(({ alert }) => alert).sort())
 }
 
-const options = { timeout: 600_000, skip: lacks('prometheus') }
+const options = { timeout: 600_000, skip: lacks('prometheus') || POSTGRES.missing }
 
 fullTest(
   'each alert fires for its cause and not before, and each panel has data',

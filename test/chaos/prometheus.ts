@@ -37,8 +37,10 @@ function scaled(rule: Rule): Rule {
 export class Prometheus {
   readonly #child: ChildProcess
   readonly #port: number
+  readonly #relaysFile: string
 
-  private constructor(child: ChildProcess, port: number) {
+  private constructor(child: ChildProcess, port: number, relaysFile: string) {
+    this.#relaysFile = relaysFile
     this.#child = child
     this.#port = port
   }
@@ -63,6 +65,10 @@ export class Prometheus {
     config.scrape_configs[0].static_configs[0].targets = targets
     config.scrape_configs[0].basic_auth.password_file = write('password', 'any')
     config.scrape_configs[1].static_configs[0].targets = [agent]
+    // A file stands in for the DNS of Compose, which names a relay only while it runs.
+    const relaysFile = write('relays.json', '[]')
+    delete config.scrape_configs[2].dns_sd_configs
+    config.scrape_configs[2].file_sd_configs = [{ files: [relaysFile], refresh_interval: '1s' }]
     const port = await freePort()
     const flags = [
       `--config.file=${write('prometheus.yaml', stringify(config))}`,
@@ -73,7 +79,11 @@ export class Prometheus {
     const child = spawn('prometheus', flags, { stdio: ['ignore', log, log] })
     closeSync(log)
     process.once('exit', () => child.kill('SIGKILL'))
-    return new Prometheus(child, port)
+    return new Prometheus(child, port, relaysFile)
+  }
+
+  watchRelay(address: string): void {
+    writeFileSync(this.#relaysFile, JSON.stringify([{ targets: [address] }]))
   }
 
   /** Waits until it answers `query` with data. */
