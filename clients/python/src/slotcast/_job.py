@@ -58,7 +58,7 @@ class BaseJob(Generic[Data]):
         return _further_fields(self._attempt) if self._attempt else {}
 
     def _report(self, progress: object) -> None:
-        written = _json.dump(progress, "the progress", _PROGRESS_BYTES_MAX)
+        written = write_progress(progress)
         if self._attempt:
             self._attempt.call.report(self._attempt, written)
 
@@ -142,6 +142,10 @@ class Format(Generic[Data]):
         except (Exception, SystemExit):
             log.exception("the trace context of %s is unreadable", attempt)
             return None
+
+
+def write_progress(progress: object) -> bytes:
+    return _json.dump(progress, "the progress", _PROGRESS_BYTES_MAX)
 
 
 def _further_fields(attempt: Attempt) -> dict[str, str]:

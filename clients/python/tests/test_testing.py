@@ -1,0 +1,92 @@
+"""`slotcast.testing`. The cluster needs the program in SLOTCAST_BIN."""
+
+import asyncio
+import os
+import socket
+from pathlib import Path
+
+import pytest
+
+import slotcast
+from slotcast import testing
+
+needs_program = pytest.mark.skipif("SLOTCAST_BIN" not in os.environ, reason="SLOTCAST_BIN is not set")
+
+
+def test_a_job_records_progress_and_can_be_cancelled() -> None:
+    def handle(job: slotcast.Job[list[int]]) -> object:
+        job.progress(tuple(job.data))
+        return job.id, job.queue, job.delivery, job.lost.is_set(), job.lost_reason
+
+    job = testing.job([1], id="one", queue="mail", delivery=3)
+    assert handle(job) == ("one", "mail", 3, False, None)
+    job.cancel("timeout")
+    job.cancel()
+    assert handle(job) == ("one", "mail", 3, True, "timeout")
+    assert job.reported == [[1], [1]]
+
+
+def test_an_asyncio_job_does_the_same() -> None:
+    async def handle(job: slotcast.aio.Job[str]) -> object:
+        await job.progress(job.data)
+        await job.lost.wait()
+        return job.lost_reason
+
+    async def cancel_it() -> object:
+        asyncio.get_running_loop().call_soon(job.cancel)
+        return await handle(job)
+
+    job = testing.aio_job("half")
+    assert (asyncio.run(cancel_it()), job.reported) == ("removed", ["half"])
+
+
+def test_a_job_refuses_what_a_real_one_would() -> None:
+    with pytest.raises(ValueError, match="the limit is 1024"):
+        testing.job(1).progress("x" * 1024)
+    with pytest.raises(ValueError, match="delivery"):
+        testing.job(1, delivery=0)
+    with pytest.raises(ValueError, match="reason must be one of"):
+        testing.job(1).cancel("bored")  # type: ignore[arg-type]
+
+
+@needs_program
+def test_a_cluster_survives_the_loss_of_a_leader_and_leaves_nothing() -> None:
+    nodes = 3 if os.environ.get("SLOTCAST_TEST_FULL") else 1
+    with testing.start_cluster(nodes=nodes, password="p@ss/word", timeout=60) as cluster:
+        queue = cluster.connect(deadline=30).queue("orders")
+        queue.add(1, id="before", keep_result=True)
+        assert cluster.kill_leader("orders") in cluster.nodes
+        queue.work(lambda job: job.data + 1)
+        assert queue.wait("before", 30) == 2
+    assert not cluster.data_dir.exists()
+    for node in cluster.nodes:
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection((node.host, node.port))
+    with pytest.raises(slotcast.ClosedError):
+        queue.add(2)
+    with pytest.raises(slotcast.ClosedError, match="stopped"):
+        cluster.kill_leader("orders")
+    cluster.stop()
+
+
+@needs_program
+def test_a_bad_option_is_named() -> None:
+    with pytest.raises(ValueError, match="nodes"):
+        testing.start_cluster(nodes=2)
+
+
+def test_a_missing_or_old_program_is_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("SLOTCAST_BIN", "nowhere")
+    with pytest.raises(testing.ClusterError, match="SLOTCAST_BIN names 'nowhere'"):
+        testing.start_cluster()
+    monkeypatch.delenv("SLOTCAST_BIN")
+    with pytest.raises(testing.ClusterError, match="Install the npm package"):
+        testing.start_cluster()
+    (old := tmp_path / "node_modules/.bin/slotcast").parent.mkdir(parents=True)
+    old.write_text("#!/bin/sh\necho \"error: unknown option '--json'\" >&2\n")
+    old.chmod(0o755)
+    monkeypatch.chdir(old.parent)
+    with pytest.raises(testing.ClusterError, match=r"0.5 or later.\nerror: unknown option"):
+        testing.start_cluster()
