@@ -1,10 +1,12 @@
 """Middleware: context managers around the adding and the handling of each job."""
 
+import contextlib
 import contextvars
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
+from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from ._errors import log
@@ -81,7 +83,8 @@ class Chain:
             if depth == len(self._handling):
                 handling.result = handler(handling.job)
                 return
-            with _blocking(self._handling[depth](handling), _ASYNC_HANDLING), _Witness() as inner:
+            hook = self._handling[depth]
+            with _Blame(hook), _blocking(hook(handling), _ASYNC_HANDLING), _Witness() as inner:
                 run(handling, depth + 1)
             inner.raise_again()
 
@@ -100,13 +103,14 @@ class Chain:
             if depth == len(self._handling):
                 handling.result = await complete(handler(handling.job))
                 return
-            if isinstance(manager := self._handling[depth](handling), AbstractAsyncContextManager):
-                async with manager:
-                    with _Witness() as inner:
+            with _Blame(hook := self._handling[depth]):
+                if isinstance(manager := hook(handling), AbstractAsyncContextManager):
+                    async with manager:
+                        with _Witness() as inner:
+                            await run(handling, depth + 1)
+                else:
+                    with _blocking(manager, _ASYNC_HANDLING), _Witness() as inner:
                         await run(handling, depth + 1)
-            else:
-                with _blocking(manager, _ASYNC_HANDLING), _Witness() as inner:
-                    await run(handling, depth + 1)
             inner.raise_again()
 
         async def wrapped(job: "BaseJob[Any]") -> object:
@@ -125,24 +129,49 @@ class OpenAdding:
     def __init__(self, adding: Adding) -> None:
         self.adding = adding
         self.context = contextvars.copy_context()
-        self._entered: list[AbstractContextManager[object]] = []
+        self._entered: list[tuple[object, AbstractContextManager[object]]] = []
 
     def enter(self, chain: Chain) -> None:
         for hook in chain.adding:
             manager = _blocking(self.context.run(hook, self.adding), _ASYNC_ADDING)
-            self.context.run(manager.__enter__)
-            self._entered.append(manager)
+            with _Blame(hook):
+                self.context.run(manager.__enter__)
+            self._entered.append((hook, manager))
 
     def leave(self, error: BaseException | None) -> None:
         frames = None if error is None else error.__traceback__
         while self._entered:
+            hook, manager = self._entered.pop()
             try:
-                self.context.run(self._entered.pop().__exit__, None if error is None else type(error), error, frames)
+                with _Blame(hook):
+                    self.context.run(manager.__exit__, None if error is None else type(error), error, frames)
             except Exception as second:
                 if second is not error:
                     log.exception("a middleware has failed after a job was sent to %r", self.adding.queue)
             if error is not None:
                 error.__traceback__ = frames  # the jobs of a batch share their error
+
+
+class _Blame:
+    """Names the middleware whose generator does not yield exactly once, which the error of contextlib leaves out."""
+
+    def __init__(self, hook: object) -> None:
+        self._hook = hook
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _: object, error: BaseException | None, frames: TracebackType | None) -> None:
+        # An error of the middleware's own code, or of the handler's, has further frames.
+        callee = frames.tb_next if frames else None
+        if (
+            type(error) is RuntimeError
+            and callee
+            and not callee.tb_next
+            and callee.tb_frame.f_globals is vars(contextlib)
+        ):
+            name = getattr(self._hook, "__qualname__", str(self._hook)).rpartition("<locals>.")[2]
+            error.args = (f"the middleware {name}() must yield exactly once: {error}",)
 
 
 class _Witness:
