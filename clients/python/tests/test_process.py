@@ -35,27 +35,20 @@ if sys.argv[3] == "asyncio":
 else:
     with slotcast.connect(sys.argv[1]) as client:
         client.queue(sys.argv[2]).work(handle).run()
-child = forking.Process(target=lambda: asyncio.run(work()))
-child.start()
-child.join()
 """
 
 
 @pytest.mark.parametrize("api", ["threads", "asyncio"])
-def test_a_handler_may_fork_but_a_child_cannot_connect(
-    client: slotcast.Client, addresses: str, name: str, api: str
-) -> None:
+def test_a_handler_may_fork(client: slotcast.Client, addresses: str, name: str, api: str) -> None:
     client.queue(name).add_many(map(slotcast.NewJob, range(10)))
     variables = {key: value for key, value in os.environ.items() if key != "GRPC_ENABLE_FORK_SUPPORT"}
     command = [sys.executable, "-c", FORKING, addresses, name, api]
     ended = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=30)
     assert (ended.returncode, ended.stdout) == (0, "45 -15 3\n" * 10), ended.stderr
-    assert "does not survive a fork" in ended.stderr.splitlines()[-1]
     assert client.queue(name).describe().counts["done"] == 10
 
 
 def test_gevent_is_named(addresses: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("slotcast._process._owner", None)
     monkeypatch.setitem(sys.modules, "gevent.monkey", SimpleNamespace(is_module_patched=lambda name: True))
     with pytest.raises(RuntimeError, match="gevent has patched"):
         slotcast.connect(addresses)

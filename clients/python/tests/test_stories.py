@@ -12,7 +12,6 @@ import slotcast
 from slotcast import Client, Handling, JobError, ReplyError
 from slotcast._failure import attempts_in, describe, failure_in
 from slotcast._handling import raised
-from slotcast._process import claim
 
 Connect = Callable[..., Either]
 
@@ -55,7 +54,6 @@ def test_causes_come_nearest_first_and_once() -> None:
 
 
 def test_any_error_makes_a_small_and_valid_outcome() -> None:
-    claim()  # without it, `raised` takes this process for a forked child, and ends it
     chain: BaseException = ValueError("root")
     for _ in range(10_000):
         chain = caused(ValueError(), chain)

@@ -16,6 +16,7 @@ from ._job import Format
 from ._link import Link
 from ._middleware import Adding, OpenAdding
 from ._partitions import Locator
+from ._process import notice_fork
 from ._router import Added, Addition, Caller
 from ._settings import arrival
 
@@ -61,6 +62,7 @@ class Adder:
     """Serves one call. Only its async methods need the loop, so a blocking caller's code stays in its own thread."""
 
     def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None, is_many: bool) -> None:
+        notice_fork()
         self._link = link
         self._caller = Caller(queue, is_many)
         self._key = queue.key

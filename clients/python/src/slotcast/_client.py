@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Self, Unpack, overload
 
+from . import _process
 from ._arguments import (
     Duration,
     Name,
@@ -11,6 +12,7 @@ from ._arguments import (
     check_callable,
     encode,
     encode_fields,
+    flag,
     milliseconds,
     name_of,
     names_of,
@@ -218,28 +220,32 @@ def connect(
     tls: Tls | bool | None = None,
     deadline: Duration = 10,
     connect_timeout: Duration = 10,
+    lazy: bool = False,
     propagator: Propagator | None = None,
     middleware: Sequence[Middleware] = (),
 ) -> Opening[Client]:
     """Connects to gRPC addresses, or to a URL: `slotcast://user:password@host:port,host:port/database`.
 
     `deadline` limits each call, with all its retries. `middleware` surrounds the adding and the handling of each job,
-    and the first one is the outermost.
+    and the first one is the outermost. A `lazy` client reaches for the cluster only with its first call.
     """
     target = target_of(addresses, user, password, database, tls)
     limit, patience = time_limit(deadline, "deadline"), time_limit(connect_timeout, "connect_timeout")
     if propagator is not None:
         for method in ("inject", "extract"):
             check_callable(getattr(propagator, method, None), f"propagator.{method}")
-    chain = Chain(middleware)
+    chain, is_lazy = Chain(middleware), flag(lazy, "lazy")
 
     async def open() -> Client:
-        cluster = Cluster(target)
+        _process.prepare()
+        _process.notice_fork()
+        link = Link(cluster := Cluster(target), limit, chain)
         try:
-            await cluster.discover(patience)
+            if not is_lazy:
+                await cluster.discover(patience)
         except BaseException:
             await cluster.close()
             raise
-        return Client(Link(cluster, limit, chain), propagator)
+        return Client(link, propagator)
 
     return Opening(open)

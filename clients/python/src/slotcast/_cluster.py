@@ -1,6 +1,9 @@
 """The channels to the nodes, and the first contact."""
 
 import asyncio
+import contextlib
+import copy
+from collections.abc import Sequence
 from typing import Any, TypeVar
 
 import grpc
@@ -40,19 +43,31 @@ _OPTIONS = (
 
 class Cluster:
     def __init__(self, target: Target) -> None:
-        _process.claim()
-        self.slots = SlotMap(target.addresses)
-        self.unreached = UnreachedAddresses(target.addresses)
         self.version: int | None = None
         """The highest cluster version that a session has shown. Nodes before 0.5 show 0."""
-        self._seeds = target.addresses
+        self._given = target.addresses
         self._metadata = target.metadata()
-        self._credentials = target.tls.credentials() if target.tls else None
+        self._pems = target.tls._pems() if target.tls else None
+        self._begin(target.addresses, is_closed=False)
+
+    def successor(self, is_closed: bool) -> "Cluster":
+        """Serves a forked child. It also asks the nodes that are known by now, since the seeds may be gone."""
+        successor = copy.copy(self)
+        successor._begin(tuple(dict.fromkeys([*self.slots.addresses, *self._given])), is_closed)
+        return successor
+
+    def _begin(self, seeds: Sequence[str], is_closed: bool) -> None:
+        self.slots = SlotMap(seeds)
+        self.unreached = UnreachedAddresses(self._given)
+        self._seeds = seeds
         self._channels: dict[str, grpc.aio.Channel] = {}
-        self._is_closed = False
+        self._is_closed = is_closed
+        self._is_discovered = False
+        self._discovery: asyncio.Task[None] | None = None
 
     async def discover(self, timeout: float | None) -> None:
         """Asks all seeds at once, so that a hung one costs no time."""
+        self._is_discovered = True
         reasons = dict.fromkeys(self._seeds, "no answer")
         asking = [asyncio.create_task(self._ask(seed, reasons)) for seed in self._seeds]
         try:
@@ -98,13 +113,21 @@ class Cluster:
         return state
 
     def check_open(self) -> None:
-        _process.claim()
         if self._is_closed:
             raise ClosedError("the client is closed")
 
     async def close(self) -> None:
         self._is_closed = True
+        if self._discovery:
+            self._discovery.cancel()
+            await asyncio.wait([self._discovery])
         await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
+
+    async def _discover_meanwhile(self) -> None:
+        """Calls find their nodes by redirects until it ends, and report a refused login themselves."""
+        with contextlib.suppress(ReplyError, ClosedError):
+            return await self.discover(None)
+        self._is_discovered = False
 
     async def _ask(self, seed: str, reasons: dict[str, str]) -> None:
         method = "/slotcast.v1.ClusterService/GetTopology"
@@ -123,11 +146,15 @@ class Cluster:
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         self.check_open()
+        if not self._channels:
+            _process.claim()
+        if not self._is_discovered:
+            self._is_discovered, self._discovery = True, asyncio.create_task(self._discover_meanwhile())
         if address not in self._channels:
             options = (*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address))))
             self._channels[address] = (
-                grpc.aio.secure_channel(address, self._credentials, options)
-                if self._credentials
+                grpc.aio.secure_channel(address, grpc.ssl_channel_credentials(*self._pems), options)
+                if self._pems
                 else grpc.aio.insecure_channel(address, options)
             )
         return self._channels[address]

@@ -38,6 +38,7 @@ def in_tasks(link: Link, formats: Formats, handler: Handler, on_failure: OnFailu
             with attempt.timed():
                 result = await complete(handler(job))
         except BaseException as error:
+            end_if_child(attempt.call.pid, error)
             outcome = raised(error)
             _pass_on_interruption(error)
             try:
@@ -53,7 +54,7 @@ def in_tasks(link: Link, formats: Formats, handler: Handler, on_failure: OnFailu
 
 
 def returned(attempt: Attempt, result: object) -> JobOutcome:
-    end_if_child(None)
+    end_if_child(attempt.call.pid, None)
     if not attempt.job.keep_result or result is None:
         return JobOutcome(done=b"")
     try:
@@ -64,7 +65,6 @@ def returned(attempt: Attempt, result: object) -> JobOutcome:
 
 
 def raised(error: BaseException) -> JobOutcome:
-    end_if_child(error)
     if isinstance(error, RetryLater):
         return released(error._delay_ms)
     reason, failure = cut_reason(text_of(error)), describe(error)
@@ -75,6 +75,7 @@ def raised(error: BaseException) -> JobOutcome:
 
 def unreadable(attempt: Attempt, error: UnrecoverableError) -> JobOutcome:
     log.warning("%s becomes a dead letter: %s", attempt, error, exc_info=error.__cause__)
+    end_if_child(attempt.call.pid, error)
     return raised(error)
 
 

@@ -29,12 +29,21 @@ _SWEEP_GAP = 0.025
 class Lanes:
     """A client's lanes. Each exists only while it has entries."""
 
-    def __init__(self, dispatcher: Dispatcher, deadline: float | None) -> None:
+    def __init__(
+        self, dispatcher: Dispatcher, deadline: float | None, find_loop: Callable[[], asyncio.AbstractEventLoop]
+    ) -> None:
         self.dispatcher = dispatcher
         self.deadline = deadline or math.inf
-        self.loop = asyncio.get_running_loop()
+        self._find_loop = find_loop
+        self._loop: asyncio.AbstractEventLoop | None = None
         self.by_key: dict[bytes, Lane] = {}
         self.batches_stored = 0
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        """A forked child has none until its first call."""
+        self._loop = self._loop or self._find_loop()
+        return self._loop
 
     def add(self, key: bytes, entry: Entry) -> None:
         if (lane := self.by_key.get(key)) is None:

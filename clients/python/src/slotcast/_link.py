@@ -1,8 +1,10 @@
 """What queues, consumers and subscriptions need of their client."""
 
 import asyncio
+from collections.abc import Callable
 from typing import Any, Protocol
 
+from . import _process
 from ._arguments import Word
 from ._cluster import Cluster
 from ._command import Command, value_of
@@ -24,15 +26,25 @@ class Reader(Protocol):
 
 class Link:
     def __init__(self, cluster: Cluster, deadline: float | None, middleware: Chain) -> None:
-        self.cluster = cluster
         self.middleware = middleware
-        self.dispatcher = Dispatcher(cluster)
         self.deadline = deadline
-        self.lanes = Lanes(self.dispatcher, deadline)
-        self.routers = Routers(self.lanes)
         self.directory = Directory(cluster, deadline)
-        self.readers: set[Reader] = set()
         self.is_closing = False
+        self.find_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.get_running_loop
+        self._begin(cluster)
+        _process.renew_after_fork(self)
+
+    def renew(self) -> None:
+        """A child gets its own producers, or a shard would take its writes for repetitions of the parent's."""
+        self._begin(self.cluster.successor(is_closed=self.is_closing))
+        self.directory.renew(self.cluster)
+
+    def _begin(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.dispatcher = Dispatcher(cluster)
+        self.lanes = Lanes(self.dispatcher, self.deadline, lambda: self.find_loop())
+        self.routers = Routers(self.lanes)
+        self.readers: set[Reader] = set()
         self.pacer = Pacer()
         self.waits = asyncio.Semaphore(_WAITS_MAX)
 

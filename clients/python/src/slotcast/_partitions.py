@@ -47,6 +47,10 @@ class Directory:
         self.layouts: dict[bytes, Layout] = {}
         self.lookups: WeakValueDictionary[bytes, _Lookups] = WeakValueDictionary()
 
+    def renew(self, cluster: Cluster) -> None:
+        """The lookups that were under way at a fork never end in the child."""
+        self.cluster, self.lookups = cluster, WeakValueDictionary()
+
 
 class Locator:
     """Serves one handle of a queue, which may have `declared` a number of partitions."""

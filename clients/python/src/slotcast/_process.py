@@ -1,29 +1,77 @@
-"""What gRPC needs of its process: real threads, and no use on both sides of a fork."""
+"""What gRPC needs of its process: real threads, and a new beginning after a fork."""
 
 import contextlib
+import ctypes
 import os
 import sys
+import threading
 import traceback
-from typing import Literal
+import weakref
+from typing import Literal, Protocol
 
-_owner: int | None = None
+from ._grpc_copy import load_grpc_again
+
+
+class Renewable(Protocol):
+    def renew(self) -> None:
+        """Replaces what belongs to the parent's threads. It must use neither gRPC nor an event loop."""
+
+
+_pid = os.getpid()
+_owner: int | None = None  # the process whose threads serve the loaded gRPC
+_renewables: weakref.WeakSet[Renewable] = weakref.WeakSet()
+_locks: dict[int, threading.RLock] = {}
+
+
+def renew_after_fork(renewable: Renewable) -> None:
+    _renewables.add(renewable)
+
+
+def notice_fork() -> None:
+    """Calls also come here, since a server that is written in C, such as uWSGI, forks without Python's hooks."""
+    global _pid
+    if _pid == os.getpid():
+        return
+    with lock():
+        if _pid != os.getpid():
+            for renewable in list(_renewables):
+                # A destructor would wait for the parent's threads, or end its connections, so none may ever run.
+                ctypes.pythonapi.Py_IncRef(ctypes.py_object(dict(vars(renewable))))
+                renewable.renew()
+            _pid = os.getpid()
+
+
+def lock() -> threading.RLock:
+    """Each process has its own, since a thread of the parent may have held one during the fork."""
+    return _locks.setdefault(os.getpid(), threading.RLock())
+
+
+def prepare() -> None:
+    refuse_patched("thread")
+    # With it, gRPC restarts its threads in each child, where they abort or take the parent's events.
+    os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
 
 
 def claim() -> None:
-    """Comes before each use of gRPC, which would otherwise hang."""
+    """Comes before a client's first channel, which would otherwise hang."""
     global _owner
-    if _owner is None:
-        refuse_patched("thread")
-        # With it, gRPC restarts its threads in each child, where they abort or take the parent's events.
-        os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
+    with lock():
+        if _owner == os.getpid():
+            return
+        prepare()
+        if _owner is not None:
+            load_grpc_again()
         _owner = os.getpid()
-    if _owner != os.getpid():
-        raise RuntimeError("gRPC does not survive a fork: connect only after it, or use the start method 'spawn'")
 
 
-def end_if_child(error: BaseException | None) -> None:
+def refuse_inherited(pid: int, what: str) -> None:
+    if pid != os.getpid():
+        raise RuntimeError(f"this {what} belongs to the process {pid}: only clients and queues work after a fork")
+
+
+def end_if_child(pid: int, error: BaseException | None) -> None:
     """A forked child that leaves its handler ends as a program would, and does not go on as a second worker."""
-    if _owner == os.getpid():
+    if pid == os.getpid():
         return
     code = error.code if isinstance(error, SystemExit) else error
     with contextlib.suppress(Exception):
@@ -45,3 +93,7 @@ def refuse_patched(module: Literal["thread", "select"]) -> None:
                 f"{name} has patched {module!r}, with which this client would hang:"
                 " connect in a process without that patch, or add jobs with a Redis client"
             )
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=notice_fork)

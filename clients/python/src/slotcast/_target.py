@@ -28,9 +28,12 @@ class Tls:
     key: Pem | None = field(default=None, repr=False)
 
     def credentials(self) -> grpc.ChannelCredentials:
+        return grpc.ssl_channel_credentials(*self._pems())
+
+    def _pems(self) -> tuple[bytes | None, bytes | None, bytes | None]:
         if (self.cert is None) != (self.key is None):
             raise ValueError("a client certificate needs both cert and key")
-        return grpc.ssl_channel_credentials(_read(self.ca, "ca"), _read(self.key, "key"), _read(self.cert, "cert"))
+        return _read(self.ca, "ca"), _read(self.key, "key"), _read(self.cert, "cert")
 
 
 @dataclass

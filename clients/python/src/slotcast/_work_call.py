@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 import threading
 import time
 from collections import deque
@@ -15,6 +16,7 @@ from ._duplex import PATIENCE, Duplex
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob, WorkOpen
 from ._job_service import Route
+from ._process import refuse_inherited
 from ._reach import WARN_AFTER, WARN_EVERY
 from ._retry import Backoff, Retry, Silence
 
@@ -94,6 +96,7 @@ class WorkCall:
         self, route: Route, opening: WorkOpen, begin: Callable[[Attempt], None], time_out: Callable[[Attempt], None]
     ) -> None:
         self.title = f"the worker of {', '.join(map(repr, opening.queues))}"
+        self.pid = os.getpid()
         self._cluster = route.cluster
         self.names = dict(zip(opening.queues, map(decode, opening.keys), strict=True))
         self._route = route
@@ -120,6 +123,7 @@ class WorkCall:
         self.task = asyncio.create_task(self._run())
 
     def report(self, attempt: Attempt, progress: bytes) -> None:
+        refuse_inherited(self.pid, "job")
         if attempt.token in self._running:
             self._progress[attempt.token] = progress
             self._unsent_progress.add(attempt.token)

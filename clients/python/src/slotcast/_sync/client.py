@@ -8,7 +8,7 @@ from .._arguments import Duration, Name
 from .._job import Data
 from .._settings import GROUP, QueueSettings
 from .jobs import Job, Queue, Worker, run_shift, start_worker
-from .loop import Closing, blocking, call, facing, facing_function
+from .loop import Closing, background, blocking, call, facing, facing_function
 from .readers import Consumer, Subscription
 
 
@@ -21,6 +21,10 @@ class Client(Closing[_client.Client]):
     publish = blocking(_client.Client.publish)
     subscribe = facing(_client.Client.subscribe, Subscription)
     close = blocking(_client.Client.close)
+
+    def __init__(self, core: _client.Client) -> None:
+        super().__init__(core)
+        core._link.find_loop = background.loop  # jobs are prepared in their callers' threads
 
     @property
     def redirects(self) -> int:

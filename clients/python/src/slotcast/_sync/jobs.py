@@ -15,11 +15,12 @@ from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
+from .._process import end_if_child
 from .._router import Added
 from .._settings import GROUP, QueueSettings, refuse_arguments, refuse_options
 from .._signals import on_signals
 from .._work_call import Attempt
-from .loop import Closing, Face, background_loop, blocking, call, like
+from .loop import Closing, Face, Rooted, background_loop, blocking, call, like
 from .threads import Threads
 
 _NEEDS_AIO = "an async handler needs slotcast.aio.connect()"
@@ -36,7 +37,7 @@ class Job(BaseJob[Data]):
         call(self._report, value)
 
 
-class Worker(Closing[_worker.Worker]):
+class Worker(Rooted[_worker.Worker], Closing[_worker.Worker]):
     """Works from the moment that it is made until it is closed, or meets an error that will not pass."""
 
     wait = blocking(_worker.Worker.wait)
@@ -155,6 +156,7 @@ def start_worker(
                 result.close()
                 raise TypeError(_NEEDS_AIO)
         except BaseException as error:
+            end_if_child(attempt.call.pid, error)
             outcome = raised(error)
             try:
                 if not isinstance(error, RetryLater):

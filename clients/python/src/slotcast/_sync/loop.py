@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import os
 import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
@@ -16,24 +17,38 @@ ClosableCore = TypeVar("ClosableCore", bound=Reader)
 Result = TypeVar("Result")
 Params = ParamSpec("Params")
 
-_lock = threading.Lock()
+
+class _Background:
+    """All clients of a process share one loop, because grpcio's loops disturb each other."""
+
+    def __init__(self) -> None:
+        self.renew()
+        _process.renew_after_fork(self)
+
+    def renew(self) -> None:
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._lock = threading.Lock()
+        self.thread: threading.Thread | None = None
+
+    def loop(self) -> asyncio.AbstractEventLoop:
+        _process.notice_fork()
+        with self._lock:
+            if self._loop is None:
+                _process.refuse_patched("thread")
+                _process.refuse_patched("select")  # a green selector belongs to one thread
+                loop = asyncio.new_event_loop()
+                self.thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
+                self.thread.start()
+                self._loop = loop
+            return self._loop
 
 
-@functools.cache
-def _start() -> tuple[asyncio.AbstractEventLoop, threading.Thread]:
-    _process.refuse_patched("select")  # a green selector belongs to one thread
-    loop = asyncio.new_event_loop()
-    thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
-    thread.start()
-    return loop, thread
+background = _Background()
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
-    """All clients share one, because grpcio's loops disturb each other."""
-    _process.claim()
-    with _lock:
-        loop, thread = _start()
-    if thread is threading.current_thread():
+    loop = background.loop()
+    if background.thread is threading.current_thread():
         raise RuntimeError("the blocking client cannot be used in its own background thread")
     return loop
 
@@ -60,6 +75,18 @@ def call(function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
 class Face(Generic[Core]):
     def __init__(self, core: Core) -> None:
         self._core = core
+
+
+class Rooted(Face[Core]):
+    """The face of something that runs, and so stays in its process at a fork."""
+
+    def __init__(self, core: Core) -> None:
+        self._own, self._pid = core, os.getpid()
+
+    @property
+    def _core(self) -> Core:  # type: ignore[override]
+        _process.refuse_inherited(self._pid, type(self).__name__.lower())
+        return self._own
 
 
 class Closing(Face[ClosableCore]):

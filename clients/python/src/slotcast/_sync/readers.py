@@ -3,10 +3,10 @@
 from typing import Self
 
 from .. import _consumer, _subscription
-from .loop import Closing, Face, blocking, call
+from .loop import Closing, Rooted, blocking, call
 
 
-class Delivery(_consumer.Entry, Face[_consumer.Delivery]):
+class Delivery(_consumer.Entry, Rooted[_consumer.Delivery]):
     """Takes up `prefetch` until its `ack`, `nack` or `reject`. They return whether the entry was still pending."""
 
     ack = blocking(_consumer.Delivery.ack)
@@ -15,12 +15,12 @@ class Delivery(_consumer.Entry, Face[_consumer.Delivery]):
 
     def __init__(self, core: _consumer.Delivery) -> None:
         _consumer.Entry.__init__(self, core._held)
-        Face.__init__(self, core)
+        Rooted.__init__(self, core)
         self.lost = core._held.lost_for_threads
         """Set when the lease is lost: another consumer may have the entry."""
 
 
-class Consumer(Closing[_consumer.Consumer]):
+class Consumer(Rooted[_consumer.Consumer], Closing[_consumer.Consumer]):
     """Iterates over deliveries until it is closed. Several threads may iterate at once."""
 
     close = blocking(_consumer.Consumer.close)
@@ -38,7 +38,7 @@ class Consumer(Closing[_consumer.Consumer]):
         return Delivery(delivery)
 
 
-class Subscription(Closing[_subscription.Subscription]):
+class Subscription(Rooted[_subscription.Subscription], Closing[_subscription.Subscription]):
     """Iterates over messages until it is closed."""
 
     close = blocking(_subscription.Subscription.close)
