@@ -10,6 +10,8 @@ import { PACKAGE, python, tools } from './languages/python.ts'
 
 const RUN_MS_MAX = 120_000
 const SOURCES = [PACKAGE, directory('python'), join(import.meta.dirname, 'python')]
+const APPLICATIONS = [directory('fastapi'), directory('django')]
+const WITH_PROCESSES = ['forks', 'process', 'testing'].map(name => `tests/test_${name}.py`)
 const options = { timeout: 360_000, skip: python.missing() }
 
 async function run(args: readonly string[], variables: object = {}): Promise<void> {
@@ -28,7 +30,7 @@ describe('the Python client', { concurrency: true }, () => {
   )
 
   test('passes ruff and mypy', options, async () => {
-    const ruff = ['--no-cache', '--config', 'ruff.toml', ...SOURCES]
+    const ruff = ['--no-cache', '--config', 'ruff.toml', ...SOURCES, ...APPLICATIONS]
     await run(['-m', 'ruff', 'check', ...ruff])
     await run(['-m', 'ruff', 'format', '--diff', ...ruff])
     await run([
@@ -44,9 +46,12 @@ describe('the Python client', { concurrency: true }, () => {
     tools.build()
     await LocalCluster.run({}, async cluster => {
       const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
-      await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider'], {
-        CLUSTER_ADDRESSES: addresses,
-      })
+      // Each part has a time limit of its own.
+      for (const part of [WITH_PROCESSES.map(file => `--ignore=${file}`), WITH_PROCESSES])
+        await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider', ...part], {
+          CLUSTER_ADDRESSES: addresses,
+          SLOTCAST_BIN: join(PACKAGE, '../../bin/slotcast'),
+        })
     })
   })
 })

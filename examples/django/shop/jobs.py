@@ -1,0 +1,38 @@
+import json
+from contextlib import contextmanager
+
+from django.conf import settings
+from django.core.mail import send_mail
+from django.db import close_old_connections, connection
+from django.db.models import F
+
+import slotcast
+
+from .models import Customer
+
+
+class DatabaseConnections(slotcast.Middleware):
+    """Drops a thread's broken or expired connections around each job, as Django does around each request."""
+
+    @contextmanager
+    def handling(self, handling):
+        close_old_connections()
+        try:
+            yield
+        finally:
+            close_old_connections()
+
+
+client = slotcast.connect(settings.SLOTCAST_URL, lazy=True, middleware=[DatabaseConnections()])
+mail = client.queue("mail")
+
+
+def add_in_transaction(queue, data):
+    with connection.cursor() as cursor:
+        cursor.execute("INSERT INTO slotcast_outbox (queue, data) VALUES (%s, %s)", [queue.name, json.dumps(data)])
+
+
+def send(job):
+    customer = Customer.objects.get(pk=job.data["customer"])
+    send_mail(job.data["subject"], "Thank you for shopping with us.", None, [customer.email])
+    Customer.objects.filter(pk=customer.pk).update(mails_sent=F("mails_sent") + 1)

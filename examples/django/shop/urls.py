@@ -1,0 +1,5 @@
+from django.urls import path
+
+from . import views
+
+urlpatterns = [path("customers", views.sign_up), path("reminders", views.remind)]
