@@ -51,6 +51,15 @@ export const CLIENT_PYTHON = plain.python
 /** Has the linters, pytest and OpenTelemetry too. */
 export const tools = environment('--requirement', 'requirements-dev.txt')
 
+/** Has what examples/fastapi and examples/django need. */
+export const frameworks = environment(
+  ...['fastapi', 'django'].flatMap(name =>
+    readFileSync(`${directory(name)}requirements.txt`, 'utf8')
+      .trim()
+      .split('\n'),
+  ),
+)
+
 export function tracesCommand(): string[] {
   tools.build()
   return [tools.python, join(import.meta.dirname, '../python/traces.py')]
