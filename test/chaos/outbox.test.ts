@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/testing/cluster.ts'
 import { createTable, drained, jobsIn, startRelay, WAIT_MS } from '../integration/outbox/relays.ts'
 import { startPostgres } from '../support/postgres.ts'
@@ -13,6 +14,26 @@ const TRANSACTIONS = 250
 const ROWS_EACH = 50
 const QUEUES = ['north', 'south']
 const KILLS = ['relay', 'database', 'primary', 'relay', 'primary', 'database', 'relay'] as const
+
+/** @param steps the transactions that each writer has committed */
+async function checkJobs(client: Client, steps: readonly number[]) {
+  for (const [parity, queue] of QUEUES.entries()) {
+    const jobs = await jobsIn(client, queue)
+    const expected = steps.flatMap(step =>
+      Array.from({ length: ROWS_EACH / 2 }, (_, n) => String(step * ROWS_EACH + 2 * n + parity)),
+    )
+    assert.equal(jobs.length, WRITERS * expected.length)
+    for (let writer = 0; writer < WRITERS; writer += 1) {
+      const data = jobs.filter(job => job['order'] === String(writer)).map(job => job['data'])
+      const wrong = expected.findIndex((each, i) => each !== data[i])
+      assert.equal(
+        wrong,
+        -1,
+        `${queue}, key ${writer}: ${data[wrong]} in place of ${expected[wrong]}`,
+      )
+    }
+  }
+}
 
 test('each of 100,000 rows that was committed becomes one job, in the order of its key', async t => {
   const [database, cluster] = await Promise.all([
@@ -84,20 +105,5 @@ test('each of 100,000 rows that was committed becomes one job, in the order of i
     { count: WRITERS * steps.length },
   ])
   const client = await cluster.connect({ deadlineMs: WAIT_MS })
-  for (const [parity, queue] of QUEUES.entries()) {
-    const jobs = await jobsIn(client, queue)
-    const expected = steps.flatMap(step =>
-      Array.from({ length: ROWS_EACH / 2 }, (_, n) => String(step * ROWS_EACH + 2 * n + parity)),
-    )
-    assert.equal(jobs.length, WRITERS * expected.length)
-    for (let writer = 0; writer < WRITERS; writer += 1) {
-      const data = jobs.filter(job => job['order'] === String(writer)).map(job => job['data'])
-      const wrong = expected.findIndex((each, i) => each !== data[i])
-      assert.equal(
-        wrong,
-        -1,
-        `${queue}, key ${writer}: ${data[wrong]} in place of ${expected[wrong]}`,
-      )
-    }
-  }
+  await checkJobs(client, steps)
 })

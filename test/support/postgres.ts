@@ -35,7 +35,9 @@ export function unprivileged(program: string, args: readonly string[]): [string,
 
 export type Postgres = Awaited<ReturnType<typeof startPostgres>>
 
-export async function startPostgres(tls?: { readonly certificate: string; readonly key: string }) {
+type Tls = { readonly certificate: string; readonly key: string }
+
+async function prepare(tls?: Tls) {
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-postgres-'))
   const own = (path: string): string => {
     if (IS_ROOT) chownSync(path, NOBODY, NOBODY)
@@ -59,6 +61,11 @@ export async function startPostgres(tls?: { readonly certificate: string; readon
     own(join(data, 'server.key'))
     settings.push('ssl=on')
   }
+  return { directory, data, port, settings }
+}
+
+export async function startPostgres(tls?: Tls) {
+  const { directory, data, port, settings } = await prepare(tls)
   const url = `postgres://postgres:${PASSWORD}@127.0.0.1:${port}/postgres`
   const logPath = join(directory, 'log')
   const log = openSync(logPath, 'a')
