@@ -4,6 +4,8 @@ import { type Command, Option } from 'commander'
 import { addAccessFlags } from '../access-flags.ts'
 import { addAddressFlags } from '../ctl/target.ts'
 
+/** The relay holds only one read. With the default heap, its garbage would pile up during a long backlog. */
+const HEAP_FLAGS = ['--max-semi-space-size=8', '--max-old-space-size=192']
 const EPILOGUE = `
 Without a URL, \`run\` takes DATABASE_URL, or else PGHOST, PGUSER, PGPASSWORD and the other variables of psql.
 The flags for TLS and the user concern the cluster. See docs/outbox.md.`
@@ -30,7 +32,9 @@ export function addOutboxCommands(program: Command): void {
     .addOption(tableOption())
     .option('--remember-ids <duration>', 'how long an id prevents a second job (default: 1d)')
     .option('--metrics <host:port>', 'serve /metrics for Prometheus')
-    .action(async (url: string | undefined, _, command: Command) =>
-      (await load()).runCommand(command, url, command.opts()),
-    )
+    .action(async (url: string | undefined, _, command: Command) => {
+      const { giveHeap } = await import('../../config/memory-plan.ts')
+      giveHeap(HEAP_FLAGS)
+      await (await load()).runCommand(command, url, command.opts())
+    })
 }
