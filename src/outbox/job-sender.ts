@@ -1,7 +1,8 @@
-// Adds the jobs of some rows to the cluster, and tells which are stored, which never can be, and why others are not yet.
+// Adds the jobs of some rows to the cluster, and reports which are stored, which never can be, and why others wait.
 //
 // The client keeps jobs in order for as long as it gives none of them up. If one job reached its deadline, a later one
-// could be stored without it. So several jobs have no deadline that matters, and are given up together by closing the client.
+// could be stored without it. So several jobs have no deadline that matters, and are given up together by closing the
+// client.
 
 import { OperationalError } from '../base/errors.ts'
 import { getOrMake } from '../base/get-or-make.ts'

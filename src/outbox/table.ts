@@ -1,9 +1,9 @@
 // Reads committed rows of the outbox in the order of their positions, and deletes or rejects them.
 //
-// A row gets its position before its transaction commits, so it may appear behind rows that were read already. Each read
-// therefore keeps its snapshot, and the next one goes back to the lowest position of the transactions that have ended
-// since. Reading from the start each time would be simpler, but while any old transaction is open, such a read passes
-// over every row that has been deleted since that transaction began.
+// A row gets its position before its transaction commits, so it may appear behind rows that were read already. Each
+// read therefore keeps its snapshot, and the next one goes back to the lowest position of the transactions that have
+// ended since. Reading from the start each time would be simpler, but while any old transaction is open, such a read
+// passes over every row that has been deleted since that transaction began.
 //
 // Only numbers and the table's name become SQL. Nothing depends on the session, so a pooler may stand in between.
 
