@@ -14,7 +14,7 @@ const ID = /\d{13}-\d+/g
 /** What shows that a command has done its part, by how it begins. */
 const PRINTS = {
   'npm ci && npm start': /^ready/m,
-  'node hello.mjs': /item: 'book'/,
+  'node hello.mjs': /^Hello, Ann$/m,
   'npx slotcast ctl tail': /item=book/,
   'npm run shop': /^The shop is open/m,
   'slotcast dev': /^ready/m,
