@@ -219,7 +219,7 @@ export const OPTIONS = {
     kind: 'size',
     default: limits.commandBytesMax + MiB,
     range: [64 * KiB, limits.commandBytesMax + MiB],
-    doc: 'Largest message from a client. Larger ones get `RESOURCE_EXHAUSTED`.',
+    doc: 'Largest message from a client. Larger ones get `RESOURCE_EXHAUSTED`. The libraries put many calls into one message, and need at least `2mb`.',
   },
   'cluster.storage.segment_bytes': {
     kind: 'size',

@@ -4,6 +4,7 @@
 // could be stored without it. So several jobs have no deadline that matters, and are given up together by closing the
 // client.
 
+import { status } from '@grpc/grpc-js'
 import { OperationalError } from '../base/errors.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import { limits } from '../base/limits.ts'
@@ -18,6 +19,8 @@ const GIVE_UP_MS: Ms = 10_000
 /** A lone job can be overtaken by none, and the error of its deadline names the cause. */
 const LONE_DEADLINE_MS: Ms = GIVE_UP_MS / 2
 const FAR_DEADLINE_MS: Ms = 24 * 60 * 60_000
+/** A smaller row fits into a message however `cluster.grpc.message_bytes_max` is set. */
+const FITTING_BYTES = 60 * 1024
 /** These reasons concern one row or one queue. Any other error concerns the cluster, and the row waits. */
 const REJECTING = [
   'ERR',
@@ -87,7 +90,11 @@ export class JobSender {
       const row = rows[i] as Row
       if (outcome.status === 'fulfilled') stored.push(row)
       else if (!(outcome.reason instanceof SlotcastError)) throw outcome.reason
-      else if (isRejection(outcome.reason)) rejected.push({ row, reason: outcome.reason.message })
+      else if (
+        isRejection(outcome.reason) ||
+        (rows.length === 1 && isOversized(row, outcome.reason))
+      )
+        rejected.push({ row, reason: outcome.reason.message })
       else {
         const why = isGivenUp ? `no answer within ${GIVE_UP_MS} ms` : outcome.reason.message
         failure ??= new OperationalError('PEER', `the cluster: ${why}`, outcome.reason)
@@ -115,4 +122,10 @@ function isRejection(error: SlotcastError): boolean {
   if (error instanceof UsageError) return true
   if (!(error instanceof ReplyError) || error instanceof RefusedError) return false
   return !error.retryable && REJECTING.includes(error.reason)
+}
+
+/** A node ends the whole call for a message that is too large, so only a row that was sent alone can be blamed. */
+function isOversized({ bytes }: Row, { cause }: SlotcastError): boolean {
+  const code = (cause as { readonly code?: unknown } | undefined)?.code
+  return bytes > FITTING_BYTES && code === status.RESOURCE_EXHAUSTED
 }

@@ -265,3 +265,19 @@ test('rows wait in order while the cluster is full, and the log and the metrics 
     'the age returns to 0',
   )
 })
+
+fullTest('a row that exceeds the messages of the cluster is rejected', async () => {
+  const env = { SLOTCAST_CLUSTER_GRPC_MESSAGE_BYTES_MAX: '2mb' }
+  await using narrow = await startCluster({ nodes: 1, env, timeoutMs: WAIT_MS })
+  await create('narrow')
+  await database.sql(
+    `INSERT INTO narrow (queue, data) VALUES ('q', to_json(repeat('x', 3000000))), ('q', '2')`,
+  )
+  using relay = await startRelay(database.url, narrow.seeds, 'narrow')
+  await drained(database, 'narrow')
+  await relay.prints(['rejected the row at position 1', 'RESOURCE_EXHAUSTED'])
+  assert.deepEqual(
+    (await jobsIn(await narrow.connect(), 'q')).map(job => job['data']),
+    ['2'],
+  )
+})
