@@ -34,7 +34,8 @@ export async function connectTarget(
       }),
     )
   } catch (error) {
-    throw new OperationalError('PEER', `${role}: ${safeText((error as Error).message)}`, error)
+    const why = safeText((error as Error).message.replace(/\s*\n\s*/g, ' '))
+    throw new OperationalError('PEER', `${role}: ${why}`, error)
   }
 }
 

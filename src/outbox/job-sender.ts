@@ -19,6 +19,7 @@ const GIVE_UP_MS: Ms = 10_000
 /** A lone job can be overtaken by none, and the error of its deadline names the cause. */
 const LONE_DEADLINE_MS: Ms = GIVE_UP_MS / 2
 const FAR_DEADLINE_MS: Ms = 24 * 60 * 60_000
+const LATEST_AT: Ms = Date.UTC(10_000, 0)
 /** A smaller row fits into a message however `cluster.grpc.message_bytes_max` is set. */
 const FITTING_BYTES = 60 * 1024
 /** These reasons concern one row or one queue. Any other error concerns the cluster, and the row waits. */
@@ -112,7 +113,7 @@ async function add(
   if (job === null)
     throw new UsageError(`the row has ${bytes} bytes, and the limit is ${limits.valueBytesMax}`)
   const { queue, json, id, order, at } = job
-  if (at === Number.POSITIVE_INFINITY) throw new UsageError('run_at is infinity')
+  if (at !== null && at > LATEST_AT) throw new UsageError('run_at is too far in the future')
   // Many frameworks write an empty text where they mean none.
   const options = { id, deadlineMs, ...(order && { order }), ...(at !== null && { at }) }
   return await queueOf(queue).add(new JsonText(json), options)

@@ -74,7 +74,7 @@ test('rows become jobs with their options, and bad ones stay without blocking th
     /hash tag/,
     /WRONGTYPE/,
     /id must/,
-    /infinity/,
+    /too far/,
     /too long/,
     /limit is/,
   ]
