@@ -57,14 +57,19 @@ export function buildGo(main: string, pinned: readonly string[] = []): string {
 
 /** Makes a module of this one source file, by the commands of docs/go.md. @returns its directory */
 export function goModule(main: string, pinned: readonly string[] = []): string {
-  const client = makeOnce(clientCopy(), draft => cpSync(GO_CLIENT, draft, { recursive: true }))
   return makeOnce(moduleOf(main), draft => {
     cpSync(main, join(draft, 'main.go'))
-    runIn(draft, ['go', 'mod', 'init', 'program'])
-    const use = ['-require', 'slotcast@v0.0.0', '-replace', `slotcast=${client}`]
-    runIn(draft, ['go', 'mod', 'edit', ...use, ...pinned.map(each => `-require=${each}`)])
-    runIn(draft, ['go', 'mod', 'tidy'])
+    initGoModule(draft, pinned)
   })
+}
+
+/** Turns a folder of source files into the module `program`, which depends on the client. */
+export function initGoModule(folder: string, pinned: readonly string[] = []): void {
+  const client = makeOnce(clientCopy(), draft => cpSync(GO_CLIENT, draft, { recursive: true }))
+  runIn(folder, ['go', 'mod', 'init', 'program'])
+  const use = ['-require', 'slotcast@v0.0.0', '-replace', `slotcast=${client}`]
+  runIn(folder, ['go', 'mod', 'edit', ...use, ...pinned.map(each => `-require=${each}`)])
+  runIn(folder, ['go', 'mod', 'tidy'])
 }
 
 /** Runs a tool, which finds this Node.js first. @returns its output */
