@@ -28,7 +28,7 @@ type Data = { readonly order: string; readonly step: number }
 
 export async function addsByRecipe(cluster: LocalCluster): Promise<void> {
   const page = await readFile(PAGE, 'utf8')
-  const [, recipe = ''] = /^## From a Redis client$.*?^```python\n(.*?)\n```/ms.exec(page) ?? []
+  const [, recipe = ''] = /^## From a Redis client$.*?^```py\n(.*?)\n```/ms.exec(page) ?? []
   assert.equal(recipe.split('\n').length, 5)
   const client = await connect(cluster.grpcAddress(1))
   try {
