@@ -56,6 +56,8 @@ const SUITES = {
   compose: { files: within('compose'), jobs: 2 },
   kubernetes: { files: within('kubernetes'), minutes: 30 },
   package: { files: within('package'), jobs: 2 },
+  release: { files: within('release') },
+  site: { files: within('site') },
   console: { files: within('console'), jobs: 3 },
   conformance: {
     files: ['test/support/together/oracles.ts', 'test/compat/conformance/!(oracle*).test.ts'],

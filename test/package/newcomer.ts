@@ -25,8 +25,8 @@ const ids = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {}
 const PATH = (process.env['PATH'] ?? '')
   .split(delimiter)
   .filter(folder => !folder.includes('node_modules'))
-/** How this machine reaches its registry. */
-const NETWORK = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_|(https?|no)_proxy)/i
+/** How this machine reaches its registries. */
+const NETWORK = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_|PIP_(CERT|INDEX_URL)|GOPROXY|(https?|no)_proxy)/i
 
 export class Newcomer {
   /** With as much as a path may have. */

@@ -15,6 +15,7 @@ const PLACES: Readonly<Record<string, RegExp>> = {
   'package-lock.json': /"version": "(.*)"/,
   'clients/python/pyproject.toml': /^version = "(.*)"/m,
   'examples/java/pom.xml': /<version>(.*)<\/version>/,
+  'cluster/chart/Chart.yaml': /^version: (.*)\nappVersion: \1$/m,
   'docs/reference/openapi.json': /"version": "(.*)"/,
   'CHANGELOG.md': /^## (\d.*)/m,
 }
@@ -41,7 +42,7 @@ test('all poms build and use the Java libraries of this version', () => {
 test('the manual installs this version', () => {
   for (const path of globSync(['README.md', '{docs,examples}/*.md'], { cwd: ROOT }))
     for (const [, version] of read(path).matchAll(
-      /slotcast-(?:client[-:]|spring-boot-starter:)?(\d[\d.]+)(?:\.tgz|`)/g,
+      /slotcast(?:@v|-(?:client[-:]|spring-boot-starter:)?)(\d+\.\d+\.\d+)/g,
     ))
       assert.equal(version, VERSION, path)
 })
