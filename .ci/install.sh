@@ -28,6 +28,8 @@ install_debian_packages() {
   /usr/bin/python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3-pip)
   /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || wanted+=(python3-protobuf)
   if [[ -n ${1:-} ]]; then
+    command -v zip >/dev/null || wanted+=(zip)
+    /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || wanted+=(python3-venv)
     command -v nats-server >/dev/null || wanted+=(nats-server)
     php test/compat/frameworks/programs/php/laravel_flows.php >/dev/null 2>&1 ||
       wanted+=(php-illuminate-queue php-illuminate-redis php-ramsey-uuid php-predis)
@@ -91,6 +93,15 @@ install_helm() {
     echo "$program is unavailable. It needs micromamba, or the path of $program in $variable."
     return 1
   done
+}
+
+# actionlint checks the GitHub workflows, and calls ShellCheck for the scripts in them.
+linters=$PWD/.tmp/servers/actionlint
+install_actionlint() {
+  PATH=$linters/bin:$PATH command -v actionlint >/dev/null && return
+  micromamba create --quiet --yes --prefix "$linters" --channel conda-forge actionlint=1.7 shellcheck && return
+  echo 'actionlint is unavailable. It needs micromamba, or actionlint on the PATH.'
+  return 1
 }
 
 # On a machine without a container engine, a script beside the checkout may start one.

@@ -1,4 +1,4 @@
-# Untried: this workflow has never run on GitHub. It only prepares a Debian 12 machine for .ci/run.
+# Runs each stage of .ci/run on a Debian 12 machine of its own. This workflow passes actionlint, but has never run on GitHub.
 name: CI
 
 on:
@@ -9,25 +9,58 @@ on:
     inputs:
       arguments:
         description: Arguments of .ci/run
+        type: string
         default: --full
+  workflow_call:
+    inputs:
+      arguments:
+        description: Arguments of .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
 
+defaults:
+  run:
+    shell: bash
+
 jobs:
-  ci:
+  list:
     runs-on: ubuntu-latest
+    outputs:
+      stages: ${{ steps.list.outputs.stages }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        env:
+          ARGUMENTS: ${{ inputs.arguments }}
+        # The stage kubernetes needs a cluster from a script that is not in the repository.
+        run: |
+          read -ra arguments <<<"$ARGUMENTS"
+          stages=$(.ci/run --list "${arguments[@]}" | jq -cnR '[inputs] - ["kubernetes"]')
+          echo "stages=$stages" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.list.outputs.stages) }}
     container:
       image: rust:1-bookworm
       # Tests mount file systems and start containers.
       options: --privileged --init --shm-size 2g --volume /var/lib/docker
     env:
-      # An engine inside this container, so that its published ports are on 127.0.0.1.
+      # The engine runs inside this container, so that its published ports are on 127.0.0.1.
       DOCKER_HOST: unix:///run/inner-docker.sock
       TESTCONTAINERS_HOST_OVERRIDE: 127.0.0.1
       TESTCONTAINERS_RYUK_DISABLED: 'true'
       ETCD_TRACES: /opt/etcd-raft
-      ARGUMENTS: ${{ inputs.arguments }}
+      STAGE: ${{ matrix.stage }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -38,11 +71,24 @@ jobs:
           node-version: 20
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version-file: clients/go/go.mod
+          cache-dependency-path: '**/go.sum'
       - uses: mamba-org/setup-micromamba@v2
-      - run: |
+      - name: Prepare the machine
+        run: |
           git config --global --add safe.directory "$PWD"
-          apt-get update && apt-get install -y docker.io docker-compose python3-venv
+          apt-get update
+          apt-get install -y docker.io docker-compose python3-venv
           git clone --depth 1 --branch v3.6.0 https://github.com/etcd-io/raft "$ETCD_TRACES"
-          dockerd --host "$DOCKER_HOST" >/var/log/dockerd.log 2>&1 &
-      - run: .ci/run $ARGUMENTS
+      - run: .github/start-docker
+      - run: .ci/run "$STAGE"
+
+  # A branch rule can require this one job, whatever the stages are.
+  passed:
+    if: always()
+    needs: stage
+    runs-on: ubuntu-latest
+    steps:
+      - env:
+          RESULT: ${{ needs.stage.result }}
+        run: test "$RESULT" = success
