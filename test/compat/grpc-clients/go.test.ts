@@ -31,6 +31,10 @@ test('the client in Go and its programs are formatted and vetted', { skip }, () 
     runIn(module, ['go', 'vet', './...'])
 })
 
+test('the client in Go links no OpenTelemetry without its package for tracing', { skip }, () => {
+  assert.doesNotMatch(runIn(GO_CLIENT, ['go', 'list', '-deps', '.']), /opentelemetry/)
+})
+
 test('the generated files of the client in Go are what `go generate` makes', { skip }, t => {
   const fresh = mkdtempSync(join(tmpdir(), 'slotcast-go-generated-'))
   t.after(() => rmSync(fresh, { recursive: true }))

@@ -9,10 +9,14 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { startCluster } from '../../../src/testing/cluster.ts'
+import { createTable, drained, jobsIn, startRelay } from '../../integration/outbox/relays.ts'
+import { PASSWORD, startPostgres } from '../../support/postgres.ts'
+import { POSTGRES } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
 import { chosenLanguages } from './languages.ts'
 import {
   blocksOf,
+  type CtlLine,
   type Example,
   type Fence,
   ROOT,
@@ -59,6 +63,7 @@ function prepare(t: TestContext, examples: readonly Example[], seeds: readonly s
       killSignal: 'SIGKILL',
     })
   return {
+    env,
     fences: [...builds.keys()],
     run: (fence: Fence, name: string) => start(builds.get(fence)(name)),
     shell: (line: string) => start(['sh', '-c', moved(line)]),
@@ -71,6 +76,43 @@ function assertPrints(stdout: string, lines: readonly string[]): void {
   const missing = [...lines]
   for (const line of stdout.split('\n')) if (line === missing[0]) missing.shift()
   assert.deepEqual(missing, [], `"${missing[0]}" is missing or out of order in:\n${stdout}`)
+}
+
+async function runSteps(t: TestContext, programs: Programs, steps: readonly (Example | CtlLine)[]) {
+  for (const step of steps)
+    if ('line' in step)
+      await t.test(`${step.place} ${step.line}`, async () => void (await programs.shell(step.line)))
+    else
+      for (const fence of programs.fences)
+        await t.test(`${step.place} in ${fence}`, async () =>
+          assertPrints((await programs.run(fence, nameOf(step))).stdout, step.output ?? []),
+        )
+}
+
+/** Each language commits an order and a row, which a relay must turn into a job. */
+async function runOutbox(
+  t: TestContext,
+  programs: Programs,
+  steps: readonly (Example | CtlLine)[],
+  cluster: Awaited<ReturnType<typeof startCluster>>,
+) {
+  const database = await startPostgres()
+  t.after(() => database.stop())
+  await createTable(database, 'slotcast_outbox')
+  await database.sql(/-c '(CREATE TABLE .*)'/.exec(readPage('outbox'))[1])
+  using _relay = await startRelay(database.url, cluster.seeds, 'slotcast_outbox')
+  Object.assign(programs.env, {
+    DATABASE_URL: database.url,
+    JDBC_URL: `jdbc:postgresql://127.0.0.1:${database.port}/postgres?user=postgres&password=${PASSWORD}`,
+  })
+  await runSteps(t, programs, steps)
+  await drained(database, 'slotcast_outbox')
+  const jobs = await jobsIn(await cluster.connect(), 'mail')
+  assert.deepEqual(
+    jobs.map(job => JSON.parse(job.data)),
+    programs.fences.map(() => ({ to: 'ann@example.com' })),
+  )
+  assert.equal((await database.sql('SELECT * FROM orders')).length, jobs.length)
 }
 
 /** The first worker runs until it is stopped. It gets its job from the producer of another language. */
@@ -116,26 +158,13 @@ test('the examples of the manual run', { timeout: 1_200_000 }, async t => {
     await t.test('README.md', async () =>
       assert.match((await programs.run('js', 'readme')).stdout, /^Hello, Ann$/m),
     )
-  for (const { page, steps } of pages) {
-    if (page === 'first-worker') {
-      const pair = steps.splice(0, 2) as Example[]
-      await t.test('first-worker.md', async () => {
-        await runFirstWorker(programs, pair)
+  for (const { page, steps } of pages)
+    await t.test(`${page}.md`, { skip: page === 'outbox' && POSTGRES.missing }, async t => {
+      if (page === 'outbox') return await runOutbox(t, programs, steps, cluster)
+      if (page === 'first-worker') {
+        await runFirstWorker(programs, steps.splice(0, 2) as Example[])
         assert.equal(await (await cluster.connect()).streams.length('mail'), 0)
-      })
-    }
-    for (const step of steps) {
-      if ('line' in step) {
-        await t.test(
-          `${step.place} ${step.line}`,
-          async () => void (await programs.shell(step.line)),
-        )
-        continue
       }
-      for (const fence of programs.fences)
-        await t.test(`${step.place} in ${fence}`, async () =>
-          assertPrints((await programs.run(fence, nameOf(step))).stdout, step.output ?? []),
-        )
-    }
-  }
+      await runSteps(t, programs, steps)
+    })
 })

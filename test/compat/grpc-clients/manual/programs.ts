@@ -1,12 +1,12 @@
 // Builds the manual's examples. A fragment gets its imports and a connected client. Compilers and linkers are slow to
 // start, so all examples of a language share one build.
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { JVM_FLAGS } from '../../../support/maven.ts'
+import { buildJavaProject, JVM_FLAGS } from '../../../support/maven.ts'
 import { initGoModule, runIn } from '../languages/go.ts'
 import { javaClassPath } from '../languages/java.ts'
-import { CLIENT_PYTHON, python } from '../languages/python.ts'
+import { CLIENT_PYTHON, frameworks, python } from '../languages/python.ts'
 import { buildPackage } from '../languages/typescript.ts'
 import { type Fence, fileNameOf, ROOT } from './pages.ts'
 
@@ -15,6 +15,7 @@ type Sources = ReadonlyMap<string, string>
 /** A builder fills an empty folder. @returns a function that gives the command of a source */
 type Builder = (folder: string, sources: Sources, address: string) => (name: string) => string[]
 
+const PGX = 'github.com/jackc/pgx/v5@v5.14.1'
 const PYTHON_MODULES = ['datetime', 'json', 'math', 'threading', 'time', 'uuid']
 const GO_PACKAGES = [
   ...['context', 'encoding/json', 'errors', 'fmt', 'log', 'maps', 'os', 'slices', 'strconv'],
@@ -32,7 +33,11 @@ function write(path: string, text: string): string {
 }
 
 const buildJs: Builder = (folder, sources, address) => {
-  const packages = { 'slotcast-client': buildPackage(), slotcast: ROOT }
+  const packages = {
+    'slotcast-client': buildPackage(),
+    slotcast: ROOT,
+    pg: join(ROOT, 'node_modules/pg'),
+  }
   mkdirSync(join(folder, 'node_modules'))
   for (const [name, path] of Object.entries(packages))
     symlinkSync(path, join(folder, 'node_modules', name))
@@ -47,7 +52,9 @@ await client.close()`
 }
 
 const buildPython: Builder = (folder, sources, address) => {
+  const needsDriver = (code = ''): boolean => code.includes('import psycopg')
   python.build()
+  if ([...sources.values()].some(needsDriver)) frameworks.build()
   const complete = (code: string): string => `
 import ${PYTHON_MODULES.join(', ')}, slotcast
 client = slotcast.connect("${address}")
@@ -61,7 +68,10 @@ client.close()`
       [fileNameOf(code) ? code : complete(code), ...tests].join('\n'),
     )
   }
-  return name => [CLIENT_PYTHON, join(folder, `${name}.py`)]
+  return name => [
+    needsDriver(sources.get(name)) ? frameworks.python : CLIENT_PYTHON,
+    join(folder, `${name}.py`),
+  ]
 }
 
 function completeGo(code: string, address: string): string {
@@ -101,9 +111,18 @@ func test(all ...func(*testing.T)) {
 }
 func main() { switch os.Args[1] {\n${cases}} }`
   write(join(folder, 'main.go'), main)
-  initGoModule(folder)
+  initGoModule(folder, [PGX])
   runIn(folder, ['go', 'build', '-ldflags=-s -w', '-o', 'main', '.'])
   return name => [join(folder, 'main'), name]
+}
+
+/** A class of JUnit tests gets a `main` that calls them. */
+function withMain(code: string, name: string): string {
+  const calls = [...code.matchAll(/@Test\s+void (\w+)/g)].map(
+    ([, test]) => `new ${name}().${test}();`,
+  )
+  if (calls.length === 0) return code
+  return code.replace(/\}\s*$/, `public static void main(String[] args) { ${calls.join(' ')} }}`)
 }
 
 const buildJava: Builder = (folder, sources, address) => {
@@ -118,14 +137,19 @@ ${code}
   const files = [...sources].map(([name, code]) =>
     write(
       join(folder, name, `${classOf(name)}.java`),
-      `package ${name}; ${fileNameOf(code) ? code : complete(code)}`,
+      `package ${name}; ${fileNameOf(code) ? withMain(code, classOf(name)) : complete(code)}`,
     ),
   )
-  const libraries = join(dirname(javaClassPath()), 'lib/*')
+  const libraries = `${dirname(javaClassPath())}/lib/*:${buildJavaProject(import.meta.dirname)}/target/dependency/*`
   const light = JVM_FLAGS.map(flag => `-J${flag}`)
   runIn(folder, ['javac', ...light, '-proc:none', '-encoding', 'UTF-8', '-cp', libraries, ...files])
-  const flags = [...JVM_FLAGS, '-ea', '-cp', `${libraries}:${folder}`]
-  return name => ['java', ...flags, `${name}.${classOf(name)}`]
+  runIn(folder, ['jar', ...light, 'cf', 'examples.jar', ...sources.keys()])
+  const flags = [...JVM_FLAGS, '-Xlog:disable', '-cp', `${libraries}:${folder}/examples.jar`]
+  // The first JVM saves the classes that it has loaded, so that the others start faster. That works only with jars.
+  const archive = join(folder, 'classes.jsa')
+  const sharing = (): string =>
+    `-XX:${existsSync(archive) ? 'SharedArchiveFile' : 'ArchiveClassesAtExit'}=${archive}`
+  return name => ['java', ...flags, sharing(), `${name}.${classOf(name)}`]
 }
 
 export const BUILDERS: Readonly<Record<Fence, Builder>> = {
