@@ -45,9 +45,7 @@ function python(out) {
   const pip = ['-m', 'pip', '--python', interpreter, '--disable-pip-version-check']
   // pdoc imports the library, so it needs the library's dependencies too.
   run('python3', [...pip, 'install', '--quiet', '--no-compile', PDOC, `${library}[tracing]`])
-  // pdoc finds slotcast.aio by itself, because the package exports it.
-  const modules = ['slotcast', 'slotcast.testing', 'slotcast.tracing']
-  run(interpreter, ['-m', 'pdoc', '--no-show-source', '-o', out, ...modules])
+  run(interpreter, ['pythondoc.py', out])
 }
 
 function java(out) {

@@ -1,4 +1,4 @@
-// Builds the site below a base path, checks its links, and uses it in Chromium.
+// Builds the site below a base path, checks its links, and uses it in Chromium. It needs `npm --prefix site ci`.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -34,8 +34,8 @@ const server = createServer((request, response) => {
 })
 let browser: Browser | undefined
 
-function npm(...args: string[]) {
-  return spawnSync('npm', ['--prefix', 'site', ...args], {
+function build(...args: string[]) {
+  return spawnSync('npm', ['--prefix', 'site', 'run', 'build', '--', ...args], {
     encoding: 'utf8',
     timeout: BUILD_MS_MAX,
   })
@@ -60,10 +60,8 @@ const sidebarLink = (page: Page, name: string) =>
   page.locator('.VPSidebar').getByRole('link', { name, exact: true })
 
 before(async () => {
-  for (const args of [['ci'], ['run', 'build', '--', '--base', BASE, '--out', FOLDER]]) {
-    const { status, error, stdout, stderr } = npm(...args)
-    assert.equal(status, 0, `npm ${args.join(' ')}: ${error ?? stdout + stderr}`)
-  }
+  const { status, error, stdout, stderr } = build('--base', BASE, '--out', FOLDER)
+  assert.equal(status, 0, `${error ?? stdout + stderr}`)
   await once(server.listen(0, '127.0.0.1'), 'listening')
 })
 
@@ -97,7 +95,7 @@ test('the build refuses a base that is not a path, and a folder that exists', ()
     ['--base', 'manual', /--base takes a path/],
     ['--out', FOLDER, /which exists/],
   ] as const) {
-    const { status, stderr } = npm('run', 'build', '--', option, value)
+    const { status, stderr } = build(option, value)
     assert.equal(status, 2)
     assert.match(stderr, message)
   }
