@@ -1,5 +1,6 @@
 """Writes the API reference of the Python library into the folder that is given."""
 
+import inspect
 import sys
 from pathlib import Path
 
@@ -13,6 +14,13 @@ def members(cls: pdoc.doc.Class) -> list[pdoc.doc.Doc]:
     return [each for each in cls.members.values() if each.taken_from[0].partition(".")[0] == "slotcast"]
 
 
+def keywords(function: pdoc.doc.Function) -> str:
+    """A blocking method wraps a coroutine, and pdoc would show the coroutine's `async def`."""
+    outer = getattr(function.wrapped, "__func__", function.wrapped)
+    return "async def" if inspect.iscoroutinefunction(outer) or inspect.isasyncgenfunction(outer) else "def"
+
+
+pdoc.doc.Function.funcdef = property(keywords)
 pdoc.doc.Class.own_members = property(members)
 pdoc.render.configure(show_source=False)
 # pdoc finds slotcast.aio by itself, because the package exports it.

@@ -101,6 +101,14 @@ test('the build refuses a base that is not a path, and a folder that exists', ()
   }
 })
 
+test('the Python reference has inherited members, and shows which methods block', () => {
+  const page = (name: string) => readFileSync(join(FOLDER, 'api/python', name), 'utf8')
+  const keywords = (name: string) => /id="Queue\.add".*?class="def">([^<]+)/s.exec(page(name))?.[1]
+  assert.ok(page('slotcast.html').includes('id="Job.data"'))
+  assert.equal(keywords('slotcast.html'), 'def')
+  assert.equal(keywords('slotcast/aio.html'), 'async def')
+})
+
 test('the lock file names no registry', () => {
   assert.doesNotMatch(readFileSync('site/package-lock.json', 'utf8'), /"resolved"/)
 })
