@@ -36,7 +36,7 @@ function shell(folder: string, ...lines: string[]): Promise<string> {
   )
 }
 
-function project(language: string, name = language): string {
+function project(language: string, name = `${language} project`): string {
   return user.folder(name, join(import.meta.dirname, 'projects', language))
 }
 
