@@ -37,6 +37,9 @@ const from = path => `from ${JSON.stringify(join(SITE, path))}`
 const base = JSON.stringify(values.base.replace(/\/?$/, '/'))
 const config = `import { configure } ${from('config.mjs')}\nexport default configure(${base})`
 write(join(STAGE, '.vitepress/config.mjs'), config)
-write(join(STAGE, '.vitepress/theme/index.mjs'), `export { theme as default } ${from('theme/index.mjs')}`)
+write(
+  join(STAGE, '.vitepress/theme/index.mjs'),
+  `export { theme as default } ${from('theme/index.mjs')}`,
+)
 rmSync(outDir, { recursive: true, force: true })
 await build(STAGE, { outDir })
