@@ -42,7 +42,7 @@ import {
 } from './arguments.ts'
 
 /** Shrinking a failure takes a minute, so it is optional. */
-const { SLOTCAST_REPLAYS = IS_FULL ? '100' : '20', SLOTCAST_SHRINK } = process.env
+const { SLOTCAST_REPLAYS = IS_FULL ? '100' : '50', SLOTCAST_SHRINK } = process.env
 
 /** One item of an entry. */
 type Item =

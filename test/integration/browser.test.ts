@@ -106,21 +106,28 @@ test(
         'http://127.0.0.1:7301/v1/streams/orders',
         `${streams(1)}/${key}`,
       )
-      // What a person would see and press.
+      // The script acts as a person would, who also reloads the page if a shard was electing its leader (503).
       pages.set(
         `/${key}`,
         `${page}<script>
-        new MutationObserver(() =>
-          fetch('/report', { method: 'POST', body: '${key} ' + document.querySelector('#orders').textContent }),
-        ).observe(document.querySelector('#orders'), { childList: true })
-        document.querySelector('#add').click()
+        const report = text => fetch('/report', { method: 'POST', body: '${key} ' + text })
+        const reload = why => report(why).finally(() => setTimeout(() => location.reload(), 1000))
+        const list = document.querySelector('#orders')
+        new MutationObserver(() => report(list.firstChild.textContent)).observe(list, { childList: true })
+        events.onerror = () => events.readyState === EventSource.CLOSED && reload('events refused')
+        document.querySelector('#add').onclick().then(
+          ({ status }) => (status === 503 ? reload(status) : report(status)),
+          reload,
+        )
       </script>`,
       )
     }
     pages.set('/all', KEYS.map(key => `<iframe src="/${key}"></iframe>`).join(''))
     await browse(`http://localhost:${pagePort}/all`, async () => {
       const isShown = (key: string) => reports.includes(`${key} {"item":"book","count":"2"}`)
-      await until(() => KEYS.every(isShown), 'all pages show their entry', REPORT_MS)
+      await until(() => KEYS.every(isShown), 'all pages show their entry', REPORT_MS).catch(error =>
+        assert.fail(`${error.message}; they reported: ${reports.slice(-20)}`),
+      )
     })
   },
 )
