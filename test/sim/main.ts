@@ -1,23 +1,24 @@
-// The simulator's command line: npm run sim -- ...
-//
-//   --seed N [--trace]        repeats one run exactly; --trace tells the whole story
-//   --seeds A..B              runs many on two processes; a failure prints its seed and last events
-//   --plant NAME              with a planted bug (planted.ts), together with either of the above
-//   --planted [--plant A,B]   every planted bug in turn, or some: each must be caught
-//   --operator                every seed has an operator, who changes the cluster (operator.ts)
-//   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
-//   --extents                 every seed has streams with tiny extents
-//   --queues                  the seeds are those of the model of the queue API (queue-model/run.ts)
-//   --workers N               processes for --seeds and --planted
-//   --stop                    ends at the first failure
-//
-// Exits with 1 when anything failed.
+// The simulator's command line.
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import type { RunOptions, RunResult } from './run.ts'
 
+const USAGE = `Usage: npm run sim -- [options]
+
+  --seed N [--trace]        repeats one run exactly; --trace tells the whole story
+  --seeds A..B              runs many on two processes; a failure prints its seed and last events
+  --plant NAME              with a planted bug (planted.ts), together with either of the above
+  --planted [--plant A,B]   every planted bug in turn, or some: each must be caught
+  --operator                every seed has an operator, who changes the cluster (operator.ts)
+  --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
+  --extents                 every seed has streams with tiny extents
+  --queues                  the seeds are those of the model of the queue API (queue-model/run.ts)
+  --workers N               processes for --seeds and --planted
+  --stop                    ends at the first failure
+
+Exits with 1 when anything failed.`
 const DETERMINISM_EVERY = 100
 
 const { values } = parseArgs({
@@ -34,6 +35,7 @@ const { values } = parseArgs({
     queues: { type: 'boolean', default: false },
     'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
   },
 })
 
@@ -61,6 +63,10 @@ type Report = Omit<RunResult, 'counts'> & {
 }
 
 async function main(): Promise<number> {
+  if (values.help) {
+    console.log(USAGE)
+    return 0
+  }
   if (values.planted) {
     const { runPlanted } = await import('./planted-gate.ts')
     return runPlanted(values.plant?.split(',') ?? [], Number(values.workers))
