@@ -105,7 +105,10 @@ public final class JobQueue<T> {
     return run(data, resultType, timeout, AddOptions.NONE);
   }
 
-  /** Adds a job that keeps its result, and {@linkplain #await awaits} it. The job stays if the wait ends first. */
+  /**
+   * Adds a job that keeps its result, and {@linkplain #await awaits} it. The job stays if the wait ends first. With
+   * {@code Void} and no id, nobody could read a result, so none is asked for.
+   */
   public <R> @Nullable R run(T data, Class<R> resultType, Duration timeout, AddOptions options) {
     return Cluster.await(runAsync(data, resultType, timeout, options));
   }
@@ -117,7 +120,8 @@ public final class JobQueue<T> {
   public <R> CompletableFuture<@Nullable R> runAsync(
       T data, Class<R> resultType, Duration timeout, AddOptions options) {
     long nanos = Values.nanos("the timeout", timeout);
-    var job = encode(data, options).toBuilder().setKeepResult(true);
+    var job = encode(data, options).toBuilder();
+    if (!isVoid(resultType) || !job.getId().isEmpty()) job.setKeepResult(true);
     var request = queue.toBuilder();
     if (job.hasEvery()) throw new IllegalArgumentException("a recurring job has no result to wait for");
     if (job.getId().isEmpty()) {
@@ -321,6 +325,10 @@ public final class JobQueue<T> {
     return delete(JobServiceDeleteRequest.newBuilder().setGroup(Values.name("the name of the group", group)));
   }
 
+  private static boolean isVoid(Class<?> type) {
+    return type == Void.class || type == void.class;
+  }
+
   private JobOuterClass.NewJob encode(T data, AddOptions options) {
     return Values.bounded(options.wire().toBuilder().setData(jobs.json.writeData(data, dataType)).build());
   }
@@ -385,7 +393,7 @@ public final class JobQueue<T> {
         else throw new JobException(JobException.Why.TIMEOUT, id, "is not done in time, but " + job.state());
       } else if (job.error().isEmpty()) {
         R value = json.isEmpty() ? null : jobs.json.<R>read("the result", json, type);
-        if (value == null && !type.hasRawClass(Void.class) && !type.hasRawClass(void.class)) {
+        if (value == null && !isVoid(type.getRawClass())) {
           jobs.hint(name(), "A job of {} is done, but its result is null. A result is kept only for run or keepResult, "
               + "and a worker in Java must be started with serve, because work ignores what a handler returns");
         }

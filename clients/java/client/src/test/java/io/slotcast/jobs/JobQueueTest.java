@@ -12,12 +12,14 @@ import io.slotcast.FakeNode;
 import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddResponse;
@@ -25,6 +27,8 @@ import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
 
 class JobQueueTest {
   private final List<JobServiceAddRequest> adds = new CopyOnWriteArrayList<>();
@@ -90,6 +94,16 @@ class JobQueueTest {
     assertEquals(List.of(false, false, true), adds.stream().map(JobServiceAddRequest::getWasPartitioned).toList());
   }
 
+  /** A worker that was started with work warns of each queue whose jobs ask for a result. */
+  @Test
+  void runAsksForNoResultThatNobodyCanRead() {
+    Duration wait = Duration.ofMinutes(1);
+    queue.run("a", Void.class, wait);
+    queue.run("b", String.class, wait);
+    queue.run("c", Void.class, wait, AddOptions.builder().id("known").build());
+    assertEquals(List.of(false, true, true), adds.stream().map(add -> add.getJobs(0).getKeepResult()).toList());
+  }
+
   @Test
   void redriveEndsAfterTheJobsThatAreDeadNow() {
     assertEquals(2500, queue.group("audit").redrive());
@@ -118,6 +132,12 @@ class JobQueueTest {
         else response.addJobsBuilder().setEntry("1-0" + partition);
       }
       FakeNode.answer(caller, response.build());
+    }
+
+    @Override
+    public void wait(JobServiceWaitRequest request, StreamObserver<JobServiceWaitResponse> caller) {
+      var job = JobOuterClass.Job.newBuilder().setState(JobOuterClass.JobState.JOB_STATE_DONE);
+      FakeNode.answer(caller, JobServiceWaitResponse.newBuilder().setJob(job).build());
     }
 
     @Override
