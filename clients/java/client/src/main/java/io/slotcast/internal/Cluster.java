@@ -125,7 +125,7 @@ public final class Cluster {
     return version >= BATCH_VERSION;
   }
 
-  boolean isClosed() {
+  public boolean isClosed() {
     return closed;
   }
 
