@@ -90,7 +90,7 @@ export class Trimming {
     let r = 0
     for (let more = runs.length > 0; more && r < runs.size; r += 1) {
       const run = runs.at(r)
-      if (!this.#isExcess(run.first)) break
+      if (!this.#isExcess(run.first) || !this.#allows(1)) break
       const isStored = run instanceof StoredRun
       if (isStored && this.#takesAll(run.length, run.limit) && isFree(run.first, run.limit)) {
         this.#length -= run.length
