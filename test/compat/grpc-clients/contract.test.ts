@@ -59,7 +59,11 @@ test('every client gets on while leaders fail', {
     const programs: Program[] = []
     try {
       await withUser(cluster, async () => {
-        for (const language of languages) programs.push(await start(cluster, language))
+        // A start takes CPU time, the JVM's most of all. So the programs start one at a time, and Java's first.
+        for (const language of languages.toReversed()) {
+          programs.push(await start(cluster, language))
+          await moveOn(programs.slice(-1), 'work on everything')
+        }
         await scenario(cluster, programs, line => t.diagnostic(line))
       })
     } finally {
@@ -82,7 +86,6 @@ async function scenario(
   programs: readonly Program[],
   note: (line: string) => void,
 ): Promise<void> {
-  await moveOn(programs, 'work on everything')
   await Promise.all(programs.map(program => checkLeases(cluster, program, GROUP, RECOVERY_MS_MAX)))
   const since = performance.now()
   const keys = await namesOfShards(cluster, 'key', 1)
