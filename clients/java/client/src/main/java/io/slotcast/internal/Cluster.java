@@ -125,7 +125,7 @@ public final class Cluster {
     return version >= BATCH_VERSION;
   }
 
-  public boolean isClosed() {
+  boolean isClosed() {
     return closed;
   }
 

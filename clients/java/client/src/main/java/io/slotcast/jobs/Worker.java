@@ -30,9 +30,6 @@ import slotcast.v1.Work.WorkOpen;
 /**
  * Runs a handler for each job, and outlasts failovers. It ends by itself only on a permanent error, such as a missing
  * permission. Its own thread talks to the cluster, and keeps the JVM alive until the worker is closed.
- *
- * <p>If the JVM runs out of threads after such an error, its exit status is 1, unless the program has asked for a
- * future that reports the error, or has closed the worker or its client.
  */
 public final class Worker implements AutoCloseable {
   private static final Log LOG = new Log(Worker.class);
@@ -59,8 +56,6 @@ public final class Worker implements AutoCloseable {
   private final Attempt.Host host = new AttemptHost();
   private volatile boolean isClosing;
   private volatile boolean hasStopped;
-  private volatile boolean isStartObserved;
-  private volatile boolean isEndObserved;
 
   // These belong to the worker's thread.
   private final HeldJobs held = new HeldJobs();
@@ -79,14 +74,11 @@ public final class Worker implements AutoCloseable {
 
   /** Completes once the queues have their settings. It fails if the worker ends before that. */
   public CompletableFuture<Void> ready() {
-    isStartObserved = true;
-    if (ready.isDone() && !ready.isCompletedExceptionally()) return ready.copy();
     return cluster.handOver(ready.copy());
   }
 
   /** Completes once the worker has ended. It fails if an error has ended it, which is also logged. */
   public CompletableFuture<Void> closed() {
-    isEndObserved = true;
     return closed.copy();
   }
 
@@ -121,7 +113,6 @@ public final class Worker implements AutoCloseable {
   }
 
   void start(Runnable onEnd) {
-    Thread starter = Thread.currentThread();
     var thread = new Thread(() -> {
       Throwable failure = null;
       try {
@@ -134,14 +125,9 @@ public final class Worker implements AutoCloseable {
         onEnd.run();
         end(failure);
       }
-      if (failure != null) ExitStatus.failUnless(this::isFailureHandled, starter);
     }, "slotcast-worker-" + String.join(",", tasks.keySet()));
     thread.setDaemon(false);
     thread.start();
-  }
-
-  private boolean isFailureHandled() {
-    return isEndObserved || isStartObserved && ready.isCompletedExceptionally() || cluster.isClosed();
   }
 
   private void loop() throws InterruptedException {

@@ -35,7 +35,7 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
   private final Slotcast client;
   private final SlotcastProperties properties;
   private final List<WorkerMethod> methods = new ArrayList<>();
-  private final Map<WorkerMethod, Worker> running = new ConcurrentHashMap<>();
+  private final Map<WorkerMethod, Started> running = new ConcurrentHashMap<>();
 
   Workers(ConfigurableApplicationContext context, Slotcast client, SlotcastProperties properties) {
     this.context = context;
@@ -82,8 +82,10 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
   @Override
   public void start() {
     try {
-      for (WorkerMethod method : methods) running.put(method, method.start(client));
-      // A lazy start asks for no future, so a JVM that ends with its failed workers has the exit status 1.
+      for (WorkerMethod method : methods) {
+        Worker worker = method.start(client);
+        running.put(method, new Started(worker, worker.ready()));
+      }
       if (!Boolean.TRUE.equals(properties.connectLazily())) awaitReady();
     } catch (RuntimeException error) {
       stop();
@@ -97,9 +99,9 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
    */
   private void awaitReady() {
     long end = System.nanoTime() + TimeUnit.NANOSECONDS.convert(properties.deadline());
-    running.forEach((method, worker) -> {
+    running.forEach((method, started) -> {
       try {
-        worker.ready().completeOnTimeout(null, end - System.nanoTime(), TimeUnit.NANOSECONDS).join();
+        started.ready().copy().completeOnTimeout(null, end - System.nanoTime(), TimeUnit.NANOSECONDS).join();
       } catch (CompletionException error) {
         throw method.cannotStart(error.getCause());
       }
@@ -113,7 +115,7 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
     // All at once, so that they share the timeout.
     Executor threads = task -> new Thread(task, "slotcast-shutdown").start();
     running.values().stream()
-        .map(worker -> CompletableFuture.runAsync(() -> worker.close(timeout), threads))
+        .map(started -> CompletableFuture.runAsync(() -> started.worker().close(timeout), threads))
         .toList()
         .forEach(CompletableFuture::join);
     running.clear();
@@ -126,16 +128,19 @@ final class Workers implements SmartInitializingSingleton, SmartLifecycle {
 
   /** Throws if a worker has ended with an error or has yet to begin, or if the cluster does not answer. */
   void checkHealth() {
-    running.forEach((method, worker) -> {
+    running.forEach((method, started) -> {
       try {
-        worker.closed().getNow(null);
+        started.worker().closed().getNow(null);
       } catch (CompletionException error) {
         throw new IllegalStateException(method + " has ended: " + error.getCause().getMessage(), error.getCause());
       }
     });
-    running.forEach((method, worker) -> {
-      if (!worker.ready().isDone()) throw new IllegalStateException(method + " is waiting for the cluster");
+    running.forEach((method, started) -> {
+      if (!started.ready().isDone()) throw new IllegalStateException(method + " is waiting for the cluster");
     });
     client.ping();
   }
+
+  /** The future is kept because each call of {@link Worker#ready} makes a new one, which completes a moment later. */
+  private record Started(Worker worker, CompletableFuture<Void> ready) {}
 }
