@@ -40,7 +40,14 @@ class Application {
           if (isSlow && !this.isMended) throw new Error('not yet')
           this.runs.set(n, (this.runs.get(n) ?? 0) + 1)
         },
-        { concurrency: 4, keepFinished, leaseMs: 3_000, maxDeliveries: 0, backoffMs: [200, 800] },
+        {
+          concurrency: 4,
+          keepFinished,
+          leaseMs: 3_000,
+          maxDeliveries: 0,
+          backoffMs: [200, 800],
+          onFailure() {},
+        },
       )
     this.#producers = Object.keys(QUEUES).map(name => this.#produce(name))
   }

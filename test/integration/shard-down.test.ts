@@ -75,12 +75,15 @@ async function checkLists({ shardOf, down, ctl, get }: Site, name: string): Prom
   const served = keys.flatMap((_, index) => (lost.includes(index) ? [] : `${index}`))
   const why = `no answer from shard ${down.shardId}, with partitions ${lost.join(', ')}`
   const missing = lost.map(index => `partition ${index}`)
-  const printed = async (line: string): Promise<void> => {
+  const printed = async (line: string, isByTime = false): Promise<void> => {
     const began = performance.now()
     const { code, stdout, stderr } = await ctl(line)
     assert.ok(performance.now() - began < ANSWER_MS_MAX, line)
     assert.equal(code, 10, stderr)
-    assert.deepEqual([...new Set(stdout.match(/(?<=\d@)\d+/g))], served, stdout)
+    const listed = [...new Set(stdout.match(/(?<=\d@)\d+/g))]
+    assert.deepEqual(isByTime ? listed.toSorted((a, b) => +a - +b) : listed, served, stdout)
+    const ends = stdout.match(/(?<=^dead:)\d+/gm) ?? []
+    if (isByTime) assert.deepEqual(ends, ends.toSorted().reverse(), stdout)
     assert.ok(stdout.endsWith(`\nThis list is partial: ${why}.\n`), stdout)
   }
   const fetched = async (path: string, field: string): Promise<void> => {
@@ -90,7 +93,7 @@ async function checkLists({ shardOf, down, ctl, get }: Site, name: string): Prom
   }
   await Promise.all([
     printed(`dead-letters ${name} workers`),
-    printed(`jobs ${name} dead`),
+    printed(`jobs ${name} dead`, true),
     fetched(`streams/${name}/groups/workers/dead-letters?count=50`, 'entries'),
     fetched(`streams/${name}/jobs?state=waiting`, 'jobs'),
   ])
