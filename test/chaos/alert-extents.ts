@@ -33,9 +33,9 @@ async function awaitApplied({ cluster }: Story, node: number): Promise<void> {
   )
 }
 
-/** After `longStream`, a script reads its history again and again. Then that is deleted on all nodes. */
-export async function troubledExtents(story: Story): Promise<void> {
-  await story.begin('UnforeseenReads', 'ExtentsMissing')
+/** After `longStream`, a script reads its history again and again. */
+export async function unforeseenReads(story: Story): Promise<void> {
+  await story.begin('UnforeseenReads')
   const script = "return #redis.call('XRANGE', KEYS[1], '-', '+')"
   const isFiring = async (): Promise<boolean> => {
     await story.ask(KEY, 'EVAL_RO', script, 1, KEY)
@@ -43,6 +43,11 @@ export async function troubledExtents(story: Story): Promise<void> {
   }
   await until(isFiring, 'UnforeseenReads', PATIENCE_MS, 200)
   await story.fires('UnforeseenReads')
+}
+
+/** Deletes the history of the long stream on all nodes. */
+export async function loseExtents(story: Story): Promise<void> {
+  await story.begin('ExtentsMissing')
   // A follower that still had to run the script would give up its shards, which is the cause of other alerts.
   for (const { number } of story.cluster.nodes) await awaitApplied(story, number)
   for (const node of story.cluster.nodes)

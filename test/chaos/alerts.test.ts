@@ -15,7 +15,7 @@ import { startPostgres } from '../support/postgres.ts'
 import { POSTGRES } from '../support/redis-servers.ts'
 import { until } from '../support/until.ts'
 import { BACKUP_SETTINGS, loseAgent, troubledBackup } from './alert-backup.ts'
-import { EXTENT_SETTINGS, longStream, troubledExtents } from './alert-extents.ts'
+import { EXTENT_SETTINGS, longStream, loseExtents, unforeseenReads } from './alert-extents.ts'
 import { strandedRows, troubledRelay } from './alert-outbox.ts'
 import { Story } from './alert-story.ts'
 import { LocalCluster } from './cluster.ts'
@@ -191,9 +191,10 @@ async function provokeAll(
   const ballast = third.keepFull(28 * MiB)
   await Promise.all([
     troubledGroups(story, streams).then(() => newLeader(story, streams)),
-    Promise.all([troubledBackup(story, agent), troubledExtents(story)]).then(() =>
-      hangingDisk(story),
-    ),
+    // The backup needs the extents, so they are lost only after it.
+    Promise.all([troubledBackup(story, agent), unforeseenReads(story)])
+      .then(() => loseExtents(story))
+      .then(() => hangingDisk(story)),
     lonePartition(story),
     story.fires('InternalErrors'),
     story.fires('DiskLow', { instance: story.instance(3) }),
