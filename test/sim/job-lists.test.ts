@@ -108,7 +108,11 @@ for (const partitions of [undefined, 5]) {
       const refusal = site.call(method, { by: 'id', name: 'j2', listed: 'dead', group: 'none' })
       assert.match(refusal.text, /^NOGROUP the queue has no group 'none'/)
     }
-    assert.match(site.call('redrive', { group: 'none', pageToken: '' }).text, /^NOGROUP/)
+    for (const queue of [{}, { queue: 'absent' }])
+      assert.equal(
+        site.call('redrive', { ...queue, group: 'none', pageToken: '' }).text,
+        "NOGROUP the queue has no group 'none'",
+      )
   })
 
   test(`in ${kind}, retrying all dead jobs ends although they die again`, () => {

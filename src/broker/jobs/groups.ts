@@ -3,6 +3,7 @@
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, text } from '../../machine/replies/reply.ts'
+import { lacksGroup } from '../../machine/stream/commands/group-lookup.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { MAX_ID } from '../../machine/stream/stream-id.ts'
 import { type Done, isQueueMissing, type JobCommands, onSuccess, reasonOf } from './commands.ts'
@@ -50,7 +51,8 @@ export function redrive(
     commands.run(isPaged ? [...words, 'CURSOR', cursor] : words, reply => {
       const [next = text('0'), counted = reply] = itemsOf(reply)
       // A misspelt group must not pass for one without dead jobs. Released callers ask for no pages.
-      const count = isPaged && group !== WORKERS && isError(reply) ? reply : countIn(counted)
+      const isMissing = isPaged && group !== WORKERS && isError(reply) && isQueueMissing(reply)
+      const count = isMissing ? lacksGroup(group) : countIn(counted)
       if (!isError(count)) from(index + Number(textIn(next) === '0'), textIn(next), moved + count)
       // Callers repeat a call that is refused, as if it had done nothing.
       else

@@ -147,14 +147,19 @@ function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
     return dead === undefined ? null : `redrive has left job ${dead.number} dead`
   }
   if (method !== 'deleteGroup' || result !== false || queue.timeline.hasFault(call)) return null
+  return hasGroup(queue, call) ? `deleteGroup has not found ${group}` : null
+}
+
+/** Whether the call's group was created before the call, and no other call can have deleted it. */
+function hasGroup(queue: QueueHistory, call: Call): boolean {
+  const { group = WORKERS } = call
   const others = queue.deletionsOf(group).filter(each => each !== call)
-  const isThere = queue
+  return queue
     .creationsOf(group)
     .some(
       ({ begin, end }) =>
         end < call.begin && !others.some(each => overlaps(each, { begin, end: call.end })),
     )
-  return isThere ? `deleteGroup has not found ${group}` : null
 }
 
 /** @returns what is wrong with a page that has the newest jobs first */
@@ -187,6 +192,8 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
   if (method === 'XINFO' || (method === 'list' && error?.reason === 'NOGROUP')) return true
+  if (method === 'redrive' && error?.reason === 'NOGROUP')
+    return call.group !== WORKERS && !hasGroup(queue, call)
   if (method === 'seek')
     return (
       !queue.isCreated(call) ||

@@ -103,3 +103,7 @@ export function badSubcommand(name: string, typed: string): ErrorReply {
     `ERR unknown subcommand or wrong number of arguments for '${shown(typed)}'. Try ${name} HELP.`,
   )
 }
+
+export function lacksGroup(group: string): ErrorReply {
+  return fail(`NOGROUP the queue has no group '${shown(group)}'`)
+}

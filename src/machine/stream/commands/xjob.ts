@@ -52,7 +52,7 @@ import { keyAt, readRecord } from '../jobs/queue-keys.ts'
 import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../jobs/record.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { helpReply, nameReply, shown } from './group-lookup.ts'
+import { helpReply, lacksGroup, nameReply } from './group-lookup.ts'
 import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 
@@ -252,7 +252,7 @@ function open(
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const queue = JobQueue.open(state, key, at.now, group)
   if (isError(queue) || group === WORKERS || queue.group !== null) return queue
-  return fail(`NOGROUP the queue has no group '${shown(group)}'`)
+  return lacksGroup(group)
 }
 
 function reading<A extends OnQueue>(
