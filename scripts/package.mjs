@@ -55,6 +55,19 @@ function writeLicences(inputs) {
   writeFileSync(join(lib, 'THIRD-PARTY-LICENSES.txt'), `${notices.join('\n\n')}\n`)
 }
 
+/** The code is joined into a few files, because hundreds of small ones take twice the space on a disk. */
+function copyClient(folder) {
+  const filter = path => !path.endsWith('.js')
+  for (const name of CLIENT_FOLDERS)
+    cpSync(join(lib, name), join(folder, name), { recursive: true, filter })
+  buildSync({
+    absWorkingDir: lib,
+    entryPoints: ['client/index.js', 'client/tracing.js'],
+    outdir: join(folder, 'client'),
+    ...{ bundle: true, splitting: true, packages: 'external', format: 'esm', platform: 'node' },
+  })
+}
+
 /** Adds a CommonJS copy for loaders that cannot require ES modules, such as Jest's. */
 function addCommonJs(folder) {
   const outdir = join(folder, 'cjs')
@@ -72,8 +85,7 @@ function exportOf(name) {
 
 function makeClientPackage(folder) {
   rmSync(folder, { recursive: true, force: true })
-  for (const name of CLIENT_FOLDERS)
-    cpSync(join(lib, name), join(folder, name), { recursive: true })
+  copyClient(folder)
   const imported = filesUnder(folder)
     .flatMap(path => [...readFileSync(path, 'utf8').matchAll(IMPORTED)].map(([, name]) => name))
     .filter(name => !name.startsWith('node:'))
