@@ -1,7 +1,7 @@
 // `npm run build`: compiles the package `slotcast` into lib/, and makes the package `slotcast-client` in dist/package.
 
 import { execFileSync } from 'node:child_process'
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
 import { compile } from '../bin/compile.mjs'
@@ -13,6 +13,11 @@ const CLIENT_FOLDERS = ['base', 'client', 'gen', 'grpc']
 const IMPORTED = /(?:from|import) ['"]((?:@[^/'"]+\/)?[^/.'"@][^/'"]*)/g
 /** The folder of the package that has a file. */
 const PACKAGE_FOLDER = /^.*node_modules\/(@[^/]+\/)?[^/]+/
+/** esbuild numbers a name that two files use, and frameworks show the names of classes. `keepNames` slows closures. */
+const RESTORE_NAMES = `import * as exported from './index.js';
+for (const [name, value] of Object.entries(exported))
+  if (typeof value === 'function') Object.defineProperty(value, 'name', { value: name });
+`
 
 const manifestOf = folder => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
 const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`)
@@ -66,6 +71,7 @@ function copyClient(folder) {
     outdir: join(folder, 'client'),
     ...{ bundle: true, splitting: true, packages: 'external', format: 'esm', platform: 'node' },
   })
+  appendFileSync(join(folder, 'client/index.js'), RESTORE_NAMES)
 }
 
 /** Adds a CommonJS copy for loaders that cannot require ES modules, such as Jest's. */

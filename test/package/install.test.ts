@@ -202,8 +202,8 @@ function inProject(): void {
     )
     const kibibytes = Number.parseInt(await user.run('du -sk node_modules', folder), 10)
     assert.ok(kibibytes * 1024 <= 20e6, `${kibibytes} KiB`)
-    const required = `node -p "typeof require('slotcast-client').connect"`
-    assert.equal(await user.run(required, folder), 'function\n')
+    const required = `node -p "require('slotcast-client').Client.name"`
+    assert.equal(await user.run(required, folder), 'Client\n')
 
     const base = await freePortBase(1)
     const dev = user.start(
