@@ -3,9 +3,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
+import { shardsAwayIn } from '../test/chaos/cluster.ts'
+import { askAt } from '../test/chaos/connection.ts'
 import { expectExit } from '../test/support/node-exits.ts'
 import { freePortBase } from '../test/support/ports.ts'
 import { PROGRAM } from '../test/support/program.ts'
+import { until } from '../test/support/until.ts'
 import { pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 
@@ -46,7 +49,15 @@ export class Cluster {
   static async start(dataDir: string, options: Options = {}): Promise<Cluster> {
     const cluster = new Cluster(dataDir, await freePortBase(NODES), options)
     await cluster.#untilReady()
+    await cluster.#untilHome()
     return cluster
+  }
+
+  /** A new shard may move to its home after a few seconds, and a load on its first leader would get MOVED. */
+  async #untilHome(): Promise<void> {
+    const isHome = async (): Promise<boolean> =>
+      shardsAwayIn(await askAt(this.respPort(1), ['SLOTCAST', 'SHARDS'])).length === 0
+    await until(isHome, 'each shard is led by its home', READY_SECONDS * 1_000, 200)
   }
 
   /** Seconds from the start of the processes to the line `ready`. */

@@ -480,7 +480,7 @@ function leaderIn(slots: Plain, slot: number): number | null {
 }
 
 /** The shards that are not led by their home, in an answer of SLOTCAST SHARDS. Release 0.1 does not tell them. */
-function shardsAwayIn(answer: Plain): Plain[] {
+export function shardsAwayIn(answer: Plain): Plain[] {
   return listOf(fieldOf(answer, 'shards')).flatMap(shard => {
     const home = fieldOf(shard, 'home_node_id')
     return home && home !== fieldOf(shard, 'leader_node_id') ? [fieldOf(shard, 'shard_id')] : []
