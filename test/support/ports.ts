@@ -20,6 +20,12 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   )
 }
 
+/** Ports for servers that start later. Unlike those of `freePorts`, no outgoing connection can take them meanwhile. */
+export async function reservedPorts(count: number): Promise<readonly number[]> {
+  const base = await freePortBase(count)
+  return Array.from({ length: count }, (_, i) => base + i + 1)
+}
+
 /** A base for --port-base with `count` nodes. It is reserved until this process ends. */
 export async function freePortBase(count: number): Promise<number> {
   return (await reservePorts(count)).base

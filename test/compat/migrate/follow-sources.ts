@@ -11,7 +11,7 @@ import type { RespValue } from '../../../src/migrate/source/reply-parser.ts'
 import { RespClient, type Word } from '../../../src/migrate/source/resp-client.ts'
 import { type Primary, Source } from '../../../src/migrate/source/source.ts'
 import { parseSourceUrl } from '../../../src/migrate/source/url.ts'
-import { freePorts } from '../../support/ports.ts'
+import { freePorts, reservedPorts } from '../../support/ports.ts'
 import type { ServerProgram } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
 
@@ -58,7 +58,7 @@ export class RealSource {
   /** Three primaries. The first has a replica. */
   static async cluster(program: ServerProgram, settings = ''): Promise<RealSource> {
     const real = new RealSource(program)
-    const buses = await freePorts(4)
+    const buses = await reservedPorts(4)
     const nodes: string[] = []
     for (const bus of buses)
       nodes.push(
@@ -181,14 +181,23 @@ export class RealSource {
 
   async #spawn(port: number, flags: readonly string[]): Promise<string> {
     const path = join(this.#directory, `${port}.settings`)
-    const child = spawn(this.#program.path, [path, ...flags], { stdio: 'ignore' })
+    const child = spawn(this.#program.path, [path, ...flags], {
+      stdio: ['ignore', 'pipe', 'ignore'],
+    })
+    let log = ''
+    child.stdout.on('data', text => {
+      log = `${log}${text}`.slice(-1_000)
+    })
     const exit = once(child, 'exit')
     const address = `127.0.0.1:${port}`
     this.#kills.set(address, () => {
       child.kill('SIGKILL')
       return exit
     })
-    await eventually(async () => (await this.at(address, ['PING'])) === 'PONG', 'the server starts')
+    const answers = async () => (await this.at(address, ['PING'])) === 'PONG'
+    await eventually(answers, 'the server starts').catch(error => {
+      throw new Error(`${error.message}\n${log}`)
+    })
     return address
   }
 

@@ -19,7 +19,7 @@ import { Watch } from '../../../src/migrate/verify/watch.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { Authority } from '../../support/authority.ts'
 import { fullTest, ONLY_FULL, variants } from '../../support/full.ts'
-import { freePorts } from '../../support/ports.ts'
+import { reservedPorts } from '../../support/ports.ts'
 import { REDIS_6, REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
 import { migrate } from './command-line.ts'
 import { Rig } from './follow-rig.ts'
@@ -422,7 +422,7 @@ test('certificates need no IP address, and check dials the replicas', {
   skip: REDIS_7.missing,
 }, async t => {
   const authority = await Authority.make()
-  const ports = await freePorts(3)
+  const ports = await reservedPorts(3)
   const tls = async (port, name, names = [{ type: 'dns', value: name }]) => {
     const { certificate, key } = await authority.sign(name, names)
     return `tls-port ${port}\ntls-cert-file ${certificate}\ntls-key-file ${key}\ntls-ca-cert-file ${authority.ca}\ntls-auth-clients no\ntls-replication yes`
