@@ -9,7 +9,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../chaos/cluster.ts'
-import { Connection } from '../../chaos/connection.ts'
+import { Connection, type Plain, Refused } from '../../chaos/connection.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { variants } from '../../support/full.ts'
@@ -41,6 +41,11 @@ const REST_MS = 1_000
 const RECOVERY_MS_MAX = 20_000
 /** A node that came back is given its shards again once it was up for 3 s, one shard a second. */
 const HOME_MS_MAX = 30_000
+/** Long enough for every program to write to a shard. */
+const HOLD_MS = 500
+/** A client gives up a node that holds its writes for 2 s. It then goes to the new leader without a redirect. */
+const HELD_MS_MAX = 1_800
+const HANDOVERS_MAX = 5
 const DRAIN_MS_MAX = 60_000
 const MESSAGE_MS_MAX = 5_000
 /** It includes building the programs. */
@@ -93,8 +98,7 @@ async function scenario(
     note(await happen(cluster, programs, fault, keys[i % keys.length] ?? ''))
     await sleep(REST_MS)
   }
-  await handOverHeldWrites(cluster, keys[0] ?? '')
-  await moveOn(programs, 'everything goes on at the new leader')
+  await redirectAll(cluster, programs, keys[0] ?? '')
   for (const program of programs) program.say('stop')
   const seconds = (performance.now() - since) / 1_000
   for (const program of programs) {
@@ -136,23 +140,48 @@ async function happen(
   return `${what}: all went on ${Math.round(wentOnMs)} ms later, and ${Math.round(backMs)} ms after it led again`
 }
 
+/** Redirects even a program that watches the map, and so learns of most new leaders before it writes to an old one. */
+async function redirectAll(
+  cluster: LocalCluster,
+  programs: readonly Program[],
+  key: string,
+): Promise<void> {
+  for (let handovers = 0; handovers < HANDOVERS_MAX; handovers += 1) {
+    const heldMs = await handOverHeldWrites(cluster, key)
+    await moveOn(programs, 'everything goes on at the new leader')
+    if (heldMs < HELD_MS_MAX) return
+  }
+  assert.fail(`each of ${HANDOVERS_MAX} handovers held the writes for more than ${HELD_MS_MAX} ms`)
+}
+
 /**
- * Moves the first shard, which has `key`, while its leader holds the writes of all programs. Each is then redirected,
- * even one that watches the map, and so learns of most new leaders before it writes to an old one.
+ * Moves the first shard, which has `key`, while its leader holds the writes of all programs.
+ *
+ * @returns for how many milliseconds the writes were held
  */
-async function handOverHeldWrites(cluster: LocalCluster, key: string): Promise<void> {
+async function handOverHeldWrites(cluster: LocalCluster, key: string): Promise<number> {
   const leader = await cluster.leaderOf(key)
   const heir = (leader % cluster.nodes.length) + 1
   const atLeader = await Connection.open(cluster.respPort(leader))
   const atHeir = await Connection.open(cluster.respPort(heir))
   const pause = ['CLIENT', 'PAUSE', String(HOME_MS_MAX), 'WRITE']
+  const since = performance.now()
   assert.equal(await atLeader.ask(pause, HOME_MS_MAX), 'OK')
-  await sleep(REST_MS)
+  await sleep(HOLD_MS)
   await atHeir.ask(['SLOTCAST', 'TRANSFER', '1', `n${heir}`], HOME_MS_MAX)
-  await awaitLeader(cluster, key, heir)
+  // A node that does not know its successor yet would answer CLUSTERDOWN.
+  while (!isMoved(await atLeader.ask(['EXISTS', key], HOME_MS_MAX))) {
+    assert.ok(performance.now() - since < HOME_MS_MAX, `n${leader} does not give up ${key}`)
+    await sleep(50)
+  }
   assert.equal(await atLeader.ask(['CLIENT', 'UNPAUSE'], HOME_MS_MAX), 'OK')
   atLeader.close()
   atHeir.close()
+  return performance.now() - since
+}
+
+function isMoved(reply: Plain): boolean {
+  return reply instanceof Refused && reply.word === 'MOVED'
 }
 
 async function awaitLeader(cluster: LocalCluster, key: string, number: number): Promise<void> {
