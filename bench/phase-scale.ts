@@ -20,6 +20,12 @@ const EFFICIENCY_MIN = 0.75
 /** A node's partitions are equally busy at each size. With more of them, a small cluster would look worse. */
 const PARTITIONS_PER_NODE = 16 / 3
 const REPLICAS = 3
+/**
+ * The quota stretches a node's pauses to seconds. Under a load of jobs, the default timeouts would cause elections,
+ * and the rounds would measure those.
+ */
+const PATIENT = { raft: { election_ticks: 200 } }
+const SILENCE_MS = 20_000
 
 const TITLES: Readonly<Record<ScaleRow, string>> = {
   partitioned: 'jobs added and done, partitioned queue',
@@ -103,7 +109,8 @@ function run(
       const load = xaddLoad(servers[0]?.[0]?.port ?? 0, size, scale.inFlight)
       tell(await throttled(context, { pids, warmUpSeconds: 0, counters: async () => [] }, load))
     })
-  const options = { ...AS_STARTED, parent: directory, nodes: size, settings: { shards: size } }
+  const settings = { shards: size, ...((row === 'partitioned' || row === 'plain') && PATIENT) }
+  const options = { ...AS_STARTED, parent: directory, nodes: size, settings }
   return LocalCluster.run(options, async cluster => {
     await cluster.awaitHome()
     const pids = cluster.nodes.map(({ pid }) => [pid])
@@ -113,7 +120,7 @@ function run(
     const load =
       row === 'xadd'
         ? xaddLoad(cluster.respPort(1), size, scale.inFlight)
-        : await jobLoad(addresses, row === 'plain' ? 0 : partitions, scale.inFlight)
+        : await jobLoad(addresses, row === 'plain' ? 0 : partitions, scale.inFlight, SILENCE_MS)
     const warmUpSeconds = scale.warmUpSeconds * size
     tell(
       await throttled(

@@ -26,8 +26,9 @@ export async function jobLoad(
   addresses: readonly string[],
   partitions: number,
   perNode: number,
+  silenceMs: number,
 ): Promise<Load> {
-  const client = await connect(addresses.join())
+  const client = await connect(addresses.join(), { silenceMs })
   const queue = client.queue<{ number: number }>(QUEUE, partitions > 0 ? { partitions } : {})
   await queue.configure({})
   const places = perNode * addresses.length
