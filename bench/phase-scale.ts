@@ -24,7 +24,7 @@ const REPLICAS = 3
  * The quota stretches a node's pauses to seconds. Under a load of jobs, the default timeouts would cause elections,
  * and the rounds would measure those.
  */
-const PATIENT = { raft: { election_ticks: 200 } }
+const SLOW_ELECTIONS = { raft: { election_ticks: 200 } }
 const SILENCE_MS = 20_000
 
 const TITLES: Readonly<Record<ScaleRow, string>> = {
@@ -109,7 +109,10 @@ function run(
       const load = xaddLoad(servers[0]?.[0]?.port ?? 0, size, scale.inFlight)
       tell(await throttled(context, { pids, warmUpSeconds: 0, counters: async () => [] }, load))
     })
-  const settings = { shards: size, ...((row === 'partitioned' || row === 'plain') && PATIENT) }
+  const settings = {
+    shards: size,
+    ...((row === 'partitioned' || row === 'plain') && SLOW_ELECTIONS),
+  }
   const options = { ...AS_STARTED, parent: directory, nodes: size, settings }
   return LocalCluster.run(options, async cluster => {
     await cluster.awaitHome()
