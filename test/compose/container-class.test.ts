@@ -1,13 +1,17 @@
 // `slotcast/testcontainers`: Redis clients, the TypeScript client and browsers reach the node at its mapped ports.
 
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { before, test } from 'node:test'
+import { promisify } from 'node:util'
 import { Redis } from 'ioredis'
 import { GenericContainer, Wait } from 'testcontainers'
 import { connect } from '../../src/client/index.ts'
 import { SlotcastContainer } from '../../src/testing/container.ts'
 import { fullTest } from '../support/full.ts'
-import { buildImage, noEngine } from './engine.ts'
+import { buildImage, noEngine, ROOT } from './engine.ts'
 
 const patience = { skip: noEngine, timeout: 900_000 }
 
@@ -35,6 +39,16 @@ test('all clients reach the same data, without a password', patience, async () =
     .withWaitStrategy(Wait.forOneShotStartup())
     .start()
   assert.equal(await redis.xlen('orders'), 2)
+})
+
+test('the example of testing.md does its job', patience, async () => {
+  const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
+  const [, example = ''] = page.match(/## Testcontainers\n.*?```ts\n(.*?)```/s) ?? []
+  // The default image may be that of another checkout.
+  const program = example.replace('SlotcastContainer()', `SlotcastContainer('${image}')`)
+  const args = ['--conditions=slotcast-source', '--input-type=module-typescript', '--eval', program]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  assert.equal(stdout, '49\n')
 })
 
 fullTest('with a password, only those who know it do', patience, async () => {
