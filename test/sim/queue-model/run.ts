@@ -28,6 +28,8 @@ const JUMP_MS = 100
 const THAW_MS = 500
 /** A node may go by the list of partitions that it last saw for this long after the shard of the name is back. */
 const OLD_LIST_MS = 2_000
+/** A new leader lets no worker reset an option for this long, which is most of a run. */
+const NEW_LEADER_MS = 5_000
 const DRAIN_ROUNDS_MAX = 60
 /** A worker that gives these need not wait to learn whether the killed ones still run, which makes a run cheaper. */
 const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate: [0, 0] } as const
@@ -128,6 +130,7 @@ class QueueRun {
 
   play(): void {
     const prng = this.#prng
+    if (prng.fork('age').chance(0.6)) this.#scenario.pass(NEW_LEADER_MS)
     for (const services of this.#services) services.setUp()
     this.#awaitAnswers()
     const rounds = prng.between(3, 5)
