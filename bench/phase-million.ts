@@ -41,6 +41,7 @@ async function load(port: number, count: number): Promise<void> {
 async function fill(context: Context, cluster: Cluster): Promise<number[]> {
   const leader = await cluster.leaderOf(KEY)
   const before = await settledMiB(cluster.pids(), SETTLE_SECONDS)
+  context.say(`the empty nodes use ${before.map(each => each.toFixed(0)).join('/')} MiB`)
   context.say(`${context.entries} entries`)
   await load(leader.resp, context.entries)
   const after = await settledMiB(cluster.pids(), SETTLE_SECONDS)
