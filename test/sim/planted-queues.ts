@@ -49,7 +49,7 @@ export const queueBugs: readonly Planted[] = [
     edits: [
       {
         file: DEFINITION,
-        from: 'else if (this.#isWorked && (held & bit) !== 0) {',
+        from: 'else if (isHeld) {',
         to: 'else if (false) {',
       },
     ],

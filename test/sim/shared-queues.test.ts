@@ -75,6 +75,25 @@ for (const partitions of [0, 4]) {
     assert.match(site.worker({ group: 'search' }).warnings[0], /inherits timeoutMs 300/)
   })
 
+  test(`in ${kind}, a worker is told when it changes a value that others have given`, () => {
+    const site = new Services(`conflicts ${partitions}`, partitions)
+    const changes = ({ warnings }) => warnings.map(line => /changes (.*), for/.exec(line)?.[1])
+    site.call('configure', { settings: { leaseMs: 9_000, timeoutMs: 700, keepFinished: 4 } })
+    const settings = { leaseMs: 8_000, maxDeliveries: 2, timeoutMs: 800, keepFinished: -1 }
+    const first = site.worker({ settings })
+    assert.deepEqual(changes(first).sort(), [
+      'keepFinished from 4 to all',
+      'leaseMs from 9000 to 8000',
+      'timeoutMs from 700 to 800',
+    ])
+    const twin = site.worker({ settings })
+    assert.deepEqual(twin.warnings, [])
+    const rival = site.worker({ settings: { ...settings, maxDeliveries: 4 } })
+    assert.deepEqual(changes(rival), ['maxDeliveries from 2 to 4'])
+    for (const worker of [first, twin, rival]) site.stop(worker)
+    assert.deepEqual(site.worker({ settings }).warnings, [])
+  })
+
   test(`in ${kind}, options stay while the worker that gave them runs, and no longer`, () => {
     const site = new Services(`inherits ${partitions}`, partitions)
     const settings = { ...OWN, ...(partitions ? {} : { rate: [1, 500] }) }

@@ -81,15 +81,15 @@ export function joinStream(commands: JobCommands, joiner: Joiner, done: Done<str
   const { key, group, settings, isPartition } = joiner
   const kind = isPartition ? 'partition' : commands.isUpgraded ? 'plain' : 'old'
   const finish = onSuccess<Reply>(done, reply => {
-    const [deleted = reply, inherited] = itemsOf(reply)
-    const warnings = inheritanceWarnings(inheritedIn(inherited))
+    const [deleted = reply, inherited, replaced] = itemsOf(reply)
+    const warnings = inheritanceWarnings(settingsIn(inherited))
     if (numberIn(deleted) > 0) {
       logDeletion(commands, key, settings)
       warnings.push(
         `finished jobs are being deleted, because this worker keeps ${settings.keepFinished ?? 0}. Configure the queue to keep more`,
       )
     }
-    done(warnings)
+    done([...warnings, ...conflictWarnings(settingsIn(replaced), settings)])
   })
   const steps = commands.sharesQueues
     ? [joinWords(joiner, false)]
@@ -97,12 +97,12 @@ export function joinStream(commands: JobCommands, joiner: Joiner, done: Done<str
   runSteps(commands, steps, finish)
 }
 
-function inheritedIn(reply: Reply | undefined): QueueSettings {
+function settingsIn(reply: Reply | undefined): QueueSettings {
   return JSON.parse(textIn(reply) || '{}')
 }
 
 function shown(option: WorkerOption, { rate, backoffMs, ...numbers }: QueueSettings): string {
-  if (option === 'rate') return `${rate?.[0]} in ${rate?.[1]} ms`
+  if (option === 'rate') return rate?.[0] ? `${rate[0]} in ${rate[1]} ms` : 'none'
   if (option === 'backoffMs') return `${backoffMs?.[0]} to ${backoffMs?.[1]}`
   return numbers[option] === NO_LIMIT ? 'all' : String(numbers[option])
 }
@@ -118,11 +118,22 @@ function inheritanceWarnings(inherited: QueueSettings): string[] {
   return (Object.keys(OPTION_BITS) as WorkerOption[]).flatMap(option => {
     if (inherited[option] === undefined) return []
     const isReset = (GROUP_OPTIONS as readonly string[]).includes(option)
-    const why = isReset ? 'a worker that gave this option is running' : 'an earlier worker gave it'
+    const why = isReset
+      ? 'that is the latest value, and a worker that gave some value for this option is running'
+      : 'an earlier worker gave it'
     const cure = `give this worker ${CLEARING[option] ?? 'a value of its own'}`
     const alone = isReset ? ', or start it when no such worker is running' : ''
     return `this worker inherits ${option} ${shown(option, inherited)} because ${why}. To clear that, ${cure}${alone}`
   })
+}
+
+function conflictWarnings(replaced: QueueSettings, own: QueueSettings): string[] {
+  return (Object.keys(OPTION_BITS) as WorkerOption[])
+    .filter(option => replaced[option] !== undefined)
+    .map(
+      option =>
+        `this worker changes ${option} from ${shown(option, replaced)} to ${shown(option, own)}, for other workers too. Another worker or a call of configure had set the old value. To keep a value, leave the option out`,
+    )
 }
 
 function logDeletion({ ports, caller }: JobCommands, key: Word, settings: QueueSettings): void {

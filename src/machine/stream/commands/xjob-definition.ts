@@ -165,7 +165,8 @@ function join(state: Keyspace, args: JoinArgs, at: ApplyContext): Reply {
   const joined =
     args.needsPartition && !isComplete(step.stream) ? incomplete : joinQueue(step, args)
   if (isError(joined)) return joined
-  return array([integer(joined.deleted), bulk(Buffer.from(JSON.stringify(joined.inherited)))])
+  const options = [joined.inherited, joined.replaced].map(each => Buffer.from(JSON.stringify(each)))
+  return array([integer(joined.deleted), ...options.map(json => bulk(json))])
 }
 
 /** Takes back a partition that was made while its queue was deleted. One that has ever had a job stays. */

@@ -71,7 +71,11 @@ export type Join = RunningOptions & {
   readonly resumes: boolean
 }
 
-export type Joined = { readonly deleted: number; readonly inherited: QueueSettings }
+export type Joined = {
+  readonly deleted: number
+  readonly inherited: QueueSettings
+  readonly replaced: QueueSettings
+}
 
 function fieldsOf(settings: QueueSettings): Partial<GroupSettings> {
   return Object.fromEntries(
@@ -211,7 +215,7 @@ export function joinQueue(step: DeliveryStep, join: Join): Joined | ErrorReply {
   const queue = queueStateOf(stream)
   if (join.settings.keepFinished !== undefined && 'maxLength' in retention) queue.pin('maxLength')
   queue.setOptions(join.group, { given: joining.given, timeout })
-  return { deleted, inherited: joining.inherited }
+  return { deleted, inherited: joining.inherited, replaced: joining.replaced }
 }
 
 /**
@@ -224,6 +228,8 @@ class Joining {
   readonly starts: boolean
   /** The options that the worker omits, and that keep a value which another worker has given. */
   readonly inherited: Mutable<QueueSettings> = {}
+  /** The values that others have given, and that this worker's differing ones replace. */
+  readonly replaced: Mutable<QueueSettings> = {}
   /** See `GroupOptions.given`. */
   given: number
   /** The worker would reset an option whose worker may be running. */
@@ -257,13 +263,16 @@ class Joining {
     for (const option of GROUP_OPTIONS) {
       const bit = OPTION_BITS[option]
       const isPinned = hasPins && isConfigured(stream, option)
+      const isHeld = this.#isWorked && (held & bit) !== 0
       const isDefault = agreeOn(option, current, QUEUE_GROUP)
       if (own[option] !== undefined) {
         const wasReset = isDefault && !isPinned && (this.given & bit) === 0
         this.given |= bit
         if (!this.starts && !wasReset) continue
+        if (this.starts && (isHeld || isPinned) && !agreeOn(option, current, wanted))
+          Object.assign(this.replaced, optionIn(current, option))
       } else if (!this.starts) continue
-      else if (this.#isWorked && (held & bit) !== 0) {
+      else if (isHeld) {
         if (!isDefault) Object.assign(this.inherited, optionIn(current, option))
         continue
       } else if (isPinned) continue
@@ -291,6 +300,7 @@ class Joining {
     if (keepFinished !== undefined) {
       const isUnrecorded = !isPinned && (kept === 0 || kept === keepFinished)
       if (!this.starts && !isUnrecorded) return {}
+      if (isPinned && kept !== null && kept !== keepFinished) this.replaced.keepFinished = kept
       this.given |= bit
       return { maxLength: keepFinished, policy: 'acked' }
     }
@@ -314,6 +324,8 @@ class Joining {
       return own
     }
     const applies = this.starts || (this.given & bit) === 0
+    const before = own ?? (this.#stream.queue?.timeout || null)
+    if (this.starts && before !== null && before !== timeoutMs) this.replaced.timeoutMs = before
     this.given |= bit
     return applies ? timeoutMs : own
   }

@@ -69,9 +69,9 @@ test('a change that is refused leaves no part behind', () => {
   q.grant = { bytes: 16_384, isShort: true }
   assert.match(q.define({ groups: [...'abcdefghij'] }), /^!OOM/)
   assert.deepEqual(q.run('XINFO GROUPS q'), [])
-  assert.deepEqual(q.join('workers'), [0, '{}'])
+  assert.deepEqual(q.join('workers'), [0, '{}', '{}'])
   q.grant = { bytes: 0, isShort: true }
-  assert.deepEqual(q.join('workers', { leaseMs: 5 }), [0, '{}'])
+  assert.deepEqual(q.join('workers', { leaseMs: 5 }), [0, '{}', '{}'])
 })
 
 test("a producer's worker that was held up joins when it repeats its command", () => {
@@ -93,16 +93,16 @@ test("a producer's worker that was held up joins when it repeats its command", (
     return shown(q.apply([Buffer.concat([mark, buffer.subarray(start, end)])])[0])
   }
   assert.match(join('63'), /^!TRYAGAIN/)
-  assert.deepEqual(join('0'), [0, '{}'])
+  assert.deepEqual(join('0'), [0, '{}', '{}'])
 })
 
 test('an option in doubt holds a worker up only if it would be reset', () => {
   const q = new Queue()
   q.join('workers', { leaseMs: 500 })
   assert.match(q.join('workers', {}, 'HELD', '0', '63'), /^!TRYAGAIN/)
-  assert.deepEqual(q.join('workers', { leaseMs: 700 }, 'HELD', '0', '63'), [0, '{}'])
-  assert.deepEqual(q.join('search', {}, 'HELD', '0', '63'), [0, '{}'])
-  assert.deepEqual(q.join('workers', {}, 'HELD', '1', '63'), [0, '{"leaseMs":700}'])
+  assert.deepEqual(q.join('workers', { leaseMs: 700 }, 'HELD', '0', '63'), [0, '{}', '{}'])
+  assert.deepEqual(q.join('search', {}, 'HELD', '0', '63'), [0, '{}', '{}'])
+  assert.deepEqual(q.join('workers', {}, 'HELD', '1', '63'), [0, '{"leaseMs":700}', '{}'])
 })
 
 test('what a worker of 0.3 has set stays while it runs, and no longer', () => {
@@ -115,6 +115,7 @@ test('what a worker of 0.3 has set stays while it runs, and no longer', () => {
   assert.deepEqual(q.join('workers', {}, 'HELD', '63', '0'), [
     0,
     '{"rate":[1,500],"keepFinished":9}',
+    '{}',
   ])
   q.join('workers')
   assert.partialDeepStrictEqual(q.described, { 'rate-count': 0, maxlen: 0 })
