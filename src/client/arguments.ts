@@ -24,10 +24,11 @@ export function wrongWords(args: readonly Word[]): UsageError | null {
     )
   const bytes = args.reduce<number>((sum, word) => sum + bytesOf(word), 0)
   const { valueBytesMax, commandBytesMax } = limits
-  if (bytes <= commandBytesMax && args.every(word => bytesOf(word) <= valueBytesMax)) return null
-  return new UsageError(
-    `${args[0]} has ${bytes} bytes; the limit is ${commandBytesMax} for a command, and for each argument ${valueBytesMax}`,
-  )
+  const large = args.find(word => bytesOf(word) > valueBytesMax)
+  if (large !== undefined)
+    return new UsageError(`a value has ${bytesOf(large)} bytes; the limit is ${valueBytesMax}`)
+  if (bytes <= commandBytesMax) return null
+  return new UsageError(`${args[0]} has ${bytes} bytes; the limit is ${commandBytesMax}`)
 }
 
 /** What is wrong with the XADD that has these parts, or null. */

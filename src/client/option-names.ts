@@ -32,7 +32,7 @@ export class OptionNames<Options> {
   check(options: Options, advice?: string): void {
     if (typeof options !== 'object' || options === null || Array.isArray(options))
       throw new UsageError(
-        `the options of ${this.#owner} must be an object${advice ? `. ${advice}` : ''}`,
+        `the options of ${this.#owner} must be an object with some of ${this.#known.join(', ')}${advice ? `. ${advice}` : ''}`,
       )
     for (const name in options)
       if (!this.#known.includes(name)) throw new UsageError(this.#complaint(name, advice))

@@ -51,3 +51,15 @@ test('a lazy client waits for its first node', { timeout: 120_000 }, async t => 
   assert.deepEqual(seen, ['ann'])
   await client.close()
 })
+
+test('a lazy client that has reached no node says why', async t => {
+  const closed = createServer().listen(0, '127.0.0.1')
+  await once(closed, 'listening')
+  const seed = `127.0.0.1:${closed.address().port}`
+  await once(closed.close(), 'close')
+  const client = await connect(seed, { lazy: true, deadlineMs: 1_000 })
+  t.after(() => client.close())
+  const namesSeed = ({ message }) => message.includes(`ECONNREFUSED ${seed}`)
+  await assert.rejects(client.queue('mail').add(1), namesSeed)
+  await assert.rejects(client.command('PING'), namesSeed)
+})

@@ -5,7 +5,7 @@
 // The delay before each further attempt or question is random and grows, so that two thousand clients of a failed node
 // ask the others over several seconds. Only one question is in flight, however many calls have no leader.
 
-import type { Client, ClientReadableStream } from '@grpc/grpc-js'
+import type { Client, ClientReadableStream, ServiceError } from '@grpc/grpc-js'
 import {
   ClusterServiceService,
   type GetTopologyResponse,
@@ -17,6 +17,7 @@ import type { RefusedError } from '../errors.ts'
 import { dial } from '../session/dial.ts'
 import { refusalOf } from '../session/refused.ts'
 import { type Chance, fullJitter } from './backoff.ts'
+import { reasonOf } from './seed-survey.ts'
 import type { SlotCache } from './slot-cache.ts'
 
 const WATCH_BASE_MS = 200
@@ -170,6 +171,12 @@ export class TopologyWatch {
     })
     stream.on('error', lost)
     stream.on('end', () => lost(new Error(`${address} ended the watch`)))
+  }
+
+  /** Undefined: the client has a slot map, or no attempt to get one has failed yet. */
+  explainMissingMap(): string | undefined {
+    if (this.#cache.addresses.length > 0 || this.lastError === null) return undefined
+    return `no node has answered yet: ${reasonOf(this.lastError as ServiceError)}`
   }
 
   #unwatch(): void {

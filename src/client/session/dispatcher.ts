@@ -423,6 +423,7 @@ export class Dispatcher implements NodeHost, LaneHost {
     const why =
       this.unreached.explain(this.cache.namedLeaderOf(slot)) ??
       last?.message ??
+      this.topology.explainMissingMap() ??
       'no leader was found, it did not answer, or earlier calls were still on their way to it'
     const refusal = last instanceof RefusedError && !last.retryable ? last : this.topology.refusal
     return refusal ?? new DeadlineError(`the deadline passed: ${why}`, last)

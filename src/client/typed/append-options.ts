@@ -61,6 +61,7 @@ function addArrival(
     checkWhole('delayMs', delayMs)
     args.push('DELAY', delayMs)
   } else {
+    if (Number.isNaN(Number(at))) throw new UsageError(`at must be a valid Date, not ${at}`)
     checkWhole('at', Number(at))
     args.push('AT', Number(at))
   }

@@ -45,7 +45,10 @@ test('text, bytes and collections are not taken apart into fields', () =>
 test('the size limit counts the bytes that are sent', () => {
   assert.equal(wrongWords(['SET', 'k', 'a'.repeat(valueBytesMax)]), null)
   assert.equal(wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax)]), null)
-  assert.match(String(wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax + 1)])), /the limit is/)
+  assert.equal(
+    wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax + 1)])?.message,
+    `a value has ${valueBytesMax + 1} bytes; the limit is ${valueBytesMax}`,
+  )
   assert.match(String(wrongWords(['SET', 'k', 'é'.repeat(valueBytesMax / 2 + 1)])), /the limit is/)
   const half = Buffer.alloc(commandBytesMax / 2)
   assert.match(String(wrongWords(['RPUSH', 'k', half, half])), /the limit is/)
