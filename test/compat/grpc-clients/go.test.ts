@@ -55,7 +55,8 @@ function goTest(cluster: LocalCluster, flags: readonly string[], variables = {})
 
 test('the client in Go passes its own tests', { skip }, async () => {
   // The tests mostly wait, so more of them can run at once than there are cores.
-  await LocalCluster.run({}, cluster => goTest(cluster, ['-parallel=8', './...']).passed)
+  // Packages take turns, because slotcasttest starts nodes of its own, which would delay the renewals of short leases.
+  await LocalCluster.run({}, cluster => goTest(cluster, ['-p=1', '-parallel=8', './...']).passed)
 })
 
 test('asynchronous calls in Go keep their order at a full node, and when leaders are killed', {
