@@ -13,6 +13,7 @@ const PIPES_PER_NODE = 4
 const STREAM_LENGTH = 1_000
 const RAMP_MS = 250
 const DRAIN_MS = 60_000
+const HANDOVER_PAUSE_MS = 50
 
 export type Load = {
   /** Jobs or commands that are complete. */
@@ -88,9 +89,13 @@ export function xaddLoad(port: number, nodes: number, perNode: number): Load {
     try {
       for (; !isStopped; added += depth) await pipe.exchange(batch, depth)
     } catch (error) {
-      const moved = /^MOVED .*:(\d+)$/.exec((error as Error).message)
-      if (moved === null) throw error
-      return write(key, Number(moved[1]))
+      const { message } = error as Error
+      const moved = /^MOVED .*:(\d+)$/.exec(message)
+      if (moved !== null) return write(key, Number(moved[1]))
+      // A node that the quota has made slow hands its shard over, which leaves the shard without a leader for a moment.
+      if (!/^(CLUSTERDOWN|TRYAGAIN) /.test(message)) throw error
+      await pause(HANDOVER_PAUSE_MS)
+      if (!isStopped) return write(key, at)
     } finally {
       pipe.close()
     }
