@@ -92,8 +92,8 @@ export function xaddLoad(port: number, nodes: number, perNode: number): Load {
       const { message } = error as Error
       const moved = /^MOVED .*:(\d+)$/.exec(message)
       if (moved !== null) return write(key, Number(moved[1]))
-      // A node that the quota has made slow hands its shard over, which leaves the shard without a leader for a moment.
-      if (!/^(CLUSTERDOWN|TRYAGAIN) /.test(message)) throw error
+      // A node that the quota has made slow hands its shard over. A batch that fails meanwhile does not count.
+      if (!/^(CLUSTERDOWN|INDOUBT|TRYAGAIN) /.test(message)) throw error
       await pause(HANDOVER_PAUSE_MS)
       if (!isStopped) return write(key, at)
     } finally {
