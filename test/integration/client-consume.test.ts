@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, type Consumer, connect, type Delivery } from '../../src/client/index.ts'
 import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
-import { eventually } from '../support/until.ts'
+import { eventually, until } from '../support/until.ts'
 
 const ENTRY_BYTES = 32
 const CLAIM_MS = 600
@@ -103,15 +103,15 @@ test('an entry that is touched stays with its consumer, and one that is not goes
   timeout: 60_000,
 }, async () => {
   const stream = 'touched'
-  const options = { group: 'g', streams: [stream], claimMinIdleMs: CLAIM_MS }
+  const options = { group: 'g', streams: [stream] }
+  // The worker claims nothing, or it could take its own idle entries back before the rescuer, time after time.
   const worker = client.consume({ ...options, consumer: 'worker' })
   const kept = await client.streams.append(stream, { n: 'kept' })
   const left = await client.streams.append(stream, { n: 'left' })
   const one = (await worker.next()).value
   const two = (await worker.next()).value
   assert.deepEqual([one?.id, two?.id], [kept, left])
-  // The worker's own claims must not be what takes the second one back.
-  const rescuer = client.consume({ ...options, consumer: 'rescuer' })
+  const rescuer = client.consume({ ...options, consumer: 'rescuer', claimMinIdleMs: CLAIM_MS })
   const rescued = hold(rescuer)
   const touching = setInterval(() => void one?.touch(), CLAIM_MS / 6)
   await sleep(3 * CLAIM_MS)
@@ -122,6 +122,6 @@ test('an entry that is touched stays with its consumer, and one that is not goes
   assert.ok(rescued.every(delivery => delivery.id !== kept))
   assert.ok((ownerOf(left)?.deliveries ?? 0) > 1, 'somebody took it over')
   clearInterval(touching)
-  await eventually(() => rescued.some(delivery => delivery.id === kept))
+  await until(() => rescued.some(({ id }) => id === kept), 'the rescuer gets it', 30_000)
   await Promise.all([worker, rescuer].map(consumer => consumer.stop()))
 })

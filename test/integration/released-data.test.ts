@@ -144,7 +144,10 @@ async function raiseLevel(cluster: LocalCluster, level: Level): Promise<void> {
   await until(hasRisen, 'the level', WITHIN_MS, 50)
   const storage = await awaitExtents(cluster, 'long', 2)
   assert.ok(Number(fieldOf(storage, 'memory-entries')) < LONG.length / 2)
-  await until(() => extentNames(node).length === 2, 'the files are written', WITHIN_MS, 50)
+  // A restart can move one more extent out of memory, so the files are compared with the stream's own count.
+  const hasAllFiles = async (): Promise<boolean> =>
+    Number(fieldOf(await awaitExtents(cluster, 'long', 2), 'extents')) === extentNames(node).length
+  await until(hasAllFiles, 'the files are written', WITHIN_MS, 50)
 }
 
 // In the default run, test/golden and test/fuzz/released-logs.test.ts stand for the other releases.
