@@ -78,6 +78,8 @@ export const OOM_RETRY_LEVEL: Level = 14
 export const SHARED_QUEUES_LEVEL: Level = 15
 /** From this level on one command appends a batch of entries (machine/stream/commands/xaddmany.ts). */
 export const BATCH_LEVEL: Level = 15
+/** From this level on XACK takes series of IDs (base/id-series.ts). */
+export const SERIES_LEVEL: Level = 15
 /** From this level on a failure keeps its error, and an attempt its start (machine/stream/delivery/story.ts). */
 export const FAILURES_LEVEL: Level = 15
 

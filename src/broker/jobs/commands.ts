@@ -5,7 +5,12 @@ import type { Clock } from '../../base/clock.ts'
 import type { Database } from '../../base/database.ts'
 import { clientErrorOf, type ErrorCode } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
-import { JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import {
+  JOBS_LEVEL,
+  PARTITIONS_LEVEL,
+  SERIES_LEVEL,
+  SHARED_QUEUES_LEVEL,
+} from '../../base/level.ts'
 import { META_SHARD, type Ms, NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import type { Value } from '../../machine/keys/value.ts'
@@ -121,6 +126,10 @@ export class JobCommands {
 
   get sharesQueues(): boolean {
     return this.ports.directory.map().level >= SHARED_QUEUES_LEVEL
+  }
+
+  get knowsSeries(): boolean {
+    return this.ports.directory.map().level >= SERIES_LEVEL
   }
 
   argvOf(words: readonly Word[]): Argv {

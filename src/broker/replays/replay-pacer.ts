@@ -8,6 +8,7 @@ import type { Counter } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError, type Replay } from '../../machine/command.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
+import { lengthOf } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import type { Request } from '../dispatch/request.ts'
 import type { BrokerPorts, Shard } from '../ports.ts'
@@ -240,5 +241,5 @@ function replayOf({ command: { spec }, argv }: Request, { machine }: Shard): Rep
 /** Of a list of entries, or of such lists by their keys. */
 function entriesIn(reply: Reply | null): number {
   if (reply?.kind === 'pairs') return reply.items.reduce((sum, item) => sum + entriesIn(item), 0)
-  return reply?.kind === 'array' ? reply.items.length : 0
+  return reply ? lengthOf(reply) : 0
 }

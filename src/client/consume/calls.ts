@@ -138,6 +138,7 @@ export class Calls implements ConsumeCallHost {
 
   received(call: ConsumeCall, frame: ConsumeFrame): void {
     if (frame.opened !== undefined) {
+      call.takesSeries = frame.opened.takesSeries
       this.#clusterMap.reached(call.address)
       this.#noteRefusal(call.address, null)
     }

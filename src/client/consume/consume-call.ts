@@ -1,7 +1,13 @@
 // One GroupService.Consume to one node. It sends streams and acks, gathered for a turn, and receives entries and
 // results.
 
-import { type ConsumeOpen, ConsumeRequest, NackMode } from '../../gen/slotcast/v1/consume.ts'
+import { FoldedIds, SERIES_MIN } from '../../base/id-series.ts'
+import {
+  type ConsumeAck,
+  type ConsumeOpen,
+  ConsumeRequest,
+  NackMode,
+} from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import type { Credentials } from '../credentials.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
@@ -39,6 +45,8 @@ export class ConsumeCall implements StreamCall {
   isEnding = false
   /** The node delivers no more entries. */
   isLeaving = false
+  /** The node has said that it accepts acks of series. */
+  takesSeries = false
   readonly #host: ConsumeCallHost
   readonly #call: HeartbeatCall<ConsumeRequest, ConsumeFrame>
   #frame: ConsumeRequest
@@ -90,7 +98,7 @@ export class ConsumeCall implements StreamCall {
   sendBatch(tag: bigint, key: Buffer, { action, ids, failure }: Batch): void {
     this.replies.add(tag)
     this.#isDirty = true
-    if (action === 'ack') this.#frame.acks.push({ tag, key, ids })
+    if (action === 'ack') this.#frame.acks.push({ tag, key, ...this.#shortFormOf(ids) })
     else if (action === 'touch')
       this.#frame.claims.push({ tag, key, ids, minIdle: undefined, renew: true })
     else {
@@ -98,6 +106,13 @@ export class ConsumeCall implements StreamCall {
       const delay = delayMs === undefined ? undefined : durationOf(delayMs)
       this.#frame.nacks.push({ tag, key, ids, mode: MODES[action], delay, reason })
     }
+  }
+
+  #shortFormOf(ids: string[]): Pick<ConsumeAck, 'ids' | 'counts'> {
+    if (!this.takesSeries || ids.length < SERIES_MIN) return { ids, counts: [] }
+    const folded = new FoldedIds()
+    for (const id of ids) folded.add(id)
+    return folded.ids.length * 2 <= ids.length ? folded : { ids, counts: [] }
   }
 
   /** Takes back the node's credit, which only the end of a call does. The node answers with `goAway`. */

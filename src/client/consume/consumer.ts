@@ -113,7 +113,9 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   [Symbol.asyncIterator](): AsyncIterator<Delivery, void, void> {
     return {
       // A loop does not call `return` after an error of `next`.
-      next: () => this.next().catch(error => this.stop().then(() => Promise.reject(error))),
+      next: () =>
+        this.#nextQueued() ??
+        this.next().catch(error => this.stop().then(() => Promise.reject(error))),
       return: async () => {
         await this.stop()
         return { done: true, value: undefined }
@@ -123,11 +125,16 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   /** The next entry. Several workers may call it at the same time. */
   next(): Promise<Next> {
-    const held = this.#queue.shift()
-    if (held !== undefined) return Promise.resolve(this.#handed(held))
+    const queued = this.#nextQueued()
+    if (queued !== null) return queued
     if (this.#fault !== null) return Promise.reject(this.#fault)
     if (this.#stopped !== null) return Promise.resolve({ done: true, value: undefined })
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }))
+  }
+
+  #nextQueued(): Promise<Next> | null {
+    const held = this.#queue.shift()
+    return held === undefined ? null : Promise.resolve(this.#handed(held))
   }
 
   /**
@@ -190,8 +197,11 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     const { id } = found.entry
     this.#leases.arrived(stream, found.leaseMs, now)
     // A stream that is resumed sends all pending entries of a managed group again.
-    if (stream.ending.has(id) || stream.lapsing.get(id) === found.deliveries) return false
-    stream.lapsing.delete(id)
+    const { ending, lapsing } = stream
+    if (ending.size + lapsing.size > 0) {
+      if (ending.has(id) || lapsing.get(id) === found.deliveries) return false
+      lapsing.delete(id)
+    }
     const held = stream.held.get(id)
     if (held !== undefined) {
       held.renewal = stream.renewals
@@ -268,10 +278,9 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     if (this.#closed.signal.aborted)
       return action === 'ack' ? this.#ackLate(delivery) : Promise.resolve(false)
     const stream = this.#streamOf(delivery)
-    const held = stream.held.get(delivery.id)
+    const held = action === 'ack' ? undefined : stream.held.get(delivery.id)
     // The node knows only the consumer's name, so it would apply this to the later delivery.
-    if (action !== 'ack' && held !== undefined && held.delivery !== delivery)
-      return Promise.resolve(false)
+    if (held !== undefined && held.delivery !== delivery) return Promise.resolve(false)
     if (action === 'touch' && held !== undefined) held.since = performance.now()
     return this.#ledger.add(stream, action, delivery.id, failure)
   }

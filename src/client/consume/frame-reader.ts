@@ -3,11 +3,18 @@
 import { ProtobufReader } from '../../base/protobuf-reader.ts'
 import { ConsumeResponse } from '../../gen/slotcast/v1/consume.ts'
 import { Entry } from '../entry.ts'
+import { PackedEntries } from './packed-reader.ts'
 
 // Tags (number << 3 | wire type) of ConsumeResponse, ConsumedEntries, ConsumedEntry, StreamEntry, Field and Duration.
 const FRAME_ENTRIES = 0x12
 const ENTRIES = { key: 0x0a, entry: 0x12, resumeToken: 0x1a } as const
-const CONSUMED = { entry: 0x0a, redelivered: 0x10, deliveries: 0x18, lease: 0x2a } as const
+const CONSUMED = {
+  entry: 0x0a,
+  redelivered: 0x10,
+  deliveries: 0x18,
+  lease: 0x2a,
+  series: 0x32,
+} as const
 const ENTRY = { id: 0x0a, field: 0x12, deleted: 0x18 } as const
 const FIELD = { name: 0x0a, value: 0x12 } as const
 const DURATION = { seconds: 0x08, nanos: 0x10 } as const
@@ -52,7 +59,7 @@ function readEntries(reader: ProtobufReader): StreamEntries {
   const found: StreamEntries = { key: EMPTY, resumeToken: EMPTY, entries: [] }
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ENTRIES.entry) found.entries.push(readConsumed(reader))
+    if (tag === ENTRIES.entry) readConsumed(reader, found.entries)
     else if (tag === ENTRIES.key) found.key = reader.copy()
     else if (tag === ENTRIES.resumeToken) found.resumeToken = reader.copy()
     else reader.skip(tag)
@@ -61,7 +68,8 @@ function readEntries(reader: ProtobufReader): StreamEntries {
   return found
 }
 
-function readConsumed(reader: ProtobufReader): Consumed {
+function readConsumed(reader: ProtobufReader, into: Consumed[]): void {
+  let series: PackedEntries | null = null
   const found: Consumed = {
     entry: NO_ENTRY,
     isDeleted: false,
@@ -75,10 +83,23 @@ function readConsumed(reader: ProtobufReader): Consumed {
     else if (tag === CONSUMED.redelivered) found.redelivered = reader.flag()
     else if (tag === CONSUMED.deliveries) found.deliveries = reader.varint()
     else if (tag === CONSUMED.lease) found.leaseMs = readMs(reader)
+    else if (tag === CONSUMED.series) series = new PackedEntries(reader)
     else reader.skip(tag)
   }
   reader.close(outer)
-  return found
+  if (series === null) into.push(found)
+  else unpack(found, series, into)
+}
+
+function unpack(first: Consumed, series: PackedEntries, into: Consumed[]): void {
+  const { isDeleted, redelivered, deliveries, leaseMs } = first
+  const { id } = first.entry
+  const time = id.slice(0, id.indexOf('-') + 1)
+  const seq = Number(id.slice(time.length))
+  for (let i = 0; i < series.count; i += 1) {
+    const entry = new Entry(time + (seq + i), series.fields(i))
+    into.push({ entry, isDeleted, redelivered, deliveries, leaseMs })
+  }
 }
 
 function readEntry(reader: ProtobufReader, into: Consumed): void {

@@ -112,6 +112,7 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
       noAck: options.noAck ?? false,
       createFrom: createFrom ?? undefined,
       heartbeat: durationOf(heartbeatMs),
+      takesSeries: true,
     },
     credit: Math.min(credit, CREDIT_MAX),
     creditBytes: Math.floor(Math.min(creditBytes ?? 0, CREDIT_BYTES_MAX)),

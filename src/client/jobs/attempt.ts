@@ -1,9 +1,10 @@
 // One delivery of a job, from its arrival until a node has confirmed its outcome.
 
-import type { JobOutcome, LeasedJob } from '../../gen/slotcast/v1/work.ts'
+import type { JobOutcome } from '../../gen/slotcast/v1/work.ts'
 import { durationOf } from '../consume/duration.ts'
 import { AbortedError } from '../errors.ts'
 import type { JobFailure } from './failure.ts'
+import type { Leased } from './leased-job.ts'
 
 export type Outcome = NonNullable<JobOutcome['outcome']>
 
@@ -18,13 +19,17 @@ const CANCELLATIONS: Readonly<Record<string, string>> = {
 }
 
 export class Attempt {
-  readonly leased: LeasedJob
+  readonly leased: Leased
   outcome: Outcome | null = null
   failure: JobFailure | undefined = undefined
   progress: Buffer | null = null
   isCancelled = false
   /** The present call has not been told that the handler has begun. */
   owesStart = false
+  /** It has news for the present call. */
+  isUnsent = false
+  /** Its place among the running attempts of its worker; -1: it is not running. */
+  runningAt = -1
   #startedAt: number | null = null
   #endedAt: number | null = null
   readonly #changed: (attempt: Attempt) => void
@@ -32,7 +37,7 @@ export class Attempt {
   #controller: AbortController | null = null
 
   /** @param changed there is a start, progress or an outcome to send */
-  constructor(leased: LeasedJob, changed: (attempt: Attempt) => void) {
+  constructor(leased: Leased, changed: (attempt: Attempt) => void) {
     this.leased = leased
     this.#changed = changed
   }

@@ -92,8 +92,9 @@ function lossOf(value: unknown): string | null {
   return isOpaque ? `of the type ${tag.slice('[object '.length, -1)}` : null
 }
 
-function parse(bytes: Buffer): unknown {
-  if (!isUtf8(bytes)) throw new UnrecoverableError('data is not JSON: it is not UTF-8')
+function parse(bytes: Buffer | string): unknown {
+  if (typeof bytes !== 'string' && !isUtf8(bytes))
+    throw new UnrecoverableError('data is not JSON: it is not UTF-8')
   try {
     return JSON.parse(bytes.toString())
   } catch (error) {
@@ -114,7 +115,7 @@ export function storedValueOf(bytes: Buffer | undefined): unknown {
  * @returns a promise only if the schema is asynchronous
  * @throws UnrecoverableError if it is no valid job; whatever the schema throws
  */
-export function decode(bytes: Buffer, schema: Schema<unknown> | null): unknown {
+export function decode(bytes: Buffer | string, schema: Schema<unknown> | null): unknown {
   const data = parse(bytes)
   if (schema === null) return data
   const judge = (verdict: Verdict<unknown>): unknown => {

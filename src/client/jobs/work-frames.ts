@@ -8,12 +8,16 @@ import {
   JobServiceWorkRequest,
   JobServiceWorkResponse,
   type LeasedJob,
+  type TokenSeries,
 } from '../../gen/slotcast/v1/work.ts'
 import { durationOf } from '../consume/duration.ts'
 import { readField, readMs } from '../consume/frame-reader.ts'
+import { PackedEntries } from '../consume/packed-reader.ts'
+import { type Leased, LeasedSeries } from './leased-job.ts'
 
-// Tags (number << 3 | wire type) of JobServiceWorkResponse and LeasedJob.
-const RESPONSE = { confirmed: 0x0a, job: 0x1a } as const
+// Tags (number << 3 | wire type) of JobServiceWorkResponse, TokenSeries and LeasedJob.
+const RESPONSE = { confirmed: 0x0a, job: 0x1a, confirmedSeries: 0x42 } as const
+const TOKENS = { pattern: 0x0a, first: 0x10, count: 0x18 } as const
 const JOB = {
   token: 0x0a,
   queue: 0x12,
@@ -24,9 +28,12 @@ const JOB = {
   keepResult: 0x38,
   field: 0x42,
   timeout: 0x4a,
+  series: 0x52,
+  first: 0x58,
 } as const
-// Numbers of the fields of JobServiceWorkRequest and JobOutcome.
-const REQUEST = { outcomes: 4 } as const
+// Numbers of the fields of JobServiceWorkRequest, TokenSeries and JobOutcome.
+const REQUEST = { outcomes: 4, done: 7 } as const
+const DONE = { pattern: 1, first: 2, count: 3 } as const
 const OUTCOME = { token: 1, done: 2 } as const
 
 /** More than the tags and lengths of an outcome take. */
@@ -36,27 +43,51 @@ const EMPTY = Buffer.alloc(0)
 
 const writer = new ProtobufWriter()
 
+export type WorkFrame = Omit<JobServiceWorkResponse, 'jobs'> & {
+  readonly jobs: readonly (Leased | LeasedSeries)[]
+}
+
 /** @throws if the frame is malformed */
-export function readWorkFrame(bytes: Buffer): JobServiceWorkResponse {
+export function readWorkFrame(bytes: Buffer): WorkFrame {
   const reader = new ProtobufReader(bytes)
   const confirmed: string[] = []
-  const jobs: LeasedJob[] = []
+  const confirmedSeries: TokenSeries[] = []
+  const jobs: (Leased | LeasedSeries)[] = []
   const rest: Buffer[] = []
   while (reader.position < reader.end) {
     const from = reader.position
     const tag = reader.tag()
     if (tag === RESPONSE.confirmed) confirmed.push(reader.text())
-    else if (tag === RESPONSE.job) jobs.push(readJob(reader, jobs.at(-1)?.queue ?? ''))
+    else if (tag === RESPONSE.job) jobs.push(readJob(reader, jobs.at(-1)))
+    else if (tag === RESPONSE.confirmedSeries) confirmedSeries.push(readTokens(reader))
     else {
       reader.skip(tag)
       rest.push(bytes.subarray(from, reader.position))
     }
   }
-  return { ...JobServiceWorkResponse.decode(Buffer.concat(rest)), confirmed, jobs }
+  return { ...JobServiceWorkResponse.decode(Buffer.concat(rest)), confirmed, confirmedSeries, jobs }
 }
 
-/** @param queue that of the job before, which is usually the same */
-function readJob(reader: ProtobufReader, queue: string): LeasedJob {
+function readTokens(reader: ProtobufReader): TokenSeries {
+  const tokens = { pattern: '', first: 0, count: 0 }
+  const outer = reader.open()
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === TOKENS.pattern) tokens.pattern = reader.text()
+    else if (tag === TOKENS.first) tokens.first = reader.varint()
+    else if (tag === TOKENS.count) tokens.count = reader.varint()
+    else reader.skip(tag)
+  }
+  reader.close(outer)
+  return tokens
+}
+
+/** @param before usually has the same queue */
+function readJob(
+  reader: ProtobufReader,
+  before: Leased | LeasedSeries | undefined,
+): Leased | LeasedSeries {
+  const queue = (before instanceof LeasedSeries ? before.common : before)?.queue
+  let packed: PackedEntries | null = null
   const job: LeasedJob = {
     token: '',
     queue: '',
@@ -67,6 +98,8 @@ function readJob(reader: ProtobufReader, queue: string): LeasedJob {
     keepResult: false,
     fields: [],
     timeout: undefined,
+    series: undefined,
+    first: 0,
   }
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -79,16 +112,26 @@ function readJob(reader: ProtobufReader, queue: string): LeasedJob {
     else if (tag === JOB.keepResult) job.keepResult = reader.flag()
     else if (tag === JOB.field) job.fields.push(readField(reader))
     else if (tag === JOB.timeout) job.timeout = durationOf(readMs(reader))
+    else if (tag === JOB.series) packed = new PackedEntries(reader)
+    else if (tag === JOB.first) job.first = reader.varint()
     else reader.skip(tag)
   }
   reader.close(outer)
-  return job
+  return packed === null ? job : new LeasedSeries(job, job.first, packed)
 }
 
 export function writeWorkFrame(frame: JobServiceWorkRequest): Buffer {
-  const rest = JobServiceWorkRequest.encode({ ...frame, outcomes: [] }).finish()
+  const rest = JobServiceWorkRequest.encode({ ...frame, outcomes: [], done: [] }).finish()
   writer.reserve(rest.length)
   writer.raw(rest)
+  for (const { pattern, first, count } of frame.done) {
+    writer.reserve(TAGS_BYTES + UTF8_BYTES_MAX * pattern.length)
+    const at = writer.open(REQUEST.done)
+    writer.text(DONE.pattern, pattern)
+    writer.uint(DONE.first, first)
+    writer.uint(DONE.count, count)
+    writer.close(at)
+  }
   for (const each of frame.outcomes) {
     const { token, outcome } = each
     if (outcome?.$case !== 'done') {

@@ -1,12 +1,7 @@
 // A worker's call of JobService.Work. After a break it opens another, which takes over the jobs and their outcomes.
 
-import { TurnoverMap } from '../../base/turnover-map.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
-import type {
-  JobServiceWorkRequest,
-  JobServiceWorkResponse,
-  WorkOpen,
-} from '../../gen/slotcast/v1/work.ts'
+import type { JobServiceWorkRequest, WorkOpen } from '../../gen/slotcast/v1/work.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
 import type { ClientSettings } from '../options.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
@@ -14,8 +9,10 @@ import { Refusals } from '../routes/refusals.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { refusalOf } from '../session/refused.ts'
 import { Attempt } from './attempt.ts'
+import { HeldAttempts } from './held-attempts.ts'
+import { LeasedSeries, SeriesJob } from './leased-job.ts'
 import { NodeSearch, type NodeTurns } from './node-search.ts'
-import { readWorkFrame, writeWorkFrame } from './work-frames.ts'
+import { readWorkFrame, type WorkFrame, writeWorkFrame } from './work-frames.ts'
 
 const METHOD = {
   ...JobServiceService.work,
@@ -48,7 +45,43 @@ export function warn(text: string): void {
 }
 
 function emptyFrame(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], started: [], drain: false }
+  return {
+    open: undefined,
+    running: [],
+    progress: [],
+    outcomes: [],
+    done: [],
+    started: [],
+    drain: false,
+  }
+}
+
+/** Reports a job of a series as done. @returns about how many bytes that adds to the frame */
+function addDone({ done }: JobServiceWorkRequest, { series, index }: SeriesJob): number {
+  const pattern = series.common.token
+  const number = series.first + index
+  const last = done.at(-1)
+  if (last?.pattern === pattern && last.first + last.count === number) {
+    last.count += 1
+    return 0
+  }
+  done.push({ pattern, first: number, count: 1 })
+  return pattern.length
+}
+
+/** Adds what the present call does not know of `attempt`. @returns about how many bytes that is */
+function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
+  const { leased, progress, outcome, failure } = attempt
+  if (leased instanceof SeriesJob && outcome?.$case === 'done' && progress === null)
+    return addDone(frame, leased)
+  const { token } = leased
+  if (attempt.owesStart) frame.started.push({ token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
+  attempt.owesStart = false
+  if (progress !== null) frame.progress.push({ token, value: progress })
+  if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
+  let bytes = token.length + (progress?.length ?? 0)
+  if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
+  return failure === undefined ? bytes : bytes + Buffer.byteLength(String(failure))
 }
 
 export class WorkLink {
@@ -58,11 +91,10 @@ export class WorkLink {
   readonly #search: NodeSearch
   readonly #refusals: Refusals
   readonly #unwatch: () => void
-  /** The attempts that are not confirmed, by token. */
-  readonly #held = new TurnoverMap<string, Attempt>()
-  /** Those with news for the present call. */
-  #unsent = new Set<Attempt>()
-  #call: HeartbeatCall<JobServiceWorkRequest, JobServiceWorkResponse> | null = null
+  readonly #held = new HeldAttempts()
+  /** The attempts with news for the present call. */
+  #unsent: Attempt[] = []
+  #call: HeartbeatCall<JobServiceWorkRequest, WorkFrame> | null = null
   /** The present call has sent a frame. */
   #isHeard = false
   /** The node ends the present call, because the first queue has turned out to have partitions. */
@@ -91,7 +123,7 @@ export class WorkLink {
   /** Asks for no more jobs, and ends once all outcomes are confirmed. */
   drain(): void {
     this.#isDraining = true
-    if (this.#call === null && this.#held.size === 0) this.end(null)
+    if (this.#call === null && this.#held.isEmpty) this.end(null)
     else this.#schedule()
   }
 
@@ -105,6 +137,10 @@ export class WorkLink {
     this.#host.ended(fault)
   }
 
+  get #heldTokens(): string[] {
+    return this.#held.all().map(({ leased }) => leased.token)
+  }
+
   #connect(): void {
     if (this.#isOver) return
     const { credentials, silenceMs } = this.#settings
@@ -116,14 +152,14 @@ export class WorkLink {
       received: frame => this.#received(address, frame),
       broke: reason => this.#broke(address, reason),
     })
-    for (const attempt of this.#held.values()) {
+    for (const attempt of this.#held.all()) {
       attempt.owesStart = attempt.elapsedMs !== null
-      this.#unsent.add(attempt)
+      this.#noteUnsent(attempt)
     }
-    this.#flush({ ...this.#open, keys: [], held: [...this.#held.keys()], resumes: this.#wasReady })
+    this.#flush({ ...this.#open, keys: [], held: this.#heldTokens, resumes: this.#wasReady })
   }
 
-  #received(address: string, frame: JobServiceWorkResponse): void {
+  #received(address: string, frame: WorkFrame): void {
     if (!this.#isHeard) this.#refusals.record(address, null)
     this.#isHeard = true
     if (frame.partitions.length > 0) {
@@ -141,11 +177,27 @@ export class WorkLink {
       this.#schedule()
     }
     for (const text of frame.warnings) warn(text)
-    for (const token of frame.confirmed) this.#held.delete(token)
-    const attempts = frame.jobs.map(job => new Attempt(job, this.#changed))
-    for (const attempt of attempts) this.#held.set(attempt.leased.token, attempt)
+    for (const tokens of frame.confirmedSeries) this.#held.confirmSeries(tokens)
+    for (const token of frame.confirmed) this.#held.confirm(token)
+    const attempts = this.#hold(frame)
     for (const { token, reason } of frame.cancelled) this.#cancel(token, reason)
     if (attempts.length > 0) this.#host.arrived(attempts)
+  }
+
+  #hold({ jobs }: WorkFrame): Attempt[] {
+    const all: Attempt[] = []
+    for (const job of jobs) {
+      if (job instanceof LeasedSeries) {
+        const attempts = job.jobs().map(each => new Attempt(each, this.#changed))
+        for (const attempt of attempts) all.push(attempt)
+        this.#held.addSeries(job, attempts)
+      } else {
+        const attempt = new Attempt(job, this.#changed)
+        all.push(attempt)
+        this.#held.add(attempt)
+      }
+    }
+    return all
   }
 
   #cancel(token: string, reason: string): void {
@@ -157,7 +209,7 @@ export class WorkLink {
 
   #broke(address: string, reason: Error): void {
     this.#call = null
-    const isDrained = this.#isDraining && this.#held.size === 0
+    const isDrained = this.#isDraining && this.#held.isEmpty
     if (this.#isRelocating && !isDrained) {
       this.#connect()
       return
@@ -189,9 +241,14 @@ export class WorkLink {
   }
 
   readonly #changed = (attempt: Attempt): void => {
-    this.#unsent.add(attempt)
+    this.#noteUnsent(attempt)
     if (attempt.outcome !== null || attempt.owesStart) this.#schedule()
     else this.#progressTimer ??= setTimeout(() => this.#flush(), PROGRESS_MS)
+  }
+
+  #noteUnsent(attempt: Attempt): void {
+    if (!attempt.isUnsent) this.#unsent.push(attempt)
+    attempt.isUnsent = true
   }
 
   #schedule(): void {
@@ -208,29 +265,20 @@ export class WorkLink {
     this.#progressTimer = undefined
     if (this.#call === null) return
     // The node ignores the tokens whose outcomes it has. Others may still be behind large results.
-    const running = this.#isPinged ? [...this.#held.keys()] : []
+    const running = this.#isPinged ? this.#heldTokens : []
     let frame = { ...emptyFrame(), open, running, drain: this.#isDraining }
     let bytes = 0
     for (const attempt of this.#unsent) {
-      const { leased, progress, outcome, failure } = attempt
       if (bytes >= FRAME_BYTES_SOFT_MAX) {
         this.#call.write(frame)
         frame = emptyFrame()
         bytes = 0
       }
-      const { token } = leased
-      if (attempt.owesStart)
-        frame.started.push({ token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
-      attempt.owesStart = false
-      if (progress !== null) frame.progress.push({ token, value: progress })
-      if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
-      bytes += token.length + (progress?.length ?? 0)
-      if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
-      if (failure !== undefined) bytes += Buffer.byteLength(String(failure))
+      attempt.isUnsent = false
+      bytes += addNews(frame, attempt)
     }
     this.#call.write(frame)
-    // `clear` would link the old table to the new one, as base/turnover-map.ts explains.
-    this.#unsent = new Set()
+    this.#unsent = []
     this.#isPinged = false
   }
 }

@@ -63,6 +63,7 @@ export function openOf(
     partitions: queues.map(each => each.partitions ?? 0),
     relocates: true,
     reportsStarts: true,
+    takesSeries: true,
     group: group ?? '',
     worker,
     concurrency,

@@ -2,7 +2,6 @@
 
 import { performance } from 'node:perf_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { TurnoverMap } from '../../base/turnover-map.ts'
 import { checkWhole } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { Entry } from '../entry.ts'
@@ -14,6 +13,7 @@ import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
 import type { JobFailure } from './failure.ts'
 import { GROUP, Job, type JobHandler, RetryLater } from './job.ts'
+import { dataOf } from './leased-job.ts'
 import { decode, jsonBytesOf, reasonOf, type Schema, storedValueOf } from './payload.ts'
 import { failureOf, isThrown, propertyOf } from './thrown.ts'
 import { type LinkSource, WorkLink, warn } from './work-link.ts'
@@ -48,6 +48,9 @@ export type WorkSource = LinkSource & {
   }[]
 }
 
+/** An attempt to begin, or a function that begins a handler whose data is validated. */
+type Step = Attempt | (() => void)
+
 export class Worker {
   /** Resolves when the worker has closed. Rejects with an error that another attempt would meet too. */
   readonly done: Promise<void>
@@ -57,9 +60,9 @@ export class Worker {
   readonly #group: string
   readonly #onFailure: WorkOptions['onFailure']
   readonly #link: WorkLink
-  /** Each of these begins a handler, or the validation of its data. */
-  readonly #steps = new Fifo<() => void>()
-  readonly #running = new TurnoverMap<Attempt, true>()
+  readonly #steps = new Fifo<Step>()
+  /** Each knows its place here, which is much cheaper than a Set. */
+  readonly #running: Attempt[] = []
   /** Resolves when `done` settles. */
   readonly #ended: Promise<void>
   #isStarting = false
@@ -79,7 +82,7 @@ export class Worker {
     this.#schemas = new Map(queues.map(({ name, schema }) => [name, schema]))
     if (this.#schemas.size < queues.length) throw new UsageError('a queue is given twice')
     this.#link = new WorkLink(source, openOf(queues, options), {
-      arrived: attempts => void this.#takeTurns(attempts.map(each => () => this.#begin(each))),
+      arrived: attempts => void this.#takeTurns(attempts),
       ended: fault => this.#unlinked(fault),
     })
     this.#settings = source.settings
@@ -117,7 +120,7 @@ export class Worker {
   }
 
   async #awaitEnd(): Promise<void> {
-    await this.#until(() => this.#isClosing && this.#running.size === 0)
+    await this.#until(() => this.#isClosing && this.#running.length === 0)
     const limitMs = Math.min(this.#settings.deadlineMs, TIMEOUT_MS_MAX)
     const timer = setTimeout(() => this.#link.end(null), limitMs)
     await this.#until(() => this.#isUnlinked)
@@ -128,7 +131,7 @@ export class Worker {
     this.#fault = fault
     this.#isClosing = true
     this.#isUnlinked = true
-    for (const attempt of this.#running.keys()) attempt.cancel('lost')
+    for (const attempt of [...this.#running]) attempt.cancel('lost')
     this.#wake()
   }
 
@@ -137,13 +140,14 @@ export class Worker {
     else this.#validate(attempt)
   }
 
-  async #takeTurns(steps: readonly (() => void)[]): Promise<void> {
+  async #takeTurns(steps: readonly Step[]): Promise<void> {
     for (const step of steps) this.#steps.push(step)
     if (this.#isStarting) return
     this.#isStarting = true
     let since = performance.now()
     for (let step = this.#steps.shift(); step; step = this.#steps.shift()) {
-      step()
+      if (typeof step === 'function') step()
+      else this.#begin(step)
       // The handler may compute only after its first `await`.
       await Promise.resolve()
       if (performance.now() - since < BURST_MS) continue
@@ -154,11 +158,11 @@ export class Worker {
   }
 
   #validate(attempt: Attempt): void {
-    const { queue, data } = attempt.leased
+    const { leased } = attempt
     const fail = (error: unknown): void => void this.#refuse(attempt, error)
-    this.#running.set(attempt, true)
+    attempt.runningAt = this.#running.push(attempt) - 1
     try {
-      const value = decode(data, this.#schemas.get(queue) ?? null)
+      const value = decode(dataOf(leased), this.#schemas.get(leased.queue) ?? null)
       if (!(value instanceof Promise)) void this.#run(attempt, value)
       // Handlers whose validations end together would run back to back, and each would seem to take the time of all.
       else value.then(valid => this.#takeTurns([() => void this.#run(attempt, valid)]), fail)
@@ -202,15 +206,20 @@ export class Worker {
 
   #end(attempt: Attempt, outcome: Outcome, failure?: JobFailure): void {
     attempt.end(outcome, failure)
-    this.#running.delete(attempt)
+    if (attempt.runningAt >= 0) {
+      const last = this.#running.pop() as Attempt
+      if (last !== attempt) this.#running[attempt.runningAt] = last
+      last.runningAt = attempt.runningAt
+      attempt.runningAt = -1
+    }
     if (this.#isClosing) this.#wake()
   }
 
-  #contextOf({ leased: { entry, fields } }: Attempt): unknown {
+  #contextOf({ leased }: Attempt): unknown {
     const { propagator } = this.#settings
     if (propagator === null) return undefined
-    const words = fields.flatMap(({ name, value }) => [name, value])
-    return contextOf(propagator, new Entry(entry, words))
+    const words = leased.fields.flatMap(({ name, value }) => [name, value])
+    return contextOf(propagator, new Entry(leased.entry, words))
   }
 
   /** A broken log must not end the other jobs. */
@@ -242,11 +251,11 @@ export class Worker {
 
   /** Gives the running jobs to other workers, without waiting for their handlers. */
   #abandon(): void {
-    for (const attempt of this.#running.keys()) {
+    for (const attempt of this.#running.splice(0)) {
+      attempt.runningAt = -1
       attempt.end(RELEASED)
       attempt.cancel('the worker has closed')
     }
-    this.#running.clear()
     this.#wake()
   }
 

@@ -64,6 +64,13 @@ export class ReplyRoom {
     return this.#left >= 0
   }
 
+  /** Takes room for `count` entries with `words` words of `bytes` in total, but only if all fit. */
+  tryEntries(count: number, words: number, bytes: number): boolean {
+    const left = this.#left - (count * ENTRY_BYTES + words * WORD_BYTES + bytes)
+    if (left >= 0) this.#left = left
+    return left >= 0
+  }
+
   /** Whether `count` words may fit. If not, building the reply would be useless. */
   mayHave(count: number): boolean {
     return this.#left >= count * WORD_BYTES
@@ -98,6 +105,7 @@ export function replyBytes(reply: Reply): number {
     case 'map':
     case 'pairs':
     case 'set': {
+      if (reply.kind === 'array' && reply.size !== undefined) return reply.size.bytes
       let bytes = ITEM_BYTES
       for (const item of reply.items) bytes += replyBytes(item)
       return bytes
@@ -105,6 +113,11 @@ export function replyBytes(reply: Reply): number {
     default:
       return WORD_BYTES
   }
+}
+
+/** The sum of `replyBytes` for `count` stream entries. @param words their names, values and further numbers */
+export function entryRepliesBytes(count: number, words: number, bytes: number): number {
+  return count * (2 * ITEM_BYTES + ENTRY_BYTES + WORD_BYTES) + words * WORD_BYTES + bytes
 }
 
 /** An entry may have a million words, all of them empty: each has its bounds, and its frame on the wire. */

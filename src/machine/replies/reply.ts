@@ -47,6 +47,8 @@ export type Bulks = {
   readonly shape?: ReplyShape | undefined
 }
 
+export type ArraySize = { readonly count: number; readonly bytes: number }
+
 export type Reply =
   | ErrorReply
   | { readonly kind: 'simple'; readonly text: string }
@@ -66,7 +68,8 @@ export type Reply =
   | { readonly kind: 'null' }
   /** The missing array: `*-1`, in RESP3 `_`. */
   | { readonly kind: 'null-array' }
-  | { readonly kind: 'array'; readonly items: readonly Reply[] }
+  /** An array that makes its items only on demand has their number and its `replyBytes` in `size`. */
+  | { readonly kind: 'array'; readonly items: readonly Reply[]; readonly size?: ArraySize }
   | Bulks
   /** Keys and values in turn; a flat array in RESP2. */
   | { readonly kind: 'map'; readonly items: readonly Reply[] }
@@ -117,6 +120,11 @@ export function double(value: number): Reply {
 
 export function array(items: readonly Reply[]): Reply {
   return { kind: 'array', items }
+}
+
+/** The number of items of an array, and 0 for any other reply. */
+export function lengthOf(reply: Reply): number {
+  return reply.kind === 'array' ? (reply.size?.count ?? reply.items.length) : 0
 }
 
 /** A map from names and values. */

@@ -17,6 +17,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { ByteCopier } from '../../base/byte-copier.ts'
 import { Reader, readVarint, varintEnd, writeVarint } from '../../base/bytes.ts'
+import { type IdSeries, SERIES_MIN, SERIES_SEQ_END } from '../../base/id-series.ts'
 import { digitsOf, LOOP_BYTES_MAX } from '../list/element.ts'
 import { HALF_MAX, type Half, half, type StreamId } from './stream-id.ts'
 
@@ -274,6 +275,47 @@ export type EntryOutline = Pick<
   'ms' | 'seq' | 'wordCount' | 'wordBytes' | 'lengthDigits'
 >
 
+/** Neighbours in a block whose IDs are a series, and whose fields have the block's names. */
+export type BlockSlice = IdSeries & {
+  readonly bytes: Buffer
+  /** Begin and end of each name in `bytes`. */
+  readonly names: readonly number[]
+  /** Where the first entry begins, and where the last one begins and ends. */
+  readonly from: number
+  readonly lastAt: number
+  readonly to: number
+  /** These are the sums of the entries' outlines. */
+  readonly wordBytes: number
+  readonly lengthDigits: number
+}
+
+/** The `bounds` of each entry of `slice`. */
+export function boundsIn({ bytes, names, from, to }: BlockSlice): number[][] {
+  const all: number[][] = []
+  for (let at = from; at < to; ) {
+    readVarint(bytes, at)
+    readVarint(bytes, varintEnd)
+    const bounds = namedBounds(bytes, varintEnd + 1, names)
+    at = bounds[bounds.length - 1] as number
+    all.push(bounds)
+  }
+  return all
+}
+
+/** The bounds of an entry that has the block's `names`, and whose values begin at `from`. */
+function namedBounds(bytes: Buffer, from: number, names: readonly number[]): number[] {
+  const bounds: number[] = new Array(names.length * 2)
+  for (let i = 0, position = from; i < names.length; i += 2) {
+    const length = readLength(bytes, position)
+    position = lengthEnd + length
+    bounds[i * 2] = names[i] as number
+    bounds[i * 2 + 1] = names[i + 1] as number
+    bounds[i * 2 + 2] = lengthEnd
+    bounds[i * 2 + 3] = position
+  }
+  return bounds
+}
+
 /** Visits the entries of a block. A Cursor can be reused for other blocks. */
 export class BlockCursor {
   /** ID of the current entry. */
@@ -385,6 +427,44 @@ export class BlockCursor {
     return true
   }
 
+  /** The longest slice of `least` to `most` entries that begins with the current one, or null. */
+  slice(most: number, least = SERIES_MIN): BlockSlice | null {
+    const { ms, seq, at: from } = this
+    const limit = this.#limit
+    if (most < least || (least > 1 && this.end === limit)) return null
+    if (typeof ms !== 'number' || typeof seq !== 'number') return null
+    const bytes = this.#bytes
+    const pairs = this.#namePairs
+    const delta = readVarint(bytes, from)
+    const written = readVarint(bytes, varintEnd) as number
+    const countMax = Math.min(most, SERIES_SEQ_END - seq)
+    let count = 0
+    let lastAt = from
+    let to = from
+    let wordBytes = 0
+    let lengthDigits = 0
+    for (; count < countMax && to < limit; count += 1) {
+      if (readVarint(bytes, to) !== delta || readVarint(bytes, varintEnd) !== written + count) break
+      if (bytes[varintEnd] !== 0) break
+      lastAt = to
+      to = varintEnd + 1
+      for (let i = 0; i < pairs; i += 1) {
+        const length = readLength(bytes, to)
+        to = lengthEnd + length
+        wordBytes += length
+        lengthDigits += digitsOf(length)
+      }
+    }
+    if (count < least) return null
+    const names = this.#nameBounds()
+    for (let i = 0; i < names.length; i += 2) {
+      const length = (names[i + 1] as number) - (names[i] as number)
+      wordBytes += count * length
+      lengthDigits += count * digitsOf(length)
+    }
+    return { ms, seq, count, bytes, names, from, lastAt, to, wordBytes, lengthDigits }
+  }
+
   /** The block's bytes, into which `bounds` point. */
   get bytes(): Buffer {
     return this.#bytes
@@ -418,19 +498,7 @@ export class BlockCursor {
   bounds(): number[] {
     const bytes = this.#bytes
     let position = this.#words
-    if (this.#shape === 0) {
-      const names = this.#nameBounds()
-      const bounds: number[] = new Array(this.#namePairs * 4)
-      for (let i = 0; i < this.#namePairs; i += 1) {
-        const length = readLength(bytes, position)
-        bounds[i * 4] = names[i * 2] as number
-        bounds[i * 4 + 1] = names[i * 2 + 1] as number
-        bounds[i * 4 + 2] = lengthEnd
-        position = lengthEnd + length
-        bounds[i * 4 + 3] = position
-      }
-      return bounds
-    }
+    if (this.#shape === 0) return namedBounds(bytes, position, this.#nameBounds())
     const bounds: number[] = new Array(this.#shape * 4)
     for (let i = 0; i < this.#shape * 2; i += 1) {
       const length = readLength(bytes, position)
@@ -465,6 +533,16 @@ export function withoutFirst(block: Block, count: number): Block {
   return new Block(bytes, base, namesEnd, cursor.at, end, block.count - count, first, last)
 }
 
+/** The block without the entries of `slice` but its last. @param from where they begin in this copy of the block */
+export function withLastOf(block: Block, slice: BlockSlice, from: number): Block {
+  const { ms, seq, count } = slice
+  const lastAt = from + slice.lastAt - slice.from
+  if (from !== block.start) return withoutEntries(block, [from, lastAt], count - 1)
+  const { bytes, base, namesEnd, end, last } = block
+  const first = { ms, seq: seq + count - 1 }
+  return new Block(bytes, base, namesEnd, lastAt, end, block.count - count + 1, first, last)
+}
+
 /** The entries of the block up to `id`, in a new buffer. It must have one. */
 export function upTo(block: Block, id: StreamId): Block {
   const { bytes, base, namesEnd, start, first } = block
@@ -483,9 +561,14 @@ export function upTo(block: Block, id: StreamId): Block {
 /**
  * The block without some of its entries, in a new buffer. At least one must remain.
  *
- * @param spans begin and end of each removed entry, in order
+ * @param spans begin and end of each removed piece, in order
+ * @param count the entries in them
  */
-export function withoutEntries(block: Block, spans: readonly number[]): Block {
+export function withoutEntries(
+  block: Block,
+  spans: readonly number[],
+  count = spans.length / 2,
+): Block {
   let removed = 0
   for (let i = 0; i < spans.length; i += 2)
     removed += (spans[i + 1] as number) - (spans[i] as number)
@@ -499,7 +582,7 @@ export function withoutEntries(block: Block, spans: readonly number[]): Block {
     from = spans[i + 1] as number
   }
   block.bytes.copy(bytes, to, from, block.end)
-  return measured(bytes, block.base, head, block.count - spans.length / 2)
+  return measured(bytes, block.base, head, block.count - count)
 }
 
 /** The block with other words for the entry `id`, which is from `at` to `end`, in a new buffer. */

@@ -13,6 +13,7 @@
 // rows of the same Rows before it is done.
 
 import { assert } from '../../base/assert.ts'
+import { type IdSeries, idIn } from '../../base/id-series.ts'
 import { type Half, half, type StreamId } from './stream-id.ts'
 
 /** 256 rows of a group are 9 KiB. A removal in the middle moves at most half of that. */
@@ -53,6 +54,9 @@ class Chunk {
 
 /** Words of the key that was split last. An ID has four. In variables, each one above 2^31 would be a new object. */
 const key = new Float64Array(TIMED_WORDS)
+
+/** A copy of the row with which a series begins. No row is wider. */
+const model = new Uint32Array(16)
 
 export function lowWord(value: Half): number {
   return typeof value === 'number' ? value >>> 0 : Number(value & 0xffff_ffffn)
@@ -203,6 +207,11 @@ export class Rows {
       count += chunk.to - chunk.from
     }
     return count + this.#rank + (hasLast ? 1 : 0)
+  }
+
+  /** Whether an ID of `series` has a row. */
+  hasAnyOf(series: IdSeries): boolean {
+    return this.#size > 0 && this.countBetween(idIn(series, 0), idIn(series, series.count - 1)) > 0
   }
 
   #seekKey(): boolean {
@@ -363,8 +372,64 @@ export class Rows {
     return true
   }
 
-  /** The chunk under the cursor, not shared and with room for one more row. */
-  #roomy(): Chunk {
+  /** Whether the cursor is on the last row. */
+  get isOnLast(): boolean {
+    const chunk = this.#chunks[this.#at]
+    return this.#at === this.#chunks.length - 1 && chunk?.to === (chunk?.from ?? 0) + this.#rank + 1
+  }
+
+  /** The word in which the rows of a series differ (base/id-series.ts). */
+  get #seqWord(): number {
+    return (this.timed ? TIMED_WORDS : ID_WORDS) - 1
+  }
+
+  /** Adds `count` copies of the last row, under the IDs that continue its series. */
+  extend(count: number): void {
+    const { width } = this
+    for (let left = count; left > 0; ) {
+      this.last()
+      const before = this.#here()
+      const from = this.#position(before, 0)
+      for (let k = 0; k < width; k += 1) model[k] = before.words[from + k] as number
+      this.#rank += 1
+      const chunk = this.#roomy(left)
+      const { words } = chunk
+      const added = Math.min(left, words.length / width - chunk.to)
+      const seqWord = this.#seqWord
+      for (let i = 1, at = chunk.to * width; i <= added; i += 1, at += width) {
+        for (let k = 0; k < width; k += 1) words[at + k] = model[k] as number
+        words[at + seqWord] = (model[seqWord] as number) + i
+      }
+      chunk.to += added
+      left -= added
+    }
+    this.#size += count
+  }
+
+  /** How many rows from the cursor on are a series, and are equal in all other words. It stops at `most`. */
+  countAlike(most: number): number {
+    const { width } = this
+    const seqWord = this.#seqWord
+    const first = this.#here()
+    const from = this.#position(first, 0)
+    for (let k = 0; k < width; k += 1) model[k] = first.words[from + k] as number
+    let count = 0
+    for (let c = this.#at; c < this.#chunks.length; c += 1) {
+      const chunk = this.#chunks[c] as Chunk
+      const { words } = chunk
+      const end = chunk.to * width
+      for (let at = chunk === first ? from : chunk.from * width; at < end; at += width) {
+        for (let k = 0; k < width; k += 1) if (words[at + k] !== model[k]) return count
+        model[seqWord] = (model[seqWord] as number) + 1
+        count += 1
+        if (count === most) return count
+      }
+    }
+    return count
+  }
+
+  /** The chunk under the cursor, not shared and with room for at least one of the `wanted` rows. */
+  #roomy(wanted = 1): Chunk {
     const full = this.#chunks[this.#at]
     if (full === undefined) return this.#fresh(CHUNK_ROWS_MIN)
     if (full.to - full.from >= CHUNK_ROWS_MAX) {
@@ -387,7 +452,7 @@ export class Rows {
         return chunk
       }
     }
-    return this.#copy(chunk, Math.min(CHUNK_ROWS_MAX, Math.max(count + 1, count * 2)))
+    return this.#copy(chunk, Math.min(CHUNK_ROWS_MAX, Math.max(count + wanted, count * 2)))
   }
 
   /** Adds an empty chunk at the end. */
@@ -412,19 +477,33 @@ export class Rows {
 
   /** Removes the row under the cursor. The cursor moves to the next row. */
   remove(): void {
-    const chunk = this.#own()
-    const width = this.width
-    const at = this.#position(chunk, 0)
-    const begin = chunk.from * width
-    const end = chunk.to * width
-    if (at - begin < end - at) {
-      if (at > begin) chunk.words.copyWithin(begin + width, begin, at)
-      chunk.from += 1
-    } else {
-      chunk.words.copyWithin(at, at + width, end)
-      chunk.to -= 1
+    this.#removeInChunk(1)
+  }
+
+  /** Like `remove`, for `count` rows, which must exist. */
+  removeMany(count: number): void {
+    for (let left = count; left > 0; ) {
+      const { from, to } = this.#here()
+      const inChunk = Math.min(left, to - from - this.#rank)
+      this.#removeInChunk(inChunk)
+      left -= inChunk
     }
-    this.#size -= 1
+  }
+
+  #removeInChunk(count: number): void {
+    const chunk = this.#own()
+    const removed = count * this.width
+    const at = this.#position(chunk, 0)
+    const begin = chunk.from * this.width
+    const end = chunk.to * this.width
+    if (at - begin <= end - at - removed) {
+      if (at > begin) chunk.words.copyWithin(begin + removed, begin, at)
+      chunk.from += count
+    } else {
+      chunk.words.copyWithin(at, at + removed, end)
+      chunk.to -= count
+    }
+    this.#size -= count
     if (chunk.to === chunk.from) this.#drop(chunk)
     else if (chunk.to - chunk.from < SPARSE_ROWS) this.#gather(chunk)
     this.#overflow()

@@ -9,6 +9,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { ByteCopier } from '../../base/byte-copier.ts'
+import { idIn } from '../../base/id-series.ts'
 import { LEVELS, type Level } from '../../base/level.ts'
 import type { Cut } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
@@ -19,6 +20,7 @@ import {
   appendPacked,
   Block,
   BlockCursor,
+  type BlockSlice,
   bytesOf,
   compacted,
   entryBytesMax,
@@ -28,6 +30,7 @@ import {
   namesBytesMax,
   type PackedRun,
   withEntry,
+  withLastOf,
   withoutEntries,
   withoutFirst,
   writeNames,
@@ -38,7 +41,7 @@ import { foresee, type Reading } from './extents/look-ahead.ts'
 import { StoredRun } from './extents/stored-run.ts'
 import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
-import { increment } from './groups/lag.ts'
+import { increase, increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
 import type { Trail } from './jobs/trail.ts'
@@ -236,7 +239,7 @@ export class Stream implements Value {
     const count = appendPacked(block, run, countMax, endMax, copier)
     this.#length += count
     this.#lastSeq = block.lastSeq
-    for (let i = 0; i < count; i += 1) this.entriesAdded = increment(this.entriesAdded)
+    this.entriesAdded = increase(this.entriesAdded, count)
     return count
   }
 
@@ -438,6 +441,19 @@ export class Stream implements Value {
     }
     // An extent notes the last entry of a block in another way than the others, so that one goes alone.
     this.delete(last)
+  }
+
+  /** Like `deleteInBlock`. All entries of `slice` must still exist, and none may have an end. */
+  deleteSlice(slice: BlockSlice): void {
+    if (slice.count > 1) {
+      const cursor = this.#seek(idIn(slice, 0)) as BlockCursor
+      const rest = withLastOf(cursor.block as Block, slice, cursor.at)
+      const i = found.block
+      cursor.close()
+      this.runs.change(found.run, run => run.set(i, rest))
+      this.#length -= slice.count - 1
+    }
+    this.delete(idIn(slice, slice.count - 1))
   }
 
   /** Removes the oldest entries. `TrimBounds` explains the parameters. @returns how many were removed */

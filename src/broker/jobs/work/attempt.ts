@@ -32,6 +32,17 @@ export function markOf(
   return (runsAlone ? '_' : '') + unique.toString(36) + limit + (keepsResult ? '' : 'N')
 }
 
+export function tokenOf(
+  { queue, index, count }: StreamLocation,
+  entry: string,
+  delivery: string,
+  deadline: Ms,
+  mark: string,
+): string {
+  const stream = count === 0 ? queue : `${queue}.${index}.${count}`
+  return `${stream}/${entry}/${delivery}/${deadline}/${mark}`
+}
+
 export class Attempt {
   readonly token: string
   readonly location: StreamLocation
@@ -79,9 +90,7 @@ export class Attempt {
     deadline: Ms,
     mark: string,
   ) {
-    const { queue, index, count } = location
-    const stream = count === 0 ? queue : `${queue}.${index}.${count}`
-    this.token = `${stream}/${entry}/${delivery}/${deadline}/${mark}`
+    this.token = tokenOf(location, entry, delivery, deadline, mark)
     this.location = location
     this.runsAlone = mark.startsWith('_')
     this.keepsResult = !mark.endsWith('N')

@@ -1,10 +1,12 @@
 // What a worker and its node tell each other. work.proto explains the fields.
 
+import type { TokenSeries } from '../../../base/id-series.ts'
 import { JOBS_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../../machine/replies/reply.ts'
+import type { BlockSlice } from '../../../machine/stream/block.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
 import {
   partitionedFault,
@@ -32,6 +34,7 @@ export type WorkOpen = {
   readonly partitions?: readonly number[]
   readonly relocates?: boolean
   readonly reportsStarts?: boolean
+  readonly takesSeries?: boolean
 }
 
 export type Outcome =
@@ -50,6 +53,7 @@ export type WorkerFrame = {
   readonly progress?: readonly { readonly token: string; readonly value: Uint8Array }[]
   readonly started?: readonly { readonly token: string; readonly elapsedMs: Ms }[]
   readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
+  readonly done?: readonly TokenSeries[]
   readonly drain?: boolean
 }
 
@@ -66,10 +70,16 @@ export type LeasedJob = {
   readonly timeoutMs: Ms
 }
 
+/** First attempts that have no `id`, no time limit and no result. `token` and `entry` are patterns. */
+export type LeasedSeries = Pick<LeasedJob, 'token' | 'queue' | 'entry'> & {
+  readonly slice: BlockSlice
+}
+
 export type NodeFrame = {
   readonly confirmed: string[]
+  readonly confirmedSeries: TokenSeries[]
   readonly cancelled: { readonly token: string; readonly reason: CancelReason }[]
-  readonly jobs: LeasedJob[]
+  readonly jobs: (LeasedJob | LeasedSeries)[]
   /** 0: no ping. */
   pingMs: Ms
   ready: boolean

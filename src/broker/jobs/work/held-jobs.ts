@@ -1,5 +1,6 @@
 // The jobs that a worker runs: their time limits, their cancellations, and what their outcomes mean.
 
+import { fillPattern, idIn, seriesOfOne, type TokenSeries } from '../../../base/id-series.ts'
 import { limits } from '../../../base/limits.ts'
 import { entryIn } from '../../../base/partitions.ts'
 import { TurnoverMap } from '../../../base/turnover-map.ts'
@@ -9,11 +10,13 @@ import {
   PROGRESS_BYTES_MAX,
   RESULT_BYTES_MAX,
 } from '../../../machine/stream/jobs/format.ts'
+import { compareIds, MIN_ID } from '../../../machine/stream/stream-id.ts'
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES } from '../replies.ts'
 import { Attempt, type CancelReason, markOf } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
-import type { ReadEntry } from './job-reader.ts'
+import type { ReadEntry, ReadSlice } from './job-reader.ts'
+import { hasPlainJobs, JobSeries, splitToken } from './job-series.ts'
 import type { LinkHost } from './link.ts'
 import { isAck } from './outcome-sender.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
@@ -22,7 +25,10 @@ const TIMER_MS_MAX: Ms = 2 ** 31 - 1
 /** A job from an earlier call may have ended in time, so its outcome gets this long to follow. */
 const ADOPTED_GRACE_MS: Ms = 1_000
 const DELIVERY_MAX = 0xffff_ffff
+/** Each job that comes again is searched for in all series. */
+const SERIES_MAX = 1_024
 
+const DONE: Outcome = { kind: 'done', result: NO_BYTES }
 const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
 const NO_DATA: Outcome = { kind: 'rejected', reason: 'the entry has no field data' }
 const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
@@ -30,6 +36,7 @@ const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
 const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
 
 export class HeldJobs {
+  /** All but the jobs of series. */
   readonly byToken = new TurnoverMap<string, Attempt>()
   /** How many of them earlier calls have delivered. Only those may exceed the concurrency. */
   adoptedCount = 0
@@ -37,16 +44,25 @@ export class HeldJobs {
   readonly #reportsStarts: boolean
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
+  readonly #takesSeries: boolean
+  /** By their patterns. */
+  readonly #series = new TurnoverMap<string, JobSeries>()
+  #inSeries = 0
   #marks: number
   #lastAttempt: Attempt | null = null
 
   /** @param out the next frame to the worker */
   constructor({ commands, open }: LinkHost, queues: readonly WorkedQueue[], out: () => NodeFrame) {
     this.#reportsStarts = open.reportsStarts === true
+    this.#takesSeries = open.takesSeries === true
     this.#commands = commands
     this.#queues = queues
     this.#out = out
     this.#marks = commands.ports.random.below(2 ** 30)
+  }
+
+  get count(): number {
+    return this.byToken.size + this.#inSeries
   }
 
   /** Whether the worker must get no other job. */
@@ -121,8 +137,65 @@ export class HeldJobs {
     return true
   }
 
+  /** @returns false: the jobs have to be delivered one by one */
+  deliverSeries({ location, link }: WorkedStream, read: ReadSlice): boolean {
+    const { slice } = read
+    if (!this.#takesSeries || !this.#commands.knowsSeries || this.#series.size >= SERIES_MAX)
+      return false
+    if (read.timeoutMs > 0 || read.runsAlone || !hasPlainJobs(slice)) return false
+    if (link.attempts.size + this.#inSeries === 0) link.newestHeld = MIN_ID
+    // After a seek, the worker may still have earlier attempts of these jobs.
+    if (compareIds(idIn(slice, 0), link.newestHeld) <= 0) return false
+    link.newestHeld = idIn(slice, slice.count - 1)
+    const series = new JobSeries(
+      location,
+      slice,
+      this.#marks + 1,
+      this.#commands.ports.clock.monotonic(),
+    )
+    this.#marks += slice.count
+    this.#series.set(series.pattern, series)
+    this.#inSeries += slice.count
+    const entry = entryIn(link.partition, `${slice.ms}-*`)
+    this.#out().jobs.push({ token: series.pattern, queue: link.name, entry, slice })
+    return true
+  }
+
+  dissolveSeries(): void {
+    for (const series of this.#series.values())
+      for (let i = 0; i < series.count; i += 1) this.#detach(series, series.seq + i)
+  }
+
+  /** See `JobSeries.take`. */
+  #take(series: JobSeries | undefined, seq: number, count: number): Attempt | null {
+    const first = series?.take(seq, count) ?? null
+    if (first !== null) this.#inSeries -= count
+    if (series?.left === 0) this.#series.delete(series.pattern)
+    return first
+  }
+
+  /** Makes an ordinary attempt of a job, if `series` has it. */
+  #detach(series: JobSeries | undefined, seq: number): void {
+    const attempt = this.#take(series, seq, 1)
+    if (attempt === null) return
+    this.#streamOf(attempt).link.attempts.set(attempt.entry, attempt)
+    this.byToken.set(attempt.token, attempt)
+  }
+
+  #find(token: string): Attempt | undefined {
+    const place = this.#inSeries === 0 || this.byToken.has(token) ? null : splitToken(token)
+    if (place !== null) this.#detach(this.#series.get(place.pattern), place.seq)
+    return this.byToken.get(token)
+  }
+
   #note(attempt: Attempt): void {
-    const { attempts } = this.#streamOf(attempt).link
+    const { link, location } = this.#streamOf(attempt)
+    const { attempts } = link
+    const id = this.#takesSeries ? seriesOfOne(attempt.entry) : null
+    if (id !== null && compareIds(idIn(id, 0), link.newestHeld) > 0) link.newestHeld = idIn(id, 0)
+    else if (id !== null)
+      for (const series of this.#series.values())
+        if (series.location === location && series.ms === id.ms) this.#detach(series, id.seq)
     const earlier = attempts.get(attempt.entry)
     if (earlier?.isLeased === true) this.cancel(earlier, 'lost')
     attempts.set(attempt.entry, attempt)
@@ -176,7 +249,7 @@ export class HeldJobs {
 
   /** @param freshMs a younger lease is left alone */
   renew(token: string, freshMs: Ms): void {
-    const attempt = this.byToken.get(token)
+    const attempt = this.#find(token)
     const now = this.#commands.ports.clock.monotonic()
     if (attempt === undefined || now - attempt.renewedAt < freshMs) return
     attempt.renewedAt = now
@@ -184,7 +257,7 @@ export class HeldJobs {
   }
 
   noteProgress(token: string, value: Uint8Array): void {
-    const attempt = this.byToken.get(token)
+    const attempt = this.#find(token)
     if (attempt === undefined) return
     const { link, renewals } = this.#streamOf(attempt)
     // The value is copied, or it would keep its whole frame in memory.
@@ -197,7 +270,7 @@ export class HeldJobs {
 
   /** @returns false: the worker does not hold this job */
   finish(token: string, given: Outcome): boolean {
-    const attempt = this.byToken.get(token)
+    const attempt = this.#find(token)
     if (attempt === undefined) return false
     const confirm = (): void => void this.#out().confirmed.push(token)
     const reason = attempt.cancelled?.reason
@@ -213,9 +286,23 @@ export class HeldJobs {
     return true
   }
 
+  /** Like `finish` for each of the tokens, whose jobs are done. */
+  finishSeries(tokens: TokenSeries): boolean {
+    const { pattern, first, count } = tokens
+    const attempt = this.#take(this.#series.get(pattern), first, count)
+    if (attempt !== null) {
+      const confirm = (): void => void this.#out().confirmedSeries.push(tokens)
+      this.#streamOf(attempt).sender.add(attempt, DONE, confirm, count)
+      return true
+    }
+    for (let i = 0; i < count; i += 1)
+      if (!this.finish(fillPattern(pattern, first + i), DONE)) return false
+    return count > 0
+  }
+
   #fitting(attempt: Attempt, outcome: Outcome): Outcome {
     if (outcome.kind !== 'done' || outcome.result.length === 0) return outcome
-    if (!attempt.keepsResult) return { kind: 'done', result: NO_BYTES }
+    if (!attempt.keepsResult) return DONE
     const { length } = outcome.result
     if (length <= RESULT_BYTES_MAX) return { kind: 'done', result: Buffer.from(outcome.result) }
     const reason = `it has ${length} bytes, and the limit is ${RESULT_BYTES_MAX}`

@@ -10,8 +10,15 @@
 import { assert } from '../../../base/assert.ts'
 import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
-import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
+import { type ErrorReply, NULL, type Reply } from '../../../machine/replies/reply.ts'
+import type { BlockSlice } from '../../../machine/stream/block.ts'
+import {
+  entriesOf,
+  partsOf,
+  type SliceReply,
+} from '../../../machine/stream/commands/sliced-reply.ts'
 import type { Cancel } from '../../forwarding/port.ts'
+import type { ManagedGroup } from '../../managed-group.ts'
 import {
   type Done,
   isQueueMissing,
@@ -73,6 +80,14 @@ export type ReadEntry = {
   readonly isUnworked: boolean
 }
 
+/** New entries that the reply has in one piece. Its facts are those of the last one. */
+export type ReadSlice = Omit<ReadEntry, 'entry' | 'fields' | 'delivery'> & {
+  readonly slice: BlockSlice
+  entries(): ReadEntry[]
+}
+
+export type ReadJobs = readonly (ReadEntry | ReadSlice)[]
+
 /** The queue of a reader. */
 export interface ReaderHost {
   readonly membership: Membership
@@ -91,7 +106,7 @@ export interface ReaderHost {
 export class JobReader implements BacklogReader {
   readonly #link: QueueLink
   readonly #queue: ReaderHost
-  readonly #deliver: (entries: readonly ReadEntry[]) => void
+  readonly #deliver: (entries: ReadJobs) => void
   #state: State
   #backlog: Backlog | null = null
   /** The last entry that the current resume has read. */
@@ -103,7 +118,7 @@ export class JobReader implements BacklogReader {
     link: QueueLink,
     queue: ReaderHost,
     phase: ReaderPhase,
-    deliver: (entries: readonly ReadEntry[]) => void,
+    deliver: (entries: ReadJobs) => void,
   ) {
     this.#link = link
     this.#queue = queue
@@ -154,9 +169,9 @@ export class JobReader implements BacklogReader {
     const count = Math.min(capacity, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
     const take = this.#begin((reply, release) => {
-      const entries = this.#entriesIn(reply, isUpgraded)
+      const entries = isUpgraded ? this.#jobsIn(reply) : this.#entriesIn(reply, false)
       // Without a count, only an empty read tells that nothing is left.
-      release?.(entries.at(-1)?.left ?? entries.length)
+      release?.(entries.at(-1)?.left ?? countOf(entries))
       this.#emptyReads = backlog !== null && entries.length === 0 ? this.#emptyReads + 1 : 0
       const excess = this.#emptyReads - EMPTY_READS_MAX
       if (excess > 0) this.#rest(Math.min(RETRY_MS, 2 ** excess))
@@ -171,7 +186,7 @@ export class JobReader implements BacklogReader {
   }
 
   /** Another client may have deleted the stream and made it again between two reads. */
-  #checkSetUp(last: ReadEntry | undefined): void {
+  #checkSetUp(last: ReadEntry | ReadSlice | undefined): void {
     if (last === undefined) return
     // A pinned setting can make a group look unworked for good.
     if (last.isUnworked && !this.#wasUnworked && this.#link.partition !== null)
@@ -265,6 +280,7 @@ export class JobReader implements BacklogReader {
   #resume(): void {
     const { commands } = this.#link.host
     const { isUpgraded } = commands
+    this.#link.host.dissolveSeries()
     // The copy is taken now, because the reply may name entries that are settled before it comes.
     const known = new Map(this.#link.attempts)
     const isLost = ({ entry, delivery }: ReadEntry): boolean =>
@@ -353,27 +369,50 @@ export class JobReader implements BacklogReader {
   }
 
   #entriesIn(reply: Reply, withLease: boolean): ReadEntry[] {
-    const link = this.#link
-    const local = withLease ? null : link.localGroup()
-    return itemsOf(itemsOf(reply)[1]).map(item => {
-      const [id, fields, third, fourth, timeout, left, alone, ttl] = itemsOf(item)
-      const read = {
-        entry: textIn(id),
-        fields,
-        delivery: '',
-        timeoutMs: numberIn(timeout),
-        runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,
-        left: left && numberIn(left),
-        isUnworked: ttl !== undefined && numberIn(ttl) === 0,
-      }
-      if (withLease && third?.kind === 'integer') {
-        link.leaseMs = numberIn(fourth)
-        read.delivery = String(third.value)
-      } else if (fourth !== undefined) read.delivery = String(numberIn(fourth) + 1)
-      else read.delivery = String((id?.kind === 'id' && local?.deliveries(id.id)) || 1)
-      return read
-    })
+    const local = withLease ? null : this.#link.localGroup()
+    return itemsOf(itemsOf(reply)[1]).map(item => this.#entryOf(itemsOf(item), withLease, local))
   }
+
+  /** For a reply with leases. */
+  #jobsIn(reply: Reply): ReadJobs {
+    return partsOf(itemsOf(reply)[1]).map(part =>
+      part.kind === 'slice' ? this.#sliceOf(part) : this.#entryOf(itemsOf(part), true, null),
+    )
+  }
+
+  #sliceOf(part: SliceReply): ReadSlice {
+    const { timeoutMs, runsAlone, left, isUnworked } = this.#entryOf(
+      [NULL, NULL, ...part.lastNumbers],
+      true,
+      null,
+    )
+    const entries = (): ReadEntry[] =>
+      entriesOf(part).map(item => this.#entryOf(itemsOf(item), true, null))
+    return { timeoutMs, runsAlone, left, isUnworked, slice: part.slice, entries }
+  }
+
+  #entryOf(items: readonly Reply[], withLease: boolean, local: ManagedGroup | null): ReadEntry {
+    const [id, fields, third, fourth, timeout, left, alone, ttl] = items
+    const read = {
+      entry: textIn(id),
+      fields,
+      delivery: '',
+      timeoutMs: numberIn(timeout),
+      runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,
+      left: left && numberIn(left),
+      isUnworked: ttl !== undefined && numberIn(ttl) === 0,
+    }
+    if (withLease && third?.kind === 'integer') {
+      this.#link.leaseMs = numberIn(fourth)
+      read.delivery = String(third.value)
+    } else if (fourth !== undefined) read.delivery = String(numberIn(fourth) + 1)
+    else read.delivery = String((id?.kind === 'id' && local?.deliveries(id.id)) || 1)
+    return read
+  }
+}
+
+export function countOf(jobs: ReadJobs): number {
+  return jobs.reduce((sum, each) => sum + ('slice' in each ? each.slice.count : 1), 0)
 }
 
 function boundsOf(count: number): string[] {

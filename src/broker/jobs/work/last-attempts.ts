@@ -86,6 +86,7 @@ export class LastAttempts {
 
   #open(nextMs: Ms): void {
     if (this.#period.kind === 'closed') this.#period.cancel()
+    this.#held.dissolveSeries()
     this.#period = { kind: 'open', tokens: [...this.#held.byToken.keys()], nextMs }
   }
 }

@@ -5,6 +5,7 @@ import { TurnoverMap } from '../../../base/turnover-map.ts'
 import type { Ms, ShardId, Slot } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { latin1Of, WORKER_DEFAULTS } from '../../../machine/stream/jobs/queue-settings.ts'
+import { MIN_ID, type StreamId } from '../../../machine/stream/stream-id.ts'
 import type { ManagedGroup } from '../../managed-group.ts'
 import { isFailover, isQueueMissing, isTransient, type JobCommands, RETRY_MS } from '../commands.ts'
 import type { Attempt } from './attempt.ts'
@@ -30,6 +31,8 @@ export interface LinkHost {
   readonly warned: Map<string, number>
   warn(text: string): void
   noteSharedName(): void
+  /** Makes the `attempts` of each link complete, which lack the jobs of series. */
+  dissolveSeries(): void
   /** A stream may have jobs. */
   offer(): void
   /** No retry can help. */
@@ -49,6 +52,8 @@ export class QueueLink {
   leaseMs: Ms
   /** The latest attempt of each entry that the worker runs, or whose outcome is on its way. */
   readonly attempts = new TurnoverMap<string, Attempt>()
+  /** For a worker that takes series: no job that it has of this stream is after this entry. */
+  newestHeld: StreamId = MIN_ID
   /** This call has asked the stream for new jobs. */
   hasRead = false
   /** When the failures began, in monotonic time; null: the last command has succeeded. */

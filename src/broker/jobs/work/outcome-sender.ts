@@ -1,7 +1,9 @@
 // Takes the outcomes of a worker's jobs to one queue, and repeats them until they have arrived.
 
+import { FoldedIds, type IdSeries, idIn, SERIES_MIN, seriesOfOne } from '../../../base/id-series.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
+import { formatId } from '../../../machine/stream/stream-id.ts'
 import {
   isFailover,
   isQueueMissing,
@@ -19,7 +21,13 @@ const COMMANDS_MAX = 32
 const ACKS_MAX = 1_000
 const ACK_BYTES_SOFT_MAX = 256 * 1024
 
-type Item = { readonly attempt: Attempt; outcome: Outcome; readonly settled: () => void }
+type Item = {
+  readonly attempt: Attempt
+  outcome: Outcome
+  readonly settled: () => void
+  /** Above 1, the jobs that follow `attempt` in its series are done too. */
+  readonly count: number
+}
 
 export function isAck({ kind }: Outcome): boolean {
   return kind === 'done' || kind === 'doneWithoutResult'
@@ -29,6 +37,15 @@ function bytesOf({ outcome }: Item): number {
   if (outcome.kind === 'released') return 0
   if (outcome.kind === 'done') return outcome.result.length
   return outcome.reason.length + (failureOf(outcome)?.length ?? 0)
+}
+
+function jobsIn(items: readonly Item[]): number {
+  return items.reduce((sum, { count }) => sum + count, 0)
+}
+
+/** The ID of job number `i` of `item`. */
+function entryOf({ attempt: { entry } }: Item, i: number): string {
+  return i === 0 ? entry : formatId(idIn(seriesOfOne(entry) as IdSeries, i))
 }
 
 function failureOf(outcome: Outcome): Uint8Array | undefined {
@@ -53,9 +70,9 @@ export class OutcomeSender {
   }
 
   /** @param settled is called once nothing more can be done about it */
-  add(attempt: Attempt, outcome: Outcome, settled: () => void): void {
-    const item = { attempt, outcome, settled }
-    this.count += 1
+  add(attempt: Attempt, outcome: Outcome, settled: () => void, count = 1): void {
+    const item = { attempt, outcome, settled, count }
+    this.count += count
     this.bytes += bytesOf(item)
     this.#enqueue(item)
   }
@@ -76,15 +93,20 @@ export class OutcomeSender {
       if (!hasAcks && this.#nacks.length === 0) return
       const items = hasAcks ? this.#takeAcks() : this.#nacks.splice(0, 1)
       this.#inFlight += 1
-      this.#send(items, items.length >= BULK_JOBS)
+      this.#send(items, jobsIn(items) >= BULK_JOBS)
     }
   }
 
   #takeAcks(): Item[] {
-    const most = Math.min(this.#acks.length, ACKS_MAX)
     let count = 0
-    for (let bytes = 0; count < most && bytes < ACK_BYTES_SOFT_MAX; count += 1)
-      bytes += bytesOf(this.#acks[count] as Item)
+    let jobs = 0
+    let bytes = 0
+    for (const item of this.#acks) {
+      if (jobs >= ACKS_MAX || bytes >= ACK_BYTES_SOFT_MAX) break
+      count += 1
+      jobs += item.count
+      bytes += bytesOf(item)
+    }
     // The machine settles rising IDs in one pass over their blocks.
     return this.#acks.splice(0, count).sort((a, b) => a.attempt.serial - b.attempt.serial)
   }
@@ -151,7 +173,7 @@ export class OutcomeSender {
     this.#inFlight -= 1
     for (const item of items) {
       const { attempt } = item
-      this.count -= 1
+      this.count -= item.count
       this.bytes -= bytesOf(item)
       if (attempts.get(attempt.entry) === attempt) attempts.delete(attempt.entry)
       item.settled()
@@ -164,12 +186,22 @@ export class OutcomeSender {
     const words: Word[] = ['XACK', key, host.open.group]
     // The level that this node knows may be old. Libraries add jobs that keep a result only from JOBS_LEVEL on.
     const hasResults = items.some(({ attempt }) => attempt.keepsResult)
+    if (!hasResults && host.commands.knowsSeries && jobsIn(items) >= SERIES_MIN) {
+      const folded = new FoldedIds()
+      for (const { attempt, count } of items) folded.add(attempt.entry, count)
+      words.push('SERIES')
+      for (const [i, id] of folded.ids.entries()) words.push(id, String(folded.counts[i]))
+      return words
+    }
     if (hasResults) words.push('RESULTS')
-    for (const { attempt, outcome } of items) {
-      words.push(attempt.entry)
-      if (!hasResults) continue
-      if (outcome.kind === 'done') words.push('VALUE', outcome.result)
-      else words.push('ERROR', reasonTextOf(outcome) || 'its worker has sent none')
+    for (const item of items) {
+      const { outcome } = item
+      for (let i = 0; i < item.count; i += 1) {
+        words.push(entryOf(item, i))
+        if (!hasResults) continue
+        if (outcome.kind === 'done') words.push('VALUE', outcome.result)
+        else words.push('ERROR', reasonTextOf(outcome) || 'its worker has sent none')
+      }
     }
     return words
   }

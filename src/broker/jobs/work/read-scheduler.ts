@@ -4,7 +4,7 @@
 
 import { assert } from '../../../base/assert.ts'
 import type { HeldJobs } from './held-jobs.ts'
-import type { ReadEntry } from './job-reader.ts'
+import type { ReadEntry, ReadJobs } from './job-reader.ts'
 import { LastAttempts } from './last-attempts.ts'
 import type { LinkHost } from './link.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
@@ -28,7 +28,7 @@ export class ReadScheduler {
 
   /** How many more jobs the worker may get now. Adopted jobs can make it negative. */
   get #capacity(): number {
-    let capacity = this.#concurrency - this.#held.byToken.size
+    let capacity = this.#concurrency - this.#held.count
     for (const { reserved } of this.#queues) capacity -= reserved
     assert(
       capacity + this.#held.adoptedCount >= 0,
@@ -48,14 +48,20 @@ export class ReadScheduler {
     }
   }
 
-  deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
+  deliver(stream: WorkedStream, entries: ReadJobs): void {
     const held = this.#held
     let capacity = this.#capacity
     let awaited: string | null = null
-    for (const entry of entries) {
-      const mustWait = entry.runsAlone && held.byToken.size > 0
+    const deliverOne = (entry: ReadEntry): void => {
+      const mustWait = entry.runsAlone && held.count > 0
       if (mustWait) awaited = entry.entry
       if (held.deliver(stream, entry, capacity > 0 && !mustWait)) capacity -= 1
+    }
+    for (const read of entries) {
+      if (!('slice' in read)) deliverOne(read)
+      else if (read.slice.count <= capacity && held.deliverSeries(stream, read))
+        capacity -= read.slice.count
+      else for (const entry of read.entries()) deliverOne(entry)
     }
     this.lastAttempts.noteRead(stream, awaited)
   }
@@ -83,7 +89,7 @@ export class ReadScheduler {
    */
   #readLastAttempts(): boolean {
     const { lastAttempts } = this
-    const isIdle = this.#held.byToken.size === 0
+    const isIdle = this.#held.count === 0
     for (const { stream, isDue } of lastAttempts.awaited.values()) {
       const { reader, link, sender } = stream
       const capacity = this.#capacity

@@ -15,7 +15,7 @@ import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
 import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
-import type { ReadEntry } from './job-reader.ts'
+import { countOf, type ReadJobs } from './job-reader.ts'
 import { BULK_JOBS } from './link.ts'
 import { ReadScheduler } from './read-scheduler.ts'
 import { type QueueHost, WorkedQueue, type WorkedStream } from './worked-queue.ts'
@@ -124,15 +124,19 @@ export class WorkSession implements QueueHost {
   }
 
   get memoryBytes(): number {
-    const count = this.streams.reduce(
-      (sum, { sender }) => sum + sender.count,
-      this.#held.byToken.size,
-    )
+    const count = this.streams.reduce((sum, { sender }) => sum + sender.count, this.#held.count)
     return this.outcomeBytes + count * ATTEMPT_BYTES + this.streams.length * STREAM_BYTES
   }
 
   /** The session begins with the first frame, which may be empty. */
-  receive({ running = [], progress = [], started = [], outcomes = [], drain }: WorkerFrame): void {
+  receive({
+    running = [],
+    progress = [],
+    started = [],
+    outcomes = [],
+    done = [],
+    drain,
+  }: WorkerFrame): void {
     if (!this.#all.has(this)) return
     const held = this.#held
     for (const token of running) held.renew(token, (this.#ping?.ms ?? 0) / 2)
@@ -147,6 +151,11 @@ export class WorkSession implements QueueHost {
         outcome.kind === 'released' ? rangeFault('the delay in ms', outcome.delayMs, 0) : null
       if (fault === null && held.finish(token, outcome)) continue
       this.giveUp(fault ?? unknownToken)
+      this.#hasLeft = true
+    }
+    for (const tokens of done) {
+      if (held.finishSeries(tokens)) continue
+      this.giveUp(unknownToken)
       this.#hasLeft = true
     }
     if (drain === true) this.#drain()
@@ -230,7 +239,7 @@ export class WorkSession implements QueueHost {
       const isSettled = this.streams.every(
         ({ reader, sender }) => reader.phase === 'ended' && sender.count === 0,
       )
-      if (isSettled && (this.#hasLeft || this.#held.byToken.size === 0)) this.#end(this.#error)
+      if (isSettled && (this.#hasLeft || this.#held.count === 0)) this.#end(this.#error)
     } else if (!this.#isReady && this.#queues.every(({ isSetUp }) => isSetUp)) {
       this.#isReady = true
       this.#out().ready = true
@@ -241,11 +250,15 @@ export class WorkSession implements QueueHost {
     if (!this.#client.isFull) this.#scheduler.read()
   }
 
-  deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void {
+  deliver(stream: WorkedStream, entries: ReadJobs): void {
     this.#scheduler.deliver(stream, entries)
     // A large frame leaves the client full until it is written. The next read would miss the log entry of the acks.
-    if (entries.length >= BULK_JOBS) this.proceed()
+    if (countOf(entries) >= BULK_JOBS) this.proceed()
     this.#send()
+  }
+
+  dissolveSeries(): void {
+    this.#held.dissolveSeries()
   }
 
   cancel(attempt: Attempt, reason: CancelReason): void {
@@ -283,6 +296,7 @@ export class WorkSession implements QueueHost {
     if (this.#frame === null) this.commands.soon(() => this.#send())
     this.#frame ??= {
       confirmed: [],
+      confirmedSeries: [],
       cancelled: [],
       jobs: [],
       pingMs: 0,

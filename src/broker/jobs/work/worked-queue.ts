@@ -12,7 +12,7 @@ import { explained, isDeleting, Locator } from '../locator.ts'
 import type { Announcers } from './announcer.ts'
 import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
-import { JobReader, type ReadEntry, type ReaderHost } from './job-reader.ts'
+import { JobReader, type ReaderHost, type ReadJobs } from './job-reader.ts'
 import { type LinkHost, QueueLink } from './link.ts'
 import { Membership } from './membership.ts'
 import { OutcomeSender } from './outcome-sender.ts'
@@ -38,7 +38,7 @@ export interface QueueHost extends LinkHost {
   readonly announcers: Announcers
   /** Those of all queues, and those that only earlier jobs belong to. */
   readonly streams: WorkedStream[]
-  deliver(stream: WorkedStream, entries: readonly ReadEntry[]): void
+  deliver(stream: WorkedStream, entries: ReadJobs): void
   cancel(attempt: Attempt, reason: CancelReason): void
   /** The number of partitions of `queue` has changed. */
   relocated(queue: WorkedQueue): void

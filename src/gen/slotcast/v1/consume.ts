@@ -8,7 +8,7 @@
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Duration } from "../../google/protobuf/duration.ts";
 import { Error, Redirect } from "./reply.ts";
-import { StreamEntry } from "./stream.ts";
+import { PackedFields, StreamEntry } from "./stream.ts";
 
 export const protobufPackage = "slotcast.v1";
 
@@ -132,7 +132,11 @@ export interface ConsumeOpen {
    * The maximum interval between frames from the node, from 100 ms to 60 s; 5 s if unset. If there is nothing to send,
    * the node sends an empty frame. If no frame arrives for two intervals, consider the node lost.
    */
-  heartbeat: Duration | undefined;
+  heartbeat:
+    | Duration
+    | undefined;
+  /** The client can read `ConsumedEntry.series`, which is much cheaper for a backlog. */
+  takesSeries: boolean;
 }
 
 /** A stream to consume. */
@@ -177,6 +181,11 @@ export interface ConsumeAck {
   key: Buffer;
   /** The IDs of the entries; at least one. */
   ids: string[];
+  /**
+   * Empty, or for each ID the number of consecutive entries that begin with it: `5-0` with 3 means `5-0` to `5-2`. They
+   * may add up to 10,000. Only allowed if ConsumeOpened has `takes_series`.
+   */
+  counts: number[];
 }
 
 /**
@@ -250,7 +259,11 @@ export interface ConsumeOpened {
   /** The node's name. */
   nodeId: string;
   /** The maximum interval between frames. */
-  heartbeat: Duration | undefined;
+  heartbeat:
+    | Duration
+    | undefined;
+  /** The node accepts `ConsumeAck.counts`, because the cluster has version 15. */
+  takesSeries: boolean;
 }
 
 /** Entries of one stream. */
@@ -283,7 +296,14 @@ export interface ConsumedEntry {
    * How long the consumer may keep the entry without renewing it (ConsumeClaim.renew); zero means no limit. The lease
    * began when the node read the entry. Set if and only if the group is managed and `no_ack` is not set.
    */
-  lease: Duration | undefined;
+  lease:
+    | Duration
+    | undefined;
+  /**
+   * If set, this message stands for several entries with consecutive IDs, and `entry` has only the first ID. The other
+   * fields apply to each of them. Only with `takes_series`.
+   */
+  series: PackedFields | undefined;
 }
 
 /** The result of one ConsumeAck, ConsumeNack or ConsumeClaim. */
@@ -517,6 +537,7 @@ function createBaseConsumeOpen(): ConsumeOpen {
     noAck: false,
     createFrom: undefined,
     heartbeat: undefined,
+    takesSeries: false,
   };
 }
 
@@ -539,6 +560,9 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
     }
     if (message.heartbeat !== undefined) {
       Duration.encode(message.heartbeat, writer.uint32(50).fork()).join();
+    }
+    if (message.takesSeries !== false) {
+      writer.uint32(56).bool(message.takesSeries);
     }
     return writer;
   },
@@ -604,6 +628,14 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
             message.heartbeat = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.takesSeries = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -636,6 +668,11 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
         ? globalThis.String(object.create_from)
         : undefined,
       heartbeat: isSet(object.heartbeat) ? Duration.fromJSON(object.heartbeat) : undefined,
+      takesSeries: isSet(object.takesSeries)
+        ? globalThis.Boolean(object.takesSeries)
+        : isSet(object.takes_series)
+        ? globalThis.Boolean(object.takes_series)
+        : false,
     };
   },
 
@@ -659,6 +696,9 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
     if (message.heartbeat !== undefined) {
       obj.heartbeat = Duration.toJSON(message.heartbeat);
     }
+    if (message.takesSeries !== false) {
+      obj.takesSeries = message.takesSeries;
+    }
     return obj;
   },
 
@@ -677,6 +717,7 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
     message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
       ? Duration.fromPartial(object.heartbeat)
       : undefined;
+    message.takesSeries = object.takesSeries ?? false;
     return message;
   },
 };
@@ -898,7 +939,7 @@ export const ConsumeCredit: MessageFns<ConsumeCredit> = {
 };
 
 function createBaseConsumeAck(): ConsumeAck {
-  return { tag: 0n, key: Buffer.alloc(0), ids: [] };
+  return { tag: 0n, key: Buffer.alloc(0), ids: [], counts: [] };
 }
 
 export const ConsumeAck: MessageFns<ConsumeAck> = {
@@ -914,6 +955,13 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
     }
     for (const v of message.ids) {
       writer.uint32(26).string(v!);
+    }
+    if (message.counts.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.counts) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -955,6 +1003,24 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
             message.ids.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag === 32) {
+              message.counts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.counts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -972,6 +1038,7 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
       tag: isSet(object.tag) ? BigInt(object.tag) : 0n,
       key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
       ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [],
+      counts: globalThis.Array.isArray(object?.counts) ? object.counts.map((e: any) => globalThis.Number(e)) : [],
     };
   },
 
@@ -986,6 +1053,9 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
     if (message.ids?.length) {
       obj.ids = message.ids;
     }
+    if (message.counts?.length) {
+      obj.counts = message.counts.map((e) => Math.round(e));
+    }
     return obj;
   },
 
@@ -997,6 +1067,7 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     message.key = object.key ?? Buffer.alloc(0);
     message.ids = object.ids?.map((e) => e) || [];
+    message.counts = object.counts?.map((e) => e) || [];
     return message;
   },
 };
@@ -1443,7 +1514,7 @@ export const ConsumeResponse: MessageFns<ConsumeResponse> = {
 };
 
 function createBaseConsumeOpened(): ConsumeOpened {
-  return { nodeId: "", heartbeat: undefined };
+  return { nodeId: "", heartbeat: undefined, takesSeries: false };
 }
 
 export const ConsumeOpened: MessageFns<ConsumeOpened> = {
@@ -1453,6 +1524,9 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
     }
     if (message.heartbeat !== undefined) {
       Duration.encode(message.heartbeat, writer.uint32(18).fork()).join();
+    }
+    if (message.takesSeries !== false) {
+      writer.uint32(24).bool(message.takesSeries);
     }
     return writer;
   },
@@ -1486,6 +1560,14 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
             message.heartbeat = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.takesSeries = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1506,6 +1588,11 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
         ? globalThis.String(object.node_id)
         : "",
       heartbeat: isSet(object.heartbeat) ? Duration.fromJSON(object.heartbeat) : undefined,
+      takesSeries: isSet(object.takesSeries)
+        ? globalThis.Boolean(object.takesSeries)
+        : isSet(object.takes_series)
+        ? globalThis.Boolean(object.takes_series)
+        : false,
     };
   },
 
@@ -1516,6 +1603,9 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
     }
     if (message.heartbeat !== undefined) {
       obj.heartbeat = Duration.toJSON(message.heartbeat);
+    }
+    if (message.takesSeries !== false) {
+      obj.takesSeries = message.takesSeries;
     }
     return obj;
   },
@@ -1529,6 +1619,7 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
     message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
       ? Duration.fromPartial(object.heartbeat)
       : undefined;
+    message.takesSeries = object.takesSeries ?? false;
     return message;
   },
 };
@@ -1641,7 +1732,14 @@ export const ConsumedEntries: MessageFns<ConsumedEntries> = {
 };
 
 function createBaseConsumedEntry(): ConsumedEntry {
-  return { entry: undefined, redelivered: false, deliveriesBefore: undefined, idleBefore: undefined, lease: undefined };
+  return {
+    entry: undefined,
+    redelivered: false,
+    deliveriesBefore: undefined,
+    idleBefore: undefined,
+    lease: undefined,
+    series: undefined,
+  };
 }
 
 export const ConsumedEntry: MessageFns<ConsumedEntry> = {
@@ -1663,6 +1761,9 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     }
     if (message.lease !== undefined) {
       Duration.encode(message.lease, writer.uint32(42).fork()).join();
+    }
+    if (message.series !== undefined) {
+      PackedFields.encode(message.series, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1720,6 +1821,14 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
             message.lease = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.series = PackedFields.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1747,6 +1856,7 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
         ? Duration.fromJSON(object.idle_before)
         : undefined,
       lease: isSet(object.lease) ? Duration.fromJSON(object.lease) : undefined,
+      series: isSet(object.series) ? PackedFields.fromJSON(object.series) : undefined,
     };
   },
 
@@ -1766,6 +1876,9 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     }
     if (message.lease !== undefined) {
       obj.lease = Duration.toJSON(message.lease);
+    }
+    if (message.series !== undefined) {
+      obj.series = PackedFields.toJSON(message.series);
     }
     return obj;
   },
@@ -1787,6 +1900,9 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
       : undefined;
     message.lease = (object.lease !== undefined && object.lease !== null)
       ? Duration.fromPartial(object.lease)
+      : undefined;
+    message.series = (object.series !== undefined && object.series !== null)
+      ? PackedFields.fromPartial(object.series)
       : undefined;
     return message;
   },

@@ -155,6 +155,16 @@ export interface StreamEntry {
   history: DeliveryHistory | undefined;
 }
 
+/** The fields of several entries that have the same names, in the form in which a node stores them. */
+export interface PackedFields {
+  /** The number of entries. */
+  count: number;
+  /** The names of each entry's fields. */
+  names: Buffer[];
+  /** For each entry: three varints to skip, and then for each name the length of its value as a varint, and the value. */
+  values: Buffer;
+}
+
 /** The deliveries of an entry before the current one. */
 export interface DeliveryHistory {
   /**
@@ -433,6 +443,109 @@ export const StreamEntry: MessageFns<StreamEntry> = {
     message.history = (object.history !== undefined && object.history !== null)
       ? DeliveryHistory.fromPartial(object.history)
       : undefined;
+    return message;
+  },
+};
+
+function createBasePackedFields(): PackedFields {
+  return { count: 0, names: [], values: Buffer.alloc(0) };
+}
+
+export const PackedFields: MessageFns<PackedFields> = {
+  encode(message: PackedFields, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    for (const v of message.names) {
+      writer.uint32(18).bytes(v!);
+    }
+    if (message.values.length !== 0) {
+      writer.uint32(26).bytes(message.values);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PackedFields {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePackedFields();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.names.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.values = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PackedFields {
+    return {
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      names: globalThis.Array.isArray(object?.names)
+        ? object.names.map((e: any) => Buffer.from(bytesFromBase64(e)))
+        : [],
+      values: isSet(object.values) ? Buffer.from(bytesFromBase64(object.values)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: PackedFields): unknown {
+    const obj: any = {};
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.names?.length) {
+      obj.names = message.names.map((e) => base64FromBytes(e));
+    }
+    if (message.values.length !== 0) {
+      obj.values = base64FromBytes(message.values);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PackedFields>): PackedFields {
+    return PackedFields.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PackedFields>): PackedFields {
+    const message = createBasePackedFields();
+    message.count = object.count ?? 0;
+    message.names = object.names?.map((e) => e) || [];
+    message.values = object.values ?? Buffer.alloc(0);
     return message;
   },
 };

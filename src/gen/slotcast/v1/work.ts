@@ -8,7 +8,7 @@
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Duration } from "../../google/protobuf/duration.ts";
 import { JobFailure, QueueSettings } from "./job.ts";
-import { Field } from "./stream.ts";
+import { Field, PackedFields } from "./stream.ts";
 
 export const protobufPackage = "slotcast.v1";
 
@@ -30,6 +30,8 @@ export interface JobServiceWorkRequest {
   drain: boolean;
   /** The jobs with a `timeout` whose handlers have begun. A new call repeats this for those that it holds. */
   started: JobStart[];
+  /** A short form of `outcomes` for jobs of a series that are `done`. */
+  done: TokenSeries[];
 }
 
 /** The worker and its queues. */
@@ -74,6 +76,18 @@ export interface WorkOpen {
    * delivery, so a job that waits in the worker loses no time.
    */
   reportsStarts: boolean;
+  /** The worker can read `LeasedJob.series` and `confirmed_series`, which are much cheaper for a backlog. */
+  takesSeries: boolean;
+}
+
+/** The tokens of consecutive jobs of one series. */
+export interface TokenSeries {
+  /** The `token` of the series, with its `*`. */
+  pattern: string;
+  /** The number that replaces the `*` in the first token. */
+  first: number;
+  /** The number of tokens. */
+  count: number;
 }
 
 /** The handler of a job has begun. */
@@ -139,6 +153,8 @@ export interface JobServiceWorkResponse {
   warnings: string[];
   /** The number of partitions of each queue, if one differs from what the worker knows. */
   partitions: number[];
+  /** A short form of `confirmed`. It only names jobs that the worker has reported in `done`. */
+  confirmedSeries: TokenSeries[];
 }
 
 /** One attempt of a job. */
@@ -163,7 +179,18 @@ export interface LeasedJob {
    */
   fields: Field[];
   /** Its time limit, if it has one and the worker `reports_starts`. The node then expects the token in `started`. */
-  timeout: Duration | undefined;
+  timeout:
+    | Duration
+    | undefined;
+  /**
+   * If set, this message stands for several jobs. Their `data` is the field of that name, and the others are their
+   * `fields`. In `token` and `entry`, replace the `*` with `first` for the first job, and count up from there.
+   */
+  series:
+    | PackedFields
+    | undefined;
+  /** See `series`. */
+  first: number;
 }
 
 /** Tells the worker to stop a handler. */
@@ -175,7 +202,7 @@ export interface JobCancellation {
 }
 
 function createBaseJobServiceWorkRequest(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [] };
+  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [], done: [] };
 }
 
 export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
@@ -197,6 +224,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     }
     for (const v of message.started) {
       JobStart.encode(v!, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.done) {
+      TokenSeries.encode(v!, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -262,6 +292,14 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
             message.started.push(JobStart.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.done.push(TokenSeries.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -286,6 +324,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
         : [],
       drain: isSet(object.drain) ? globalThis.Boolean(object.drain) : false,
       started: globalThis.Array.isArray(object?.started) ? object.started.map((e: any) => JobStart.fromJSON(e)) : [],
+      done: globalThis.Array.isArray(object?.done) ? object.done.map((e: any) => TokenSeries.fromJSON(e)) : [],
     };
   },
 
@@ -309,6 +348,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     if (message.started?.length) {
       obj.started = message.started.map((e) => JobStart.toJSON(e));
     }
+    if (message.done?.length) {
+      obj.done = message.done.map((e) => TokenSeries.toJSON(e));
+    }
     return obj;
   },
 
@@ -323,6 +365,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     message.outcomes = object.outcomes?.map((e) => JobOutcome.fromPartial(e)) || [];
     message.drain = object.drain ?? false;
     message.started = object.started?.map((e) => JobStart.fromPartial(e)) || [];
+    message.done = object.done?.map((e) => TokenSeries.fromPartial(e)) || [];
     return message;
   },
 };
@@ -340,6 +383,7 @@ function createBaseWorkOpen(): WorkOpen {
     partitions: [],
     relocates: false,
     reportsStarts: false,
+    takesSeries: false,
   };
 }
 
@@ -381,6 +425,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.reportsStarts !== false) {
       writer.uint32(88).bool(message.reportsStarts);
+    }
+    if (message.takesSeries !== false) {
+      writer.uint32(96).bool(message.takesSeries);
     }
     return writer;
   },
@@ -496,6 +543,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.reportsStarts = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.takesSeries = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -526,6 +581,11 @@ export const WorkOpen: MessageFns<WorkOpen> = {
         ? globalThis.Boolean(object.reportsStarts)
         : isSet(object.reports_starts)
         ? globalThis.Boolean(object.reports_starts)
+        : false,
+      takesSeries: isSet(object.takesSeries)
+        ? globalThis.Boolean(object.takesSeries)
+        : isSet(object.takes_series)
+        ? globalThis.Boolean(object.takes_series)
         : false,
     };
   },
@@ -565,6 +625,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.reportsStarts !== false) {
       obj.reportsStarts = message.reportsStarts;
     }
+    if (message.takesSeries !== false) {
+      obj.takesSeries = message.takesSeries;
+    }
     return obj;
   },
 
@@ -586,6 +649,108 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.partitions = object.partitions?.map((e) => e) || [];
     message.relocates = object.relocates ?? false;
     message.reportsStarts = object.reportsStarts ?? false;
+    message.takesSeries = object.takesSeries ?? false;
+    return message;
+  },
+};
+
+function createBaseTokenSeries(): TokenSeries {
+  return { pattern: "", first: 0, count: 0 };
+}
+
+export const TokenSeries: MessageFns<TokenSeries> = {
+  encode(message: TokenSeries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pattern !== "") {
+      writer.uint32(10).string(message.pattern);
+    }
+    if (message.first !== 0) {
+      writer.uint32(16).uint32(message.first);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TokenSeries {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTokenSeries();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pattern = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.first = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TokenSeries {
+    return {
+      pattern: isSet(object.pattern) ? globalThis.String(object.pattern) : "",
+      first: isSet(object.first) ? globalThis.Number(object.first) : 0,
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+    };
+  },
+
+  toJSON(message: TokenSeries): unknown {
+    const obj: any = {};
+    if (message.pattern !== "") {
+      obj.pattern = message.pattern;
+    }
+    if (message.first !== 0) {
+      obj.first = Math.round(message.first);
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<TokenSeries>): TokenSeries {
+    return TokenSeries.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TokenSeries>): TokenSeries {
+    const message = createBaseTokenSeries();
+    message.pattern = object.pattern ?? "";
+    message.first = object.first ?? 0;
+    message.count = object.count ?? 0;
     return message;
   },
 };
@@ -963,7 +1128,16 @@ export const JobOutcome: MessageFns<JobOutcome> = {
 };
 
 function createBaseJobServiceWorkResponse(): JobServiceWorkResponse {
-  return { confirmed: [], cancelled: [], jobs: [], ping: undefined, ready: false, warnings: [], partitions: [] };
+  return {
+    confirmed: [],
+    cancelled: [],
+    jobs: [],
+    ping: undefined,
+    ready: false,
+    warnings: [],
+    partitions: [],
+    confirmedSeries: [],
+  };
 }
 
 export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
@@ -992,6 +1166,9 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    for (const v of message.confirmedSeries) {
+      TokenSeries.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1075,6 +1252,14 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
 
             break;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.confirmedSeries.push(TokenSeries.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1102,6 +1287,11 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
       partitions: globalThis.Array.isArray(object?.partitions)
         ? object.partitions.map((e: any) => globalThis.Number(e))
         : [],
+      confirmedSeries: globalThis.Array.isArray(object?.confirmedSeries)
+        ? object.confirmedSeries.map((e: any) => TokenSeries.fromJSON(e))
+        : globalThis.Array.isArray(object?.confirmed_series)
+        ? object.confirmed_series.map((e: any) => TokenSeries.fromJSON(e))
+        : [],
     };
   },
 
@@ -1128,6 +1318,9 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     if (message.partitions?.length) {
       obj.partitions = message.partitions.map((e) => Math.round(e));
     }
+    if (message.confirmedSeries?.length) {
+      obj.confirmedSeries = message.confirmedSeries.map((e) => TokenSeries.toJSON(e));
+    }
     return obj;
   },
 
@@ -1143,6 +1336,7 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     message.ready = object.ready ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
     message.partitions = object.partitions?.map((e) => e) || [];
+    message.confirmedSeries = object.confirmedSeries?.map((e) => TokenSeries.fromPartial(e)) || [];
     return message;
   },
 };
@@ -1158,6 +1352,8 @@ function createBaseLeasedJob(): LeasedJob {
     keepResult: false,
     fields: [],
     timeout: undefined,
+    series: undefined,
+    first: 0,
   };
 }
 
@@ -1189,6 +1385,12 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(74).fork()).join();
+    }
+    if (message.series !== undefined) {
+      PackedFields.encode(message.series, writer.uint32(82).fork()).join();
+    }
+    if (message.first !== 0) {
+      writer.uint32(88).uint32(message.first);
     }
     return writer;
   },
@@ -1278,6 +1480,22 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.timeout = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.series = PackedFields.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.first = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1305,6 +1523,8 @@ export const LeasedJob: MessageFns<LeasedJob> = {
         : false,
       fields: globalThis.Array.isArray(object?.fields) ? object.fields.map((e: any) => Field.fromJSON(e)) : [],
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      series: isSet(object.series) ? PackedFields.fromJSON(object.series) : undefined,
+      first: isSet(object.first) ? globalThis.Number(object.first) : 0,
     };
   },
 
@@ -1337,6 +1557,12 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
     }
+    if (message.series !== undefined) {
+      obj.series = PackedFields.toJSON(message.series);
+    }
+    if (message.first !== 0) {
+      obj.first = Math.round(message.first);
+    }
     return obj;
   },
 
@@ -1356,6 +1582,10 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
+    message.series = (object.series !== undefined && object.series !== null)
+      ? PackedFields.fromPartial(object.series)
+      : undefined;
+    message.first = object.first ?? 0;
     return message;
   },
 };

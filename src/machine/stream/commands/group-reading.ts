@@ -1,12 +1,9 @@
-// The ways in which XREADGROUP reads one stream: claims, new entries, and the consumer's history.
+// The ways in which XREADGROUP reads pending entries again: by claims, and as the consumer's history.
 
 import type { ApplyContext } from '../../command.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
-import type { BlockCursor, EntryOutline } from '../block.ts'
-import type { DeliveryFilter } from '../delivery/delivery-filter.ts'
-import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
+import type { Growth } from '../delivery/growth.ts'
 import type { Consumer, Group } from '../groups/group.ts'
-import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { noteRenewal } from '../jobs/tracking.ts'
 import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
@@ -85,72 +82,6 @@ export function nextDue(
     return false
   })
   return due
-}
-
-/** What a replica without the client returns for the entries that it delivered. */
-const SOME_ENTRIES: readonly Reply[] = [NULL_ARRAY]
-
-/**
- * Delivers entries that are new to the group.
- *
- * @param asClaim whether entries have the two numbers of claimed ones
- * @param filter  decides for each entry; null: all are delivered
- */
-export function deliverNew(
-  reading: GroupRead,
-  noAck: boolean,
-  asClaim: boolean,
-  filter: DeliveryFilter | null = null,
-): readonly Reply[] {
-  const { stream, group, consumer, count, budget, growth, at } = reading
-  const entries: Reply[] = []
-  const wanted = Math.min(count, budget.entriesLeft)
-  if (wanted <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
-  const keepsNothing = noAck && (group.management?.lanes ?? null) === null
-  const most = keepsNothing ? wanted : Math.min(wanted, Math.floor(growth.bytes / PENDING_BYTES))
-  if (most === 0) {
-    growth.refuse()
-    budget.lacksMemory = true
-    return entries
-  }
-  const known = group.referenceCount
-  const { size } = group.pending
-  const { asked, now } = at
-  const extraBytes = asClaim ? CLAIM_NUMBERS_BYTES : 0
-  let delivered = 0
-  // Once the number of an entry is known and none after it was deleted, the numbers rise by one.
-  let isCounted = false
-  /** @param whole the same entry, if its words are needed */
-  const visit = (entry: EntryOutline, whole: BlockCursor | null = null): boolean => {
-    if (budget.isSpent) return false
-    const id = { ms: entry.ms, seq: entry.seq }
-    const verdict = filter === null || whole === null ? 'deliver' : filter.judge(id, whole)
-    if (verdict === 'stop') return false
-    if (isCounted) {
-      group.entriesRead = increment(group.entriesRead ?? 0)
-    } else {
-      group.entriesRead = entriesReadAt(stream, group, id)
-      isCounted = group.entriesRead !== null && !hasTombstoneFrom(stream, id)
-    }
-    group.lastId = id
-    if (verdict === 'pass') return true
-    delivered += 1
-    if (!noAck) group.deliver(id, consumer, now)
-    if (asked && whole !== null) {
-      const bounds = whole.bounds()
-      budget.add(id, bounds, extraBytes)
-      const reply = entryReply(id, whole.bytes, bounds)
-      entries.push(asClaim ? claimReply(reply, 0, 0) : reply)
-    } else budget.addUnread(id, entry, extraBytes)
-    return delivered < most && !budget.isSpent
-  }
-  if (!asked && filter === null && stream.isStored(group.lastId))
-    stream.runs.outlinesAfter(group.lastId, visit)
-  else stream.after(group.lastId, entry => visit(entry, entry))
-  growth.take((group.referenceCount - known) * PENDING_BYTES + indexBytes(size, group.pending.size))
-  if (!noAck && (filter === null || delivered > 0)) consumer.activeTime = now
-  if (at.counters !== null) at.counters.deliveries.first += delivered
-  return asked || delivered === 0 ? entries : SOME_ENTRIES
 }
 
 /**

@@ -1,10 +1,12 @@
 // What a node that serves workers needs of XREADGROUP and XCLAIM. A worker has the right to no other reads.
 
 import type { Argv } from '../../../base/argv.ts'
+import { idIn } from '../../../base/id-series.ts'
 import { PARTITIONS_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext } from '../../command.ts'
 import { parseInteger } from '../../integers.ts'
-import { array, fail, integer, type Reply } from '../../replies/reply.ts'
+import { array, fail, integer, ONE, type Reply } from '../../replies/reply.ts'
+import type { BlockSlice } from '../block.ts'
 import { allowanceOf, readyCountOf } from '../delivery/allowance.ts'
 import { mustFinish, runsAlone } from '../delivery/last-attempt.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
@@ -16,6 +18,7 @@ import { PROGRESS_BYTES_MAX } from '../jobs/format.ts'
 import { noteProgress, noteRenewal } from '../jobs/tracking.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import type { FoundGroup } from './group-lookup.ts'
+import { partsOf, replyOfParts } from './sliced-reply.ts'
 
 const FIRST_JOB = 5
 const badRenewal = fail(
@@ -56,22 +59,37 @@ export function withLeases(
   const lease = integer(group.management?.settings.lease ?? 0)
   const timeout = integer(stream.queue?.timeoutOf(name) ?? 0)
   const { pending } = group
-  const last = at.level < PARTITIONS_LEVEL ? -1 : entries.items.length - 1
-  return array(
-    entries.items.map((entry, i) => {
-      const [id, fields] = entry.kind === 'array' ? entry.items : []
-      if (id?.kind !== 'id' || fields === undefined) return entry
+  const sliced = partsOf(entries)
+  const areLeased = sliced.every(part => part.kind !== 'slice' || isFirstLease(group, part.slice))
+  const parts = areLeased ? sliced : entries.items
+  const last = at.level < PARTITIONS_LEVEL ? -1 : parts.length - 1
+  const ending = (id: StreamId): Reply[] => [
+    integer(deliverableOf(found, null, at)),
+    integer(Number(runsAlone(group, id, at))),
+    integer(group.management?.settings.consumerTtl ?? 0),
+  ]
+  return replyOfParts(
+    parts.map((part, i) => {
+      if (part.kind === 'slice') {
+        const { slice } = part
+        const numbers = [ONE, lease, timeout]
+        const lastNumbers =
+          i === last ? [...numbers, ...ending(idIn(slice, slice.count - 1))] : numbers
+        return { kind: 'slice', slice, numbers, lastNumbers }
+      }
+      const [id, fields] = part.kind === 'array' ? part.items : []
+      if (id?.kind !== 'id' || fields === undefined) return part
       const deliveries = pending.seek(id.id) ? pending.wide(PENDING_COUNT) : 0
       const items = [id, fields, integer(deliveries), lease, timeout]
-      if (i === last)
-        items.push(
-          integer(deliverableOf(found, null, at)),
-          integer(Number(runsAlone(group, id.id, at))),
-          integer(group.management?.settings.consumerTtl ?? 0),
-        )
-      return array(items)
+      return array(i === last ? items.concat(ending(id.id)) : items)
     }),
   )
+}
+
+/** False after NOACK, or if a trim with DELREF has followed the delivery. */
+function isFirstLease({ pending }: Group, slice: BlockSlice): boolean {
+  const isFirst = pending.seek(idIn(slice, 0)) && pending.wide(PENDING_COUNT) === 1
+  return isFirst && pending.countAlike(slice.count) === slice.count
 }
 
 export function isRenewal(argv: Argv): boolean {

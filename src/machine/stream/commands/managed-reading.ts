@@ -22,18 +22,14 @@ import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { entryReply } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
-import {
-  CLAIM_NUMBERS_BYTES,
-  claimIdle,
-  claimReply,
-  deliverNew,
-  type GroupRead,
-} from './group-reading.ts'
+import { CLAIM_NUMBERS_BYTES, claimIdle, claimReply, type GroupRead } from './group-reading.ts'
+import { deliverNew } from './new-entries.ts'
+import type { ReadPart } from './sliced-reply.ts'
 
 type Options = { readonly group: string; readonly noAck: boolean; readonly minIdle: Ms | null }
 
 export class ManagedRead {
-  readonly entries: Reply[] = []
+  readonly entries: ReadPart[] = []
   /** There may be more for the reader at once, mostly because the budget for tasks was spent. */
   isCut = false
   /** Whether the read has delivered a last attempt, which nothing may follow. */
@@ -65,7 +61,8 @@ export class ManagedRead {
     else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
     const known = this.entries.length
     const filter = new DeliveryFilter(step, this.#options.group, group, noAck)
-    this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, filter))
+    const rest = { ...reading, count: this.#left }
+    for (const part of deliverNew(rest, noAck, minIdle !== null, filter)) this.entries.push(part)
     filter.end()
     if (managed !== null) {
       const { management } = managed

@@ -6,7 +6,7 @@
 
 import { digitsOf } from '../../list/element.ts'
 import type { ReplyRoom } from '../../replies/reply-room.ts'
-import type { EntryOutline } from '../block.ts'
+import type { BlockSlice, EntryOutline } from '../block.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
 import type { ReadArgs } from './read-options.ts'
 
@@ -27,6 +27,18 @@ function idLength(id: StreamId): number {
   return typeof ms === 'number' && typeof seq === 'number'
     ? digitsOf(ms) + 1 + digitsOf(seq)
     : formatId(id).length
+}
+
+/** The bytes of all IDs of `slice`, each as a bulk. */
+function idsBytes({ ms, seq, count }: BlockSlice): number {
+  let bytes = 0
+  for (let from = seq; from < seq + count; ) {
+    const digits = digitsOf(from)
+    const to = Math.min(seq + count, 10 ** digits)
+    bytes += (to - from) * bulkBytes(digitsOf(ms) + 1 + digits)
+    from = to
+  }
+  return bytes
 }
 
 /** The rest of both limits while one reply is built. */
@@ -69,6 +81,20 @@ export class ReadBudget {
   beginStream(key: string): void {
     if (this.#maxSize !== Number.POSITIVE_INFINITY)
       this.#bytes += HEADS_BYTES + bulkBytes(key.length)
+  }
+
+  /** Like `add` for each entry of `slice`. @returns false: a limit on bytes may end it early, so nothing was added */
+  tryAddSlice(slice: BlockSlice, extra: number): boolean {
+    const { count, wordBytes, lengthDigits } = slice
+    const words = count * slice.names.length
+    const frames = count * (HEADS_BYTES + extra) + words * BULK_FRAME_BYTES + lengthDigits
+    const bytes = this.#bytes + frames + idsBytes(slice) + wordBytes
+    if (bytes >= this.#maxSize || this.#room?.tryEntries(count, words, wordBytes) === false)
+      return false
+    this.#bytes = bytes
+    this.entriesLeft -= count
+    this.#entries += count
+    return true
   }
 
   /** Like `add`, for an entry that this node does not return. */

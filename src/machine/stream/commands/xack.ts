@@ -1,7 +1,9 @@
-// XACK: removes entries from the pending ones. With RESULTS each ID is followed by the result of its job.
+// XACK: removes entries from the pending ones. With RESULTS each ID is followed by the result of its job, and with
+// SERIES by the number of consecutive entries that begin with it.
 
 import type { Argv } from '../../../base/argv.ts'
-import { FIRST_LEVEL, JOBS_LEVEL } from '../../../base/level.ts'
+import { type IdSeries, SERIES_MIN } from '../../../base/id-series.ts'
+import { FIRST_LEVEL, JOBS_LEVEL, SERIES_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -14,14 +16,16 @@ import {
   ZERO,
 } from '../../replies/reply.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
+import { SeriesAcks } from '../delivery/series-acks.ts'
 import { acknowledge } from '../delivery/settle.ts'
-import { type DeliveryStep, stepOn } from '../delivery/step.ts'
+import { type DeliveryStep, ROW_WORK, stepOn } from '../delivery/step.ts'
 import { EntryPass } from '../entry-pass.ts'
 import { forecastAck } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId, parseIds } from '../id-text.ts'
 import { RESULT_BYTES_MAX } from '../jobs/format.ts'
 import type { StreamId } from '../stream-id.ts'
+import { hasSeries, parseFolded, parseSeries } from './ack-series.ts'
 
 const resultTooLarge = fail(`ERR the result of a job has at most ${RESULT_BYTES_MAX} bytes`)
 
@@ -37,18 +41,28 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (stream === null || group === undefined) return ZERO
   if (at.level >= JOBS_LEVEL && hasResults(argv))
     return ackWithResults(stepOn(state, argv.key(1), stream, at), group, argv)
+  const isSeries = at.level >= SERIES_LEVEL && hasSeries(argv)
+  if (!isSeries && stream.isPlain && argv.count - 3 < SERIES_MIN)
+    return ackFew(state, group, argv, at)
+  const all = isSeries ? parseSeries(argv) : parseFolded(argv)
+  if (isError(all)) return all
+  const acks = new SeriesAcks(stepOn(state, argv.key(1), stream, at), group)
+  for (const ids of all) {
+    if (ids.count === 1) acks.addOne({ ms: ids.ms, seq: ids.seq })
+    else acks.add(ids as IdSeries)
+    // A log entry can hold thousands of such short commands.
+    if (isSeries) state.shared.strain += ids.count * ROW_WORK
+  }
+  return integer(acks.end())
+}
+
+/** The usual ack of a Redis client needs none of the objects for a series. */
+function ackFew(state: Keyspace, group: Group, argv: Argv, at: ApplyContext): Reply {
   const ids = parseIds(argv, 3)
   if (ids === null) return invalidStreamId
   let count = 0
-  if (stream.isPlain) {
-    for (const id of ids) if (group.settle(id, at.now)) count += 1
-    state.shared.growth.take(-count * PENDING_BYTES)
-  } else {
-    const step = stepOn(state, argv.key(1), stream, at)
-    const pass = new EntryPass(stream)
-    for (const id of ids) if (acknowledge(step, group, id, null, pass)) count += 1
-    pass.end()
-  }
+  for (const id of ids) if (group.settle(id, at.now)) count += 1
+  state.shared.growth.take(-count * PENDING_BYTES)
   return integer(count)
 }
 
@@ -88,7 +102,7 @@ function ackWithResults(step: DeliveryStep, group: Group, argv: Argv): Reply {
 
 export const xack = command('xack', {
   parse: asIs,
-  level: argv => (hasResults(argv) ? JOBS_LEVEL : FIRST_LEVEL),
+  level: argv => (hasSeries(argv) ? SERIES_LEVEL : hasResults(argv) ? JOBS_LEVEL : FIRST_LEVEL),
   forecast: forecastAck,
   apply: applyXack,
 })

@@ -21,6 +21,7 @@ import {
   fail,
   integer,
   invalidStreamId,
+  lengthOf,
   NULL,
   NULL_ARRAY,
   type Reply,
@@ -37,13 +38,15 @@ import type { Stream } from '../stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
-import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
+import { claimIdle, history, nextDue } from './group-reading.ts'
 import { idleReader } from './idle-reader.ts'
 import { deliverableOf, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
+import { deliverNew } from './new-entries.ts'
 import { bounded, mayShorten } from './read-bounds.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
+import { replyOfParts } from './sliced-reply.ts'
 
 const unbalanced = fail(
   "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
@@ -147,14 +150,14 @@ function read(
     managed.run()
     source.isCut = managed.isCut
     if (managed.isAlone) budget.entriesLeft = 0
-    return managed.entries.length === 0 ? null : array(managed.entries)
+    return managed.entries.length === 0 ? null : replyOfParts(managed.entries)
   }
   const { minIdle } = args
   const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)
   reading.count -= claimed.length
   const entries = deliverNew(reading, args.noAck, minIdle !== null)
   if (claimed.length + entries.length === 0) return null
-  return array(claimed.length === 0 ? entries : [...claimed, ...entries])
+  return replyOfParts(claimed.length === 0 ? entries : [...claimed, ...entries])
 }
 
 /** Waits for the keys, and with CLAIM for the next pending entry that becomes old enough. */
@@ -285,7 +288,7 @@ function readAll(
     const entries = read(state, source, args, budget, tasks, at)
     spareIndex(state, source.group)
     if (entries === null) continue
-    if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
+    state.queues?.delivered(source.group, lengthOf(entries), at)
     items.push(
       at.asked ? keyReply(source.key) : NULL,
       args.withLease ? withLeases(source, args.group, entries, at) : entries,

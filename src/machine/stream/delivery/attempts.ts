@@ -2,6 +2,7 @@
 // HISTORY all attempts of the last finished ones. An entry that succeeds at once costs nothing without HISTORY.
 
 import type { Reader, Writer } from '../../../base/bytes.ts'
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import { LinkedMap } from '../../../base/linked-map.ts'
 import type { Ms } from '../../../base/types.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
@@ -83,6 +84,12 @@ export class AttemptHistories {
 
   of(id: StreamId): readonly DeliveryAttempt[] {
     return this.get(id)?.attempts ?? NONE
+  }
+
+  hasAnyOf(series: IdSeries): boolean {
+    if (this.size === 0) return false
+    for (let i = 0; i < series.count; i += 1) if (this.get(idIn(series, i))) return true
+    return false
   }
 
   set(history: AttemptHistory): void {

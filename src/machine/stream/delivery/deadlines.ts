@@ -3,6 +3,7 @@
 // XDEL removes the end of its entry. Trimming does not, because it removes whole blocks at once. Those ends are dropped
 // later, in steps (machine/stream/delivery/due-entries.ts).
 
+import type { IdSeries } from '../../../base/id-series.ts'
 import type { Ms } from '../../../base/types.ts'
 import {
   type FixedRows,
@@ -71,6 +72,10 @@ export class Ends {
     const rows = this.#byId
     rows.seek(from)
     return rows.valid && compareIds(rows.id(), to) <= 0
+  }
+
+  hasAnyOf(series: IdSeries): boolean {
+    return this.#byId.hasAnyOf(series)
   }
 
   /** The times of the first `count` ends of IDs from `from` to `to`. */

@@ -4,14 +4,14 @@ import { SHARED_QUEUES_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { halfSip } from '../../encoding/half-sip.ts'
 import { UNLIMITED } from '../../glob-piece.ts'
-import type { BlockCursor } from '../block.ts'
+import type { BlockCursor, BlockSlice } from '../block.ts'
 import type { Group } from '../groups/group.ts'
 import { isSkipped } from '../lineage.ts'
 import type { StreamId } from '../stream-id.ts'
 import { hasExpired } from './due-entries.ts'
 import type { Lanes } from './lanes.ts'
 import type { Management } from './management.ts'
-import { type EntryFields, findValue, wordAt } from './notes.ts'
+import { countNamed, type EntryFields, findValue, wordAt } from './notes.ts'
 import { settle } from './settle.ts'
 import type { DeliveryStep } from './step.ts'
 
@@ -35,6 +35,19 @@ export class DeliveryFilter {
     this.#name = name
     this.#group = group
     this.#noAck = noAck
+  }
+
+  /** Whether `judge` would deliver each entry of `slice`, and do nothing else but count it. */
+  passesWhole(slice: BlockSlice): boolean {
+    const { lineage, delivery } = this.#step.stream
+    const { management } = this.#group
+    if (this.#noAck || lineage.skips.has(this.#name)) return false
+    if (delivery !== null && (delivery.redrives.reaches(slice) || delivery.ends.hasAnyOf(slice)))
+      return false
+    if (management === null) return true
+    const isOrdered =
+      management.lanes !== null && countNamed(slice, management.settings.orderBy) > 0
+    return !isOrdered && !hasFilter(management)
   }
 
   judge(id: StreamId, entry: BlockCursor): FilterVerdict {

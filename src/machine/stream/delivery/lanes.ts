@@ -8,6 +8,7 @@
 // A pending entry that the group comes to again after XGROUP SETID is `repeated`. It stays active until its delivery
 // ends, and is then held (seeking.ts).
 
+import type { IdSeries } from '../../../base/id-series.ts'
 import { type FixedRows, ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
 
@@ -85,6 +86,10 @@ export class Lanes {
   /** null: the entry is in no lane. */
   stateOf(id: StreamId): LaneState | null {
     return this.#byId.seek(id) ? this.#stateHere() : null
+  }
+
+  hasAnyOf(series: IdSeries): boolean {
+    return this.#byId.hasAnyOf(series)
   }
 
   #stateHere(): LaneState {

@@ -4,7 +4,9 @@
 // so a user's field may have the same name.
 
 import { Argv } from '../../../base/argv.ts'
+import { isTextAt } from '../../../base/ascii.ts'
 import { integerOf } from '../../integers.ts'
+import type { BlockSlice } from '../block.ts'
 
 /** Words in `bytes`: word i is from bounds[2i] to bounds[2i + 1]. */
 export type EntryFields = { readonly bytes: Uint8Array; readonly bounds: readonly number[] }
@@ -39,6 +41,14 @@ export function findValue({ bytes, bounds }: EntryFields, name: string): number 
     if (k === name.length) return i + 2
   }
   return -1
+}
+
+/** How many fields of each entry of `slice` have this name. */
+export function countNamed({ bytes, names }: BlockSlice, name: string): number {
+  let count = 0
+  for (let i = 0; i < names.length; i += 2)
+    if (isTextAt(name, bytes, names[i] as number, names[i + 1] as number)) count += 1
+  return count
 }
 
 /** The word whose bounds begin at `i`, as latin1 text. */

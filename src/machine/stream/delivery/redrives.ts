@@ -51,6 +51,11 @@ export class Redrives {
     return redrive !== undefined && redrive.group !== group && compareIds(redrive.after, id) < 0
   }
 
+  /** Whether the entry `id` or a later one may have been redriven. */
+  reaches(id: StreamId): boolean {
+    return this.#find(id) < this.#all.length
+  }
+
   /** Forgets those that end below `id`. */
   dropBefore(id: StreamId): void {
     this.#all.splice(0, this.#find(id))

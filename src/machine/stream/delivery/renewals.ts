@@ -1,6 +1,7 @@
 // When the running entries of a group were delivered. A renewal overwrites that time in the pending entry, so it is
 // kept here. A row holds while the entry's time is that of its last renewal.
 
+import type { IdSeries } from '../../../base/id-series.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type FixedRows, ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -52,6 +53,10 @@ export class Renewals {
 
   isRemoved(id: StreamId): boolean {
     return this.#rows.seek(id) && this.#rows.word(IS_REMOVED) === 1
+  }
+
+  hasAnyOf(series: IdSeries): boolean {
+    return this.#rows.hasAnyOf(series)
   }
 
   forget(id: StreamId): void {

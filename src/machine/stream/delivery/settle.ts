@@ -63,9 +63,15 @@ export function acknowledge(
   return true
 }
 
-/** For the queue monitor. The job is under the cursor. */
-function noteDuration({ stream, at }: DeliveryStep, group: Group, id: StreamId): void {
+/** For the queue monitor. The job is under the cursor. @param count how many jobs have taken as long */
+export function noteDuration(
+  { stream, at }: DeliveryStep,
+  group: Group,
+  id: StreamId,
+  count = 1,
+): void {
   if (group.ownerHere() === null) return
   const took = at.now - (stream.queue?.renewals.startedAt(group, id) ?? group.timeHere())
-  group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * SLOW_JOB_DECAY))
+  const decay = count === 1 ? SLOW_JOB_DECAY : SLOW_JOB_DECAY ** count
+  group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * decay))
 }

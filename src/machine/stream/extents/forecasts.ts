@@ -4,10 +4,12 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Forecasting } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import { hasSeries, parseSeries } from '../commands/ack-series.ts'
 import type { ReadArgs } from '../commands/read-options.ts'
 import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import type { Arrival } from '../delivery/due-entries.ts'
@@ -131,7 +133,27 @@ function readsOnAck({ delivery, groups }: Stream): boolean {
 
 export function forecastAck(state: Keyspace, argv: Argv, at: Forecasting): void {
   const stream = storedAt(state, argv.key(1))
-  if (stream !== null && readsOnAck(stream)) forecastIds(state, argv, at)
+  if (stream === null || !readsOnAck(stream)) return
+  if (hasSeries(argv)) foreseeSeries(stream, argv, at)
+  else forecastIds(state, argv, at)
+}
+
+/** Asks for what `forecastIds` would for the single IDs, but takes one step for each block. */
+function foreseeSeries(stream: Stream, argv: Argv, at: Forecasting): void {
+  const all = parseSeries(argv)
+  const scattered = targetKeysOf(argv.key(1)).length > 0 ? removalsOf(stream, at) : null
+  for (const ids of Array.isArray(all) ? all : [])
+    for (let i = 0; i < ids.count; i += 1) {
+      const id = i === 0 ? { ms: ids.ms, seq: ids.seq } : idIn(ids as IdSeries, i)
+      if (scattered !== null) scattered.add(id)
+      else {
+        foreseeRemoval(stream, id)
+        const last = lastForeseenWith(stream, id)
+        if (last.ms !== id.ms) break
+        i += Math.max(0, Number(last.seq) - Number(id.seq))
+      }
+    }
+  foreseeStandingTrim(stream, at.now)
 }
 
 /** The same for one that comes with another command. */

@@ -11,6 +11,7 @@
 // group are equally long, so the order of delivery is also that of their ends. Such a group never calls `due`.
 
 import { assert } from '../../../base/assert.ts'
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import type { Ms } from '../../../base/types.ts'
 import { highWord, lowWord, Rows, TIMED_WORDS } from '../rows.ts'
 import { type Half, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -43,6 +44,20 @@ export class DeliveryOrder {
   add(id: StreamId, owned: boolean, time: Half): void {
     const isNew = this.#rows.placeTimed(first(owned, time), lowWord(time), id)
     assert(isNew, 'an entry has one place in the order of delivery')
+  }
+
+  /** Like `add` for each owned entry of `series`. */
+  addSeries(series: IdSeries, time: Half): void {
+    this.add(idIn(series, 0), true, time)
+    if (this.#rows.isOnLast) this.#rows.extend(series.count - 1)
+    else for (let i = 1; i < series.count; i += 1) this.add(idIn(series, i), true, time)
+  }
+
+  /** Like `remove` for each owned entry of `series`. */
+  removeSeries(series: IdSeries, time: Half): void {
+    this.remove(idIn(series, 0), true, time)
+    if (this.#gone === null) this.#rows.removeMany(series.count - 1)
+    else for (let i = 1; i < series.count; i += 1) this.remove(idIn(series, i), true, time)
   }
 
   remove(id: StreamId, owned: boolean, time: Half): void {

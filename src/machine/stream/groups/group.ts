@@ -7,6 +7,7 @@
 // Names are latin1 text, so that their order by code units is the order of their bytes.
 
 import { assert } from '../../../base/assert.ts'
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import { LEVELS, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cut } from '../../encoding/part.ts'
@@ -176,6 +177,10 @@ export class Group implements Referring {
     return this.pending.seek(id) || (this.management?.lanes?.stateOf(id) ?? null) !== null
   }
 
+  refersToAnyOf(series: IdSeries): boolean {
+    return this.pending.hasAnyOf(series) || this.management?.lanes?.hasAnyOf(series) === true
+  }
+
   /** The pending entries by time. For managed groups, which always have the index. */
   get order(): DeliveryOrder {
     return this.#indexed().order
@@ -280,13 +285,17 @@ export class Group implements Referring {
 
   /** The entry `id`, which is under the cursor, changes its owner or time, or is removed. */
   #leaveIndexHere(id: StreamId): void {
-    const index = this.#index
-    if (index === null) return
     const { pending } = this
-    this.#unusedChanges += 1
-    const isUnused = this.#unusedChanges > UNUSED_CHANGES_MAX && pending.size < INDEXED_MIN
+    this.#indexToChange(1)?.remove(id, pending.word(PENDING_OWNER), pending.wide(PENDING_TIME))
+  }
+
+  /** The index, unless `count` more changes are too many for one that no command uses. */
+  #indexToChange(count: number): PendingIndex | null {
+    if (this.#index === null) return null
+    this.#unusedChanges += count
+    const isUnused = this.#unusedChanges > UNUSED_CHANGES_MAX && this.pending.size < INDEXED_MIN
     if (isUnused && this.management === null) this.#index = null
-    else index.remove(id, pending.word(PENDING_OWNER), pending.wide(PENDING_TIME))
+    return this.#index
   }
 
   /** The consumer `name`, which sent a command now. Creates it if necessary. */
@@ -363,6 +372,22 @@ export class Group implements Referring {
     } else {
       this.claim(id, consumer, now, 1)
     }
+  }
+
+  /** Like `deliver` for each entry of `series`, which has at least two. */
+  deliverSeries(series: IdSeries, consumer: Consumer, now: Ms): void {
+    const { pending } = this
+    const rest = { ms: series.ms, seq: series.seq + 1, count: series.count - 1 }
+    this.deliver(idIn(series, 0), consumer, now)
+    if (!pending.isOnLast || this.management?.lanes?.hasAnyOf(rest) === true) {
+      for (let i = 0; i < rest.count; i += 1) this.deliver(idIn(rest, i), consumer, now)
+      return
+    }
+    pending.extend(rest.count)
+    consumer.pendingCount += rest.count
+    this.references?.noteSeries(rest, this.number)
+    if (this.#index !== null) this.#index.addSeries(rest, consumer.number, now)
+    else if (pending.size >= INDEXED_MIN) this.#index = this.#newIndex()
   }
 
   #becamePending(id: StreamId): void {
@@ -461,6 +486,24 @@ export class Group implements Referring {
       this.management.renewals?.forget(id)
     }
     return isPending
+  }
+
+  /**
+   * Like `settle` for each entry of `series`, which begins under the cursor. All must have the same owner and time, and
+   * `management` must keep nothing on them.
+   */
+  settleSeries(series: IdSeries, ackedAt: Ms): void {
+    const { pending } = this
+    const owner = this.ownerHere() as Consumer
+    owner.noteAck(this.timeHere(), ackedAt)
+    owner.pendingCount -= series.count
+    this.#indexToChange(series.count)?.removeSeries(
+      series,
+      owner.number,
+      pending.wide(PENDING_TIME),
+    )
+    pending.removeMany(series.count)
+    this.references?.forgetSeries(series, this.number)
   }
 
   /** Like `settle` for an entry that its lane calls repeated. It stays in the lane, and waits for its turn. */

@@ -38,6 +38,13 @@ export function increment(value: Half): Half {
   return value < COUNT_MAX ? half(BigInt(value) + 1n) : COUNT_MAX
 }
 
+/** `value` plus `count`, at most COUNT_MAX. */
+export function increase(value: Half, count: number): Half {
+  if (typeof value === 'number' && Number.isSafeInteger(value + count)) return value + count
+  const sum = BigInt(value) + BigInt(count)
+  return sum < COUNT_MAX ? half(sum) : COUNT_MAX
+}
+
 /** `value` minus one, at least 0. */
 export function decrement(value: Half): Half {
   return typeof value === 'number' ? Math.max(0, value - 1) : half(value - 1n)

@@ -6,6 +6,7 @@
 // snapshots leave it out.
 
 import { assert } from '../../../base/assert.ts'
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import { ID_WORDS, Rows } from '../rows.ts'
 import type { Half, StreamId } from '../stream-id.ts'
 import { DeliveryOrder } from './delivery-order.ts'
@@ -55,6 +56,23 @@ export class PendingIndex {
     const found = ids.seek(id)
     assert(found, 'an owner has what is pending for it')
     ids.remove()
+  }
+
+  /** Adds entries that come after all others of their consumer. */
+  addSeries(series: IdSeries, owner: number, time: Half): void {
+    const ids = this.idsOf(owner)
+    ids.place(idIn(series, 0))
+    ids.extend(series.count - 1)
+    this.order.addSeries(series, time)
+  }
+
+  /** Removes entries that have the same consumer and time. */
+  removeSeries(series: IdSeries, owner: number, time: Half): void {
+    this.order.removeSeries(series, time)
+    const ids = this.idsOf(owner)
+    const found = ids.seek(idIn(series, 0))
+    assert(found, 'an owner has what is pending for it')
+    ids.removeMany(series.count)
   }
 
   /** An entry stays with its consumer, but was delivered again. */

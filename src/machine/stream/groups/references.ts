@@ -7,6 +7,7 @@
 // entry is pending. It is built once asking has taken about as long as that, if the node has the memory, and is then
 // kept up to date. It is derived from the groups, so it is not part of snapshots, and replicas may differ in it.
 
+import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import type { Level } from '../../../base/level.ts'
 import type { Cut } from '../../encoding/part.ts'
 import { isBefore } from '../block.ts'
@@ -36,6 +37,7 @@ export interface Referring extends Advancing {
   eachReference(visit: (id: StreamId) => void): void
   /** Whether the entry is one of these. */
   refersTo(id: StreamId): boolean
+  refersToAnyOf(series: IdSeries): boolean
   settle(id: StreamId): boolean
   cut(level?: Level): Cut
 }
@@ -143,6 +145,23 @@ export class References {
   forget(id: StreamId, number: number): void {
     if (this.#rows?.seekTimed(highWord(id.ms), lowWord(id.ms), { ms: id.seq, seq: number }))
       this.#rows.remove()
+  }
+
+  noteSeries(series: IdSeries, number: number): void {
+    if (this.#rows === null) return
+    for (let i = 0; i < series.count; i += 1) this.note(idIn(series, i), number)
+  }
+
+  forgetSeries(series: IdSeries, number: number): void {
+    if (this.#rows === null) return
+    for (let i = 0; i < series.count; i += 1) this.forget(idIn(series, i), number)
+  }
+
+  /** Whether no group references an entry of `series`. Like `holdsAll`, it may return false to save time. */
+  hasNoneOf(series: IdSeries): boolean {
+    if (this.#groups.length > ASKED_MAX || this.isAhead(idIn(series, series.count - 1)))
+      return false
+    return !this.#groups.some(group => group?.refersToAnyOf(series))
   }
 
   /** The first group with a number from `from` on in which `id` is pending, or null. */

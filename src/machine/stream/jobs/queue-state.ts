@@ -132,8 +132,12 @@ export class QueueState {
     return this.removed.seek(id) || this.renewals.isRemoved(id)
   }
 
+  countDone(count: number): void {
+    this.doneCount = Math.min(this.doneCount + count, Number.MAX_SAFE_INTEGER)
+  }
+
   noteDone(id: StreamId): void {
-    this.doneCount = Math.min(this.doneCount + 1, Number.MAX_SAFE_INTEGER)
+    this.countDone(1)
     this.renewals.forget(id)
   }
 

@@ -6,6 +6,7 @@
 
 import { status as codes } from '@grpc/grpc-js'
 import type { Database } from '../../../base/database.ts'
+import { SERIES_LEVEL } from '../../../base/level.ts'
 import { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { Consuming } from '../../../broker/jobs/running-workers.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
@@ -166,7 +167,8 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost, Con
     this.#heartbeat = setInterval(() => this.#beat(), heartbeatMs / 2)
     this.#heartbeat.unref()
     const heartbeat = read.durationOf(BigInt(heartbeatMs))
-    this.#out.opened = { nodeId: this.#tools.nodeName, heartbeat }
+    const takesSeries = this.#tools.broker.map().level >= SERIES_LEVEL
+    this.#out.opened = { nodeId: this.#tools.nodeName, heartbeat, takesSeries }
     return null
   }
 

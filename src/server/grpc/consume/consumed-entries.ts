@@ -3,17 +3,27 @@
 import { assert } from '../../../base/assert.ts'
 import { ByteCopier } from '../../../base/byte-copier.ts'
 import { varintBytes } from '../../../base/bytes.ts'
+import { idIn } from '../../../base/id-series.ts'
 import { BYTES, VARINT } from '../../../base/protobuf-reader.ts'
 import type { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { Reply } from '../../../machine/replies/reply.ts'
+import { entriesOf, type SliceReply } from '../../../machine/stream/commands/sliced-reply.ts'
 import * as read from '../mapping/reading.ts'
+import { packedBytesMax, writePackedFields } from '../packed-fields.ts'
 import { wordBytes, writeId } from '../reply-writer.ts'
 
 // The fields of the messages.
 const RESPONSE = { entries: 2 }
 const ENTRIES = { key: 1, entries: 2, resumeToken: 3 }
-const CONSUMED = { entry: 1, redelivered: 2, deliveriesBefore: 3, idleBefore: 4, lease: 5 }
+const CONSUMED = {
+  entry: 1,
+  redelivered: 2,
+  deliveriesBefore: 3,
+  idleBefore: 4,
+  lease: 5,
+  series: 6,
+}
 const ENTRY = { id: 1, fields: 2, deleted: 3, history: 4 }
 const FIELD = { name: 1, value: 2 }
 const HISTORY = { idle: 1, deliveryCount: 2 }
@@ -34,6 +44,7 @@ export type How = {
   readonly isReplay: boolean
   /** The client has set `claim_min_idle`. */
   readonly claims: boolean
+  readonly takesSeries: boolean
 }
 
 /** The entries of one read, while they are written. The last call is `close`. */
@@ -96,6 +107,31 @@ export class ConsumedEntries {
       writeCount(frame, CONSUMED.deliveriesBefore, before)
     if (claims && idleMs !== null) writeDuration(frame, CONSUMED.idleBefore, idleMs)
     if (managed !== null) writeDuration(frame, CONSUMED.lease, managed.leaseMs)
+    frame.close(consumed)
+  }
+
+  addSlice(part: SliceReply, how: How): void {
+    const { managed, claims, takesSeries } = how
+    if (!takesSeries) {
+      for (const item of entriesOf(part)) this.add(item, how)
+      return
+    }
+    const frame = this.#frame
+    const { slice } = part
+    this.count += slice.count
+    this.fields += (slice.count * slice.names.length) / 2
+    this.bytes += slice.wordBytes
+    this.lastId = { kind: 'id', id: idIn(slice, slice.count - 1) }
+
+    frame.reserve(packedBytesMax(slice) + AROUND_BYTES)
+    const consumed = frame.open(ENTRIES.entries, slice.to - slice.from)
+    const entry = frame.open(CONSUMED.entry)
+    writeId(frame, ENTRY.id, idIn(slice, 0))
+    frame.close(entry)
+    if (claims || managed !== null) writeCount(frame, CONSUMED.deliveriesBefore, 0n)
+    if (claims) writeDuration(frame, CONSUMED.idleBefore, 0)
+    if (managed !== null) writeDuration(frame, CONSUMED.lease, managed.leaseMs)
+    writePackedFields(frame, CONSUMED.series, slice)
     frame.close(consumed)
   }
 

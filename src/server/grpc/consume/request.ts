@@ -45,10 +45,10 @@ export function openedBy(open: ConsumeOpen): Opened | string {
   if (typeof heartbeatMs === 'string') return heartbeatMs
   const claimMinIdle = open.claimMinIdle === undefined ? undefined : milliseconds(open.claimMinIdle)
   if (claimMinIdle === null) return 'claim_min_idle is negative or malformed'
-  const { group, consumer, noAck, createFrom } = open
+  const { group, consumer, noAck, createFrom, takesSeries } = open
   return {
     settings: {
-      ...{ group, consumer, noAck },
+      ...{ group, consumer, noAck, takesSeries },
       groupName: group.toString('latin1'),
       claimMinIdle: claimMinIdle ?? null,
       createFrom: createFrom ?? null,
@@ -94,6 +94,7 @@ export function writeGroupCommand(
   args.begin()
   const name = kind === 'ack' ? 'XACK' : kind === 'nack' ? 'XNACK' : 'XCLAIM'
   args.add(name, message.key, group)
+  if (kind === 'ack' && message.counts.length > 0) return writeSeries(args, message)
   if (kind === 'nack') args.add(modeOf(message.mode), 'IDS', message.ids.length)
   else if (kind === 'claim') {
     const minIdle = message.minIdle === undefined ? 0n : milliseconds(message.minIdle)
@@ -109,6 +110,13 @@ export function writeGroupCommand(
     if (fault !== null) return fault
     if (isManaged) args.add('OWNER', consumer)
   }
+  return args.finish()
+}
+
+function writeSeries(args: ArgvBuilder, { ids, counts }: ConsumeAck): string | null {
+  if (counts.length !== ids.length) return 'counts needs a number for each ID'
+  args.text('SERIES')
+  for (const [i, id] of ids.entries()) args.add(id, counts[i] as number)
   return args.finish()
 }
 

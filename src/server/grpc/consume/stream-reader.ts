@@ -10,7 +10,8 @@ import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
 import type { ConsumeStream } from '../../../gen/slotcast/v1/consume.ts'
-import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
+import { type ErrorReply, lengthOf, type Reply } from '../../../machine/replies/reply.ts'
+import { partsOf } from '../../../machine/stream/commands/sliced-reply.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import type { ArgvBuilder } from '../argv-builder.ts'
 import * as read from '../mapping/reading.ts'
@@ -28,6 +29,7 @@ export type ConsumeSettings = {
   /** Milliseconds; null: entries of other consumers are not claimed. */
   readonly claimMinIdle: bigint | null
   readonly noAck: boolean
+  readonly takesSeries: boolean
   /** null: a missing group is an error. */
   readonly createFrom: string | null
 }
@@ -192,9 +194,9 @@ export class StreamReader implements SessionClient, PrioritizedStream {
       this.#host.onEntries(this, 0, 0)
       return
     }
-    const items = read.items(streamOf(reply))
-    if (items.length > 0) {
-      this.#write(items)
+    const found = streamOf(reply)
+    if (found !== undefined && lengthOf(found) > 0) {
+      this.#write(found)
       return
     }
     if (this.isLive) this.isDrained = true
@@ -203,16 +205,20 @@ export class StreamReader implements SessionClient, PrioritizedStream {
     this.#host.onEntries(this, 0, 0)
   }
 
-  #write(items: readonly Reply[]): void {
+  #write(found: Reply): void {
     // The settings may have changed while the read waited.
     const managed = this.#managed
-    const how = { managed, isReplay: !this.isLive, claims: this.#settings.claimMinIdle !== null }
+    const { claimMinIdle, takesSeries } = this.#settings
+    const how = { managed, isReplay: !this.isLive, claims: claimMinIdle !== null, takesSeries }
     const entries = new ConsumedEntries(
       this.#host.entries,
       this.key,
-      items.length * ENTRY_BYTES_GUESS,
+      lengthOf(found) * ENTRY_BYTES_GUESS,
     )
-    for (const item of items) entries.add(item, how)
+    for (const part of partsOf(found)) {
+      if (part.kind === 'slice') entries.addSlice(part, how)
+      else entries.add(part, how)
+    }
     if (entries.lastId !== undefined) this.#token = read.text(entries.lastId)
     entries.close(this.#token)
     const { count, fields } = entries

@@ -1,8 +1,9 @@
 // Writes `JobServiceWorkResponse`. What it has for each job is written by hand, since the generated code is slow.
 
 import type { ProtobufWriter } from '../../../base/protobuf-writer.ts'
-import type { LeasedJob, NodeFrame } from '../../../broker/jobs/work/frames.ts'
+import type { LeasedJob, LeasedSeries, NodeFrame } from '../../../broker/jobs/work/frames.ts'
 import { JobServiceWorkResponse } from '../../../gen/slotcast/v1/work.ts'
+import { packedBytesMax, writePackedFields } from '../packed-fields.ts'
 import { durationOrNone } from './messages.ts'
 
 /** More than the tags, lengths and numbers of one message take. */
@@ -14,14 +15,49 @@ export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
     writer.reserve(TAGS_BYTES + token.length)
     writer.text(1, token)
   }
-  for (const job of frame.jobs) writeJob(writer, job)
+  for (const { pattern, first, count } of frame.confirmedSeries) {
+    writer.reserve(TAGS_BYTES + pattern.length)
+    const at = writer.open(8)
+    writer.text(1, pattern)
+    writer.uint(2, first)
+    writer.uint(3, count)
+    writer.close(at)
+  }
+  // Growing step by step would copy the earlier series again.
+  writer.reserve(
+    frame.jobs.reduce((sum, job) => sum + ('slice' in job ? packedBytesMax(job.slice) : 0), 0),
+  )
+  for (const job of frame.jobs) {
+    if ('slice' in job) writeSeries(writer, job)
+    else writeJob(writer, job)
+  }
   if (ready || cancelled.length + warnings.length + partitions.length + pingMs > 0) {
-    const rest = { ...frame, confirmed: [], jobs: [], ping: durationOrNone(pingMs) }
+    const rest = {
+      ...frame,
+      confirmed: [],
+      confirmedSeries: [],
+      jobs: [],
+      ping: durationOrNone(pingMs),
+    }
     const bytes = JobServiceWorkResponse.encode(rest).finish()
     writer.reserve(bytes.length)
     writer.raw(bytes)
   }
   return writer.take()
+}
+
+function writeSeries(writer: ProtobufWriter, { token, queue, entry, slice }: LeasedSeries): void {
+  writer.reserve(
+    TAGS_BYTES + 3 * (token.length + queue.length + entry.length) + packedBytesMax(slice),
+  )
+  const at = writer.open(3, slice.to - slice.from)
+  writer.text(1, token)
+  writer.text(2, queue)
+  writer.text(3, entry)
+  writer.uint(6, 1)
+  writePackedFields(writer, 10, slice)
+  writer.uint(11, slice.seq)
+  writer.close(at)
 }
 
 function writeJob(writer: ProtobufWriter, job: LeasedJob): void {

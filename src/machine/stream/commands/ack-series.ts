@@ -1,0 +1,56 @@
+// The IDs of an XACK as series: those of `XACK key group SERIES id count ...`, and those that a plain list happens to have.
+
+import type { Argv } from '../../../base/argv.ts'
+import { SERIES_IDS_MAX, SERIES_SEQ_END } from '../../../base/id-series.ts'
+import { type ErrorReply, fail, invalidStreamId } from '../../replies/reply.ts'
+import { parseId } from '../id-text.ts'
+import type { StreamId } from '../stream-id.ts'
+import { numberAt } from './batch-entries.ts'
+
+const badCounts = fail(
+  `ERR SERIES takes pairs of an ID and a count above 0, for at most ${SERIES_IDS_MAX} entries in all`,
+)
+const tooHigh = fail('ERR a series needs a time below 2^53, and sequences below 2^30')
+
+/** With a count above 1 it is an `IdSeries`. */
+export type AckedIds = StreamId & { count: number }
+
+export function hasSeries(argv: Argv): boolean {
+  return argv.is(3, 'SERIES')
+}
+
+function fitsSeries({ ms, seq }: StreamId, count: number): boolean {
+  return typeof ms === 'number' && seq <= SERIES_SEQ_END - count
+}
+
+export function parseSeries(argv: Argv): AckedIds[] | ErrorReply {
+  const all: AckedIds[] = []
+  let left = SERIES_IDS_MAX
+  for (let i = 4; i < argv.count; i += 2) {
+    const id = parseId(argv, i)
+    if (id === null) return invalidStreamId
+    const count = numberAt(argv, i + 1, left)
+    if (count === 0) return badCounts
+    if (count > 1 && !fitsSeries(id, count)) return tooHigh
+    left -= count
+    all.push({ ms: id.ms, seq: id.seq, count })
+  }
+  return all.length === 0 ? badCounts : all
+}
+
+/** The plain list from word 3 on. */
+export function parseFolded(argv: Argv): AckedIds[] | ErrorReply {
+  const all: AckedIds[] = []
+  let last = null as AckedIds | null
+  for (let i = 3; i < argv.count; i += 1) {
+    const id = parseId(argv, i)
+    if (id === null) return invalidStreamId
+    if (last?.ms === id.ms && fitsSeries(id, 1) && (id.seq as number) - last.count === last.seq)
+      last.count += 1
+    else {
+      last = { ms: id.ms, seq: id.seq, count: 1 }
+      all.push(last)
+    }
+  }
+  return all
+}
