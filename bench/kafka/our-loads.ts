@@ -14,8 +14,8 @@ export const KEY = 'bench-kafka'
 export const CREDIT = 2_048
 export const CONCURRENCY = 1_000
 const GROUP = 'g'
-/** The first backlog is sized for this rate, and each later one for the rate of the round before. */
-const FIRST_PER_SECOND = 30_000
+/** A first backlog of this size for each second of the warm-up shows how large that of the warm-up must be. */
+const TRIAL_PER_SECOND = 30_000
 /** Each job with an id has two keys, which a deletion removes in steps. */
 const DELETE_MS = 120_000
 
@@ -59,26 +59,24 @@ async function backlogContender(
   read: (count: number) => Promise<Driven>,
   finish: (count: number) => Promise<void>,
 ): Promise<Contender> {
-  let perSecond = FIRST_PER_SECOND
+  let perSecond: number | null = null
   let count = 0
-  const nodes = await contenderOf(
-    site,
-    () => read(count),
-    async ({ commands, seconds }) => {
-      expectCount('deliveries', commands, count)
-      perSecond = commands / seconds
-      await finish(count)
-    },
-  )
-  return {
-    ...nodes,
-    prepare: async seconds => {
-      count = Math.ceil(perSecond * seconds)
-      await fill(count)
-      await nodes.prepare?.(seconds)
-      await pause(ALONE_MS)
-    },
+  const check = async ({ commands, seconds }: Driven): Promise<void> => {
+    expectCount('deliveries', commands, count)
+    perSecond = commands / seconds
+    await finish(count)
   }
+  const nodes = await contenderOf(site, () => read(count), check)
+  const prepare = async (seconds: number): Promise<void> => {
+    count = Math.ceil((perSecond ?? TRIAL_PER_SECOND) * seconds)
+    await fill(count)
+    await nodes.prepare?.(seconds)
+    await pause(ALONE_MS)
+    if (perSecond !== null) return
+    await check(await read(count))
+    await prepare(seconds)
+  }
+  return { ...nodes, prepare }
 }
 
 export function worker(site: Site, hasIds: boolean): Promise<Contender> {

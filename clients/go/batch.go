@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"slotcast/internal/pb"
@@ -25,6 +26,9 @@ const (
 
 var xadd, xaddMany, afterWord, noMkStream = []byte("XADD"), []byte("XADDMANY"), []byte("AFTER"), []byte("NOMKSTREAM")
 
+// A batch gives its buffer back only with a reply, which proves that no session is still encoding it.
+var packBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // batch is calls with the same head that share a mark. Its calls never change under that mark.
 type batch struct {
 	retries
@@ -36,6 +40,7 @@ type batch struct {
 	producer *producer
 	mark     *pb.Producer
 	form     form
+	packed   *[]byte   // the entries of the last attempt, from packBuffers
 	attempt  *exchange // nil between attempts
 	attempts int
 	retryAt  time.Time
@@ -91,16 +96,18 @@ func (b *batch) command(after uint64) [][]byte {
 	if fields := b.calls[0].fields; len(b.calls) == 1 { // A lone entry may be too large for one word.
 		return append(append(argv, decimal(uint64(len(fields)/2))), fields...)
 	}
-	return append(argv, []byte("PACKED"), pack(b.calls))
+	b.packed = packBuffers.Get().(*[]byte)
+	*b.packed = pack((*b.packed)[:0], b.calls)
+	return append(argv, []byte("PACKED"), *b.packed)
 }
 
 // pack writes the values of each call, and its names wherever they differ from those of the call before.
-func pack(calls []*pending) []byte {
+func pack(packed []byte, calls []*pending) []byte {
 	size := 0
 	for _, p := range calls {
-		size += sizeOf(p.fields) + 2*len(p.fields)
+		size += p.size + 2*len(p.fields)
 	}
-	packed := make([]byte, 0, size)
+	packed = slices.Grow(packed, size)
 	var before [][]byte
 	for _, p := range calls {
 		if !haveSameNames(p.fields, before) {
@@ -131,6 +138,9 @@ func decimal(number uint64) []byte { return strconv.AppendUint(nil, number, 10) 
 // settle takes the final reply, which may be a *ReplyError. That of XADDMANY is runs, each a count and the reply for
 // the first of so many entries.
 func (b *batch) settle(reply any, version uint32) {
+	if b.packed != nil && b.attempts == 1 {
+		packBuffers.Put(b.packed)
+	}
 	rest := b.calls
 	runs, hasRuns := reply.([]any)
 	if _, isError := reply.(*ReplyError); b.form == single || reply == nil || isError {

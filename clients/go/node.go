@@ -139,6 +139,8 @@ func dialOptions(options Options) []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(transport),
 		grpc.WithPerRPCCredentials(metadata),
+		// A frame of batches then takes one system call. An idle connection holds no buffer.
+		grpc.WithWriteBufferSize(batchBytes),
 		// Nodes limit their replies. A lower limit here would break a call each time that a large entry is delivered.
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 	}

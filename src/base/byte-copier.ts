@@ -45,9 +45,7 @@ function copySteps(source: DataView, from: number, target: DataView, at: number,
   for (let next = 0; next < length; next += STEP_BYTES) {
     const i = from + Math.min(next, last)
     const k = at + Math.min(next, last)
-    target.setInt32(k, source.getInt32(i, true), true)
-    target.setInt32(k + 4, source.getInt32(i + 4, true), true)
-    target.setInt32(k + 8, source.getInt32(i + 8, true), true)
-    target.setInt32(k + 12, source.getInt32(i + 12, true), true)
+    target.setBigInt64(k, source.getBigInt64(i, true), true)
+    target.setBigInt64(k + 8, source.getBigInt64(i + 8, true), true)
   }
 }

@@ -48,9 +48,8 @@ export class FoldedIds {
   #ms = -1
   #nextSeq = -1
 
-  /** Adds `id`, and the `count - 1` IDs after it. */
-  add(id: string, count = 1): void {
-    const first = seriesOfOne(id)
+  /** Adds `id`, and the `count - 1` IDs after it. @param first `id` as numbers, if the caller has them */
+  add(id: string, count = 1, first: IdSeries | null = seriesOfOne(id)): void {
     const { counts } = this
     if (first?.ms === this.#ms && first.seq === this.#nextSeq)
       counts[counts.length - 1] = (counts[counts.length - 1] as number) + count

@@ -2,7 +2,7 @@
 //
 // A client uploads at most one window in each round trip, so a distant one needs a wide window. But a call that is not
 // read keeps a whole window in memory, and on a slow link a wide window only makes a long queue. So a connection begins
-// with HTTP/2's 64 KiB, and gets more only while a client that has logged in uploads over a long and fast link.
+// with HTTP/2's 64 KiB, and gets more only while a client that has logged in uploads over a fast link.
 //
 // Node.js has no window for a single call, and returns the connection's window whether calls are read or not. So all
 // calls of a connection get the same window, and what unread calls hold is found by polling.
@@ -15,6 +15,8 @@ export const WINDOW_BYTES = 64 * 1024
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024
 /** A window for each millisecond of a round trip. Updates come for half a window, so half of this rate is certain. */
 const BYTES_PER_MS = 64 * 1024
+/** However near a client is, an update of its window may wait this long for the turns of both event loops. */
+const BUSY_MS = 16
 /** A window holds at most what the link carries in this time. */
 const QUEUE_MS = 500
 /** A slow link may let one burst pass quickly, so a window grows at most so many times in a round trip. */
@@ -108,7 +110,9 @@ export class UploadWindow {
   }
 
   #grow(): void {
-    const wanted = Math.min(this.#linkBytes, this.#roundTripMs * BYTES_PER_MS, WINDOW_BYTES_MAX)
+    if (this.#roundTripMs === 0) return
+    const answerMs = Math.max(this.#roundTripMs, BUSY_MS)
+    const wanted = Math.min(this.#linkBytes, answerMs * BYTES_PER_MS, WINDOW_BYTES_MAX)
     if (wanted < 2 * this.#bytes || this.#backlogBytes > 0) return
     if (this.#session.destroyed || this.#session.pendingSettingsAck) return
     const room = this.#pool.budget.free * BUDGET_SHARE - this.#pool.bytes + this.#bytes

@@ -1,7 +1,7 @@
 // One GroupService.Consume to one node. It sends streams and acks, gathered for a turn, and receives entries and
 // results.
 
-import { FoldedIds, SERIES_MIN } from '../../base/id-series.ts'
+import { type FoldedIds, SERIES_MIN } from '../../base/id-series.ts'
 import {
   type ConsumeAck,
   type ConsumeOpen,
@@ -95,10 +95,10 @@ export class ConsumeCall implements StreamCall {
     this.#isDirty = true
   }
 
-  sendBatch(tag: bigint, key: Buffer, { action, ids, failure }: Batch): void {
+  sendBatch(tag: bigint, key: Buffer, { action, ids, folded, failure }: Batch): void {
     this.replies.add(tag)
     this.#isDirty = true
-    if (action === 'ack') this.#frame.acks.push({ tag, key, ...this.#shortFormOf(ids) })
+    if (action === 'ack') this.#frame.acks.push({ tag, key, ...this.#shortFormOf(ids, folded) })
     else if (action === 'touch')
       this.#frame.claims.push({ tag, key, ids, minIdle: undefined, renew: true })
     else {
@@ -108,11 +108,10 @@ export class ConsumeCall implements StreamCall {
     }
   }
 
-  #shortFormOf(ids: string[]): Pick<ConsumeAck, 'ids' | 'counts'> {
-    if (!this.takesSeries || ids.length < SERIES_MIN) return { ids, counts: [] }
-    const folded = new FoldedIds()
-    for (const id of ids) folded.add(id)
-    return folded.ids.length * 2 <= ids.length ? folded : { ids, counts: [] }
+  #shortFormOf(ids: string[], folded: FoldedIds | undefined): Pick<ConsumeAck, 'ids' | 'counts'> {
+    const isShorter =
+      folded !== undefined && ids.length >= Math.max(SERIES_MIN, 2 * folded.ids.length)
+    return this.takesSeries && isShorter ? folded : { ids, counts: [] }
   }
 
   /** Takes back the node's credit, which only the end of a call does. The node answers with `goAway`. */

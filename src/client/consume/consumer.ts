@@ -4,6 +4,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { performance } from 'node:perf_hooks'
+import { type IdSeries, seriesOfOne } from '../../base/id-series.ts'
 import type { Fields } from '../entry.ts'
 import { AbortedError, ClosedError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
@@ -155,8 +156,8 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     const { stopMs } = this.#plan
     await until(stopMs, () => streams.every(({ isManaged, held }) => !isManaged || held.size === 0))
     for (const stream of streams.filter(({ isManaged }) => isManaged)) {
-      for (const id of stream.held.keys()) void this.#ledger.add(stream, 'nack-fail', id, STOPPED)
-      this.#drop(stream, [...stream.held.values()], 'stop')
+      for (const id of stream.held.ids()) void this.#ledger.add(stream, 'nack-fail', id, STOPPED)
+      this.#drop(stream, stream.held.values(), 'stop')
     }
     // Even if jobs may take any time, acks are not awaited for ever from a cluster that is down.
     const settleMs = stopMs === Infinity ? this.#settings.deadlineMs : stopMs
@@ -187,13 +188,14 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   #deliver(stream: Stream, entries: readonly Consumed[]): void {
     const now = performance.now()
     for (const found of entries) {
-      if (this.#admit(stream, found, now)) this.#take(stream, found, now)
+      const place = found.place ?? seriesOfOne(found.entry.id)
+      if (this.#admit(stream, found, place, now)) this.#take(stream, found, place, now)
       else this.#calls.refill()
     }
   }
 
   /** @returns false: the consumer has the entry already, or does not want it */
-  #admit(stream: Stream, found: Consumed, now: number): boolean {
+  #admit(stream: Stream, found: Consumed, place: IdSeries | null, now: number): boolean {
     const { id } = found.entry
     this.#leases.arrived(stream, found.leaseMs, now)
     // A stream that is resumed sends all pending entries of a managed group again.
@@ -202,7 +204,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       if (ending.has(id) || lapsing.get(id) === found.deliveries) return false
       lapsing.delete(id)
     }
-    const held = stream.held.get(id)
+    const held = stream.held.isNew(place) ? undefined : stream.held.get(id)
     if (held !== undefined) {
       held.renewal = stream.renewals
       return false
@@ -217,13 +219,25 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     return false
   }
 
-  #take(stream: Stream, found: Consumed, now: number): void {
+  #take(stream: Stream, found: Consumed, place: IdSeries | null, now: number): void {
     const { entry, redelivered } = found
     const context = contextOf(this.#settings.propagator, entry)
     const delivery = new Delivery(this, stream.name, entry, found, context)
-    const renewal = stream.renewals
-    const held = { delivery, since: now, isHanded: false, forwards: 0, renewal }
-    stream.held.set(entry.id, held)
+    const held: Held = {
+      id: entry.id,
+      place,
+      stream,
+      delivery,
+      since: now,
+      isHanded: false,
+      forwards: 0,
+      renewal: stream.renewals,
+      isHeld: false,
+      earlier: null,
+      later: null,
+    }
+    Delivery.attach(delivery, held)
+    stream.held.add(held)
     stream.heldBytes += bytesOf(this.#plan, entry.fields)
     const waiting = this.#waiting.shift()
     if (waiting === undefined) this.#queue.push(stream.priority, held)
@@ -234,7 +248,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   #handed(held: Held): Next {
     held.isHanded = true
-    held.since = performance.now()
+    if (held.stream.isManaged) held.since = performance.now()
     if (this.#plan.open.noAck) held.delivery.release()
     return { done: false, value: held.delivery }
   }
@@ -253,8 +267,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   /** Leaves the entries to other consumers until the application asks for the next one. */
   #stalled(): void {
-    if (this.#waiting.length === 0)
-      this.#endReading(({ delivery }) => this.#streamOf(delivery).isManaged)
+    if (this.#waiting.length === 0) this.#endReading(({ stream }) => stream.isManaged)
   }
 
   /** Ends reading, and gives back the queued entries that `leave`, without counting their deliveries. */
@@ -277,12 +290,13 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   settle(delivery: Delivery, action: AckAction, failure?: Failure): Promise<boolean> {
     if (this.#closed.signal.aborted)
       return action === 'ack' ? this.#ackLate(delivery) : Promise.resolve(false)
-    const stream = this.#streamOf(delivery)
-    const held = action === 'ack' ? undefined : stream.held.get(delivery.id)
+    const held = heldOf(delivery)
+    const { stream, id, place } = held
     // The node knows only the consumer's name, so it would apply this to the later delivery.
-    if (held !== undefined && held.delivery !== delivery) return Promise.resolve(false)
-    if (action === 'touch' && held !== undefined) held.since = performance.now()
-    return this.#ledger.add(stream, action, delivery.id, failure)
+    if (action !== 'ack' && !held.isHeld && stream.held.get(id) !== undefined)
+      return Promise.resolve(false)
+    if (action === 'touch') held.since = performance.now()
+    return this.#ledger.add(stream, action, id, failure, place)
   }
 
   /** The consumer has stopped, but the work is done, and need not be repeated while the client is open. */
@@ -294,10 +308,10 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   }
 
   finished(delivery: Delivery): void {
-    const stream = this.#streamOf(delivery)
-    const held = stream.heldOf(delivery)
-    if (held === undefined) return
-    stream.held.delete(delivery.id)
+    const held = heldOf(delivery)
+    const { stream } = held
+    if (!held.isHeld) return
+    stream.held.remove(held)
     stream.heldBytes -= bytesOf(this.#plan, delivery.entry.fields)
     this.#calls.refill()
   }
@@ -308,25 +322,25 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     fields: Fields,
     options: AppendOptions,
   ): Promise<string | null> {
-    const held = this.#streamOf(delivery).heldOf(delivery)
+    const held = heldOf(delivery)
     const acks = [{ key: delivery.stream, group: this.#options.group, id: delivery.id }]
-    if (held !== undefined) held.forwards += 1
+    held.forwards += 1
     try {
       const id = await this.#client.streams.append(key, fields, { ...options, acks })
       if (id !== null) this.#ledger.acked += 1
       return id
     } finally {
-      if (held !== undefined) held.forwards -= 1
+      held.forwards -= 1
     }
   }
 
   reply(delivery: Delivery, fields: Fields, options: CallOptions): Promise<boolean> {
     return sendReply(this.#client, this.#options.group, delivery.entry, fields, options)
   }
+}
 
-  #streamOf(delivery: Delivery): Stream {
-    return this.#streams.get(delivery.stream) as Stream
-  }
+function heldOf(delivery: Delivery): Held {
+  return Delivery.recordOf(delivery) as Held
 }
 
 /** Waits until `holds`, for `limitMs` at most. */

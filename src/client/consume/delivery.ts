@@ -61,6 +61,7 @@ export class Delivery {
   /** Made when it is first needed. */
   #lost: AbortController | null = null
   #isFinished = false
+  #record: unknown = null
 
   constructor(
     host: DeliveryHost,
@@ -81,6 +82,15 @@ export class Delivery {
   static abort(delivery: Delivery, reason: Error): void {
     delivery.#lost ??= new AbortController()
     delivery.#lost.abort(reason)
+  }
+
+  /** Keeps what the consumer knows of `delivery`, which saves it a look-up. Only for that consumer. */
+  static attach(delivery: Delivery, record: unknown): void {
+    delivery.#record = record
+  }
+
+  static recordOf(delivery: Delivery): unknown {
+    return delivery.#record
   }
 
   get id(): string {

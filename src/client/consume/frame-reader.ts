@@ -1,5 +1,6 @@
 // Reads frames of GroupService.Consume. Entries are read by hand, and all else by the generated code.
 
+import type { IdSeries } from '../../base/id-series.ts'
 import { ProtobufReader } from '../../base/protobuf-reader.ts'
 import { ConsumeResponse } from '../../gen/slotcast/v1/consume.ts'
 import { Entry } from '../entry.ts'
@@ -30,6 +31,8 @@ export type Consumed = {
   deliveries: number | null
   /** null: the group is plain. */
   leaseMs: number | null
+  /** Its ID as numbers, if it has come in a series. */
+  place?: IdSeries
 }
 
 type StreamEntries = { key: Buffer; resumeToken: Buffer; readonly entries: Consumed[] }
@@ -95,10 +98,12 @@ function unpack(first: Consumed, series: PackedEntries, into: Consumed[]): void 
   const { isDeleted, redelivered, deliveries, leaseMs } = first
   const { id } = first.entry
   const time = id.slice(0, id.indexOf('-') + 1)
+  const ms = Number(time.slice(0, -1))
   const seq = Number(id.slice(time.length))
   for (let i = 0; i < series.count; i += 1) {
     const entry = new Entry(time + (seq + i), series.fields(i))
-    into.push({ entry, isDeleted, redelivered, deliveries, leaseMs })
+    const place = { ms, seq: seq + i, count: 1 }
+    into.push({ entry, isDeleted, redelivered, deliveries, leaseMs, place })
   }
 }
 

@@ -45,12 +45,12 @@ export class Leases {
     if (!leaseMs || held.size === 0 || now < stream.renewAt || stream.isRenewing) return
     stream.renewAt = now + leaseMs / RENEWALS_A_LEASE
     const limit = now - (this.#maxHoldMs ?? leaseMs * LEASES_A_HOLD)
-    const overdue = [...held.values()].filter(({ since }) => since <= limit)
+    const overdue = held.values().filter(({ since }) => since <= limit)
     if (overdue.length > 0) this.#giveUp(stream, overdue)
     if (held.size === 0) return
     stream.isRenewing = true
     stream.renewals += 1
-    this.#ledger.renew(stream, [...held.keys()], result => this.#renewed(stream, result, now))
+    this.#ledger.renew(stream, held.ids(), result => this.#renewed(stream, result, now))
   }
 
   #giveUp(stream: Stream, overdue: readonly Held[]): void {

@@ -2,6 +2,7 @@
 // the stream. They are sent again when that call breaks or the result is in doubt. Repeating them is safe.
 
 import { getOrMake } from '../../base/get-or-make.ts'
+import { FoldedIds, type IdSeries } from '../../base/id-series.ts'
 import type { ConsumeSettled } from '../../gen/slotcast/v1/consume.ts'
 import { ClosedError, ReplyError } from '../errors.ts'
 import type { AckAction, Failure } from './delivery.ts'
@@ -26,6 +27,8 @@ export type Batch = {
   readonly action: AckAction
   readonly failure: Failure
   readonly ids: string[]
+  /** The same IDs as series. Absent: it is no ack. */
+  folded?: FoldedIds
   readonly resolve: (done: boolean, settled: ConsumeSettled) => void
   readonly reject: (error: Error) => void
   /** What `add` returns for each of its IDs. Absent: it is a renewal, and takes no more. */
@@ -50,7 +53,14 @@ export class Ledger {
     return this.#unsent.size > 0
   }
 
-  add(stream: Stream, action: AckAction, id: string, failure = NO_FAILURE): Promise<boolean> {
+  /** @param place `id` as numbers, if the caller has them */
+  add(
+    stream: Stream,
+    action: AckAction,
+    id: string,
+    failure = NO_FAILURE,
+    place?: IdSeries | null,
+  ): Promise<boolean> {
     if (action !== 'touch' && stream.isManaged) stream.ending.add(id)
     const last = this.#unsent.get(stream)?.at(-1)
     if (
@@ -62,6 +72,7 @@ export class Ledger {
       last.ids.length < IDS_MAX
     ) {
       last.ids.push(id)
+      last.folded?.add(id, 1, place)
       return last.promise
     }
     const promise = new Promise<boolean>((resolve, fail) => {
@@ -71,6 +82,8 @@ export class Ledger {
     })
     const begun = this.#of(stream).at(-1) as Batch
     begun.promise = promise
+    if (action === 'ack') begun.folded = new FoldedIds()
+    begun.folded?.add(id, 1, place)
     // The application need not wait for the promise.
     promise.catch(() => {})
     return promise

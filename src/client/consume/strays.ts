@@ -25,13 +25,13 @@ export async function giveBackStrays(
   // This renewal follows the last read in the shard's log. Its result also says whether the group is managed.
   const renewed = await new Promise<Renewed | Error>(done => ledger.renew(stream, [NO_ID], done))
   if (renewed instanceof Error || renewed.leaseMs === null) return
-  const known = new Set([...stream.held.keys(), ...stream.lapsing.keys(), ...stream.ending])
+  const known = new Set([...stream.held.ids(), ...stream.lapsing.keys(), ...stream.ending])
   try {
     for (let from = '-'; ; ) {
       const args = ['XPENDING', stream.key, group, from, '+', PAGE, consumer]
       const rows = itemsOf(await executor.execute(args, { signal }))
       const ids = rows.map(row => String(itemsOf(row)[0]))
-      const strays = ids.filter(id => !known.has(id) && !stream.held.has(id))
+      const strays = ids.filter(id => !known.has(id) && stream.held.get(id) === undefined)
       await Promise.all(strays.map(id => ledger.add(stream, 'nack-silent', id)))
       if (ids.length < PAGE) return
       from = `(${ids.at(-1)}`

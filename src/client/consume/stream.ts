@@ -1,8 +1,8 @@
 // One stream of a consumer: its node, its position, and the entries that the consumer has of it.
 
-import { TurnoverMap } from '../../base/turnover-map.ts'
 import { slotOfKey } from '../key-slot.ts'
 import type { Delivery } from './delivery.ts'
+import { HeldEntries, type Linked } from './held-entries.ts'
 
 /** What a stream needs of the call that serves it. */
 export interface StreamCall {
@@ -15,7 +15,8 @@ export interface StreamCall {
 }
 
 /** An entry that is queued, or that the application has. */
-export type Held = {
+export interface Held extends Linked<Held> {
+  readonly stream: Stream
   readonly delivery: Delivery
   /** When it arrived, or when the application got or touched it. Milliseconds of `performance.now()`. */
   since: number
@@ -31,8 +32,7 @@ export class Stream {
   readonly key: Buffer
   readonly slot: number
   readonly priority: number
-  /** The entries that the consumer holds, by ID. */
-  readonly held = new TurnoverMap<string, Held>()
+  readonly held = new HeldEntries<Held>()
   /** What `held` costs of the credit in bytes, if bytes are counted. */
   heldBytes = 0
   /**
@@ -66,12 +66,6 @@ export class Stream {
 
   get isManaged(): boolean {
     return typeof this.leaseMs === 'number'
-  }
-
-  /** The record of `delivery`, unless the consumer has lost or finished it. */
-  heldOf(delivery: Delivery): Held | undefined {
-    const held = this.held.get(delivery.id)
-    return held?.delivery === delivery ? held : undefined
   }
 
   /** Notes that the stream's call delivers no more entries. */

@@ -12,6 +12,17 @@ const HEAD_BYTES_MAX = 6
 /** More than a number takes in decimal. */
 const NUMBER_BYTES = 24
 
+/** Size at which a frame is sent, so that the node can begin with the first batches. One large call may exceed it. */
+export const FRAME_BYTES_SOFT_MAX = 256 * 1024
+/** A frame that begins with so many bytes is written into a spare buffer. */
+const LARGE_BYTES = 16 * 1024
+const SPARE_BYTES = FRAME_BYTES_SOFT_MAX + LARGE_BYTES
+const SPARES_MAX = 4
+const EMPTY = Buffer.alloc(0)
+
+/** Large frames reuse their memory. New buffers would make V8 collect a small heap in full ten times a second. */
+const spares: Buffer[] = []
+
 /** Writes an argument of a call. */
 function writeWord(writer: ProtobufWriter, word: Word): void {
   if (typeof word === 'object') writer.bytes(2, word, true)
@@ -23,6 +34,10 @@ export class FrameWriter {
   /** ID and epoch of the producer as they stand in nearly all calls. */
   #producer: Buffer = Buffer.alloc(0)
   #producerId = ''
+  /** The spare buffer in which the current frame has begun. */
+  #spare: Buffer | null = null
+  /** The spare buffers of the frames that gRPC has not copied yet. */
+  readonly #lent = new Map<Buffer, Buffer>()
 
   /** Bytes since the last `take`. */
   get length(): number {
@@ -44,6 +59,10 @@ export class FrameWriter {
       bytes += length + HEAD_BYTES
       more += typeof word === 'object' ? HEAD_BYTES_MAX : length * 2 + HEAD_BYTES_MAX
     }
+    if (writer.length === 0 && bytes >= LARGE_BYTES && bytes + more <= SPARE_BYTES) {
+      this.#spare = spares.pop() ?? Buffer.allocUnsafeSlow(SPARE_BYTES)
+      writer.begin(this.#spare)
+    }
     writer.reserve(bytes + more)
     const at = writer.open(1, bytes)
     writer.uint(1, tag)
@@ -58,9 +77,22 @@ export class FrameWriter {
     writer.close(at)
   }
 
-  /** What was written since the last call. Its bytes are not touched again. */
+  /** What was written since the last call. Its bytes are not touched again before `release`. */
   take(): Buffer {
-    return this.#writer.take()
+    const frame = this.#writer.take()
+    if (this.#spare === null) return frame
+    this.#lent.set(frame, this.#spare)
+    this.#spare = null
+    this.#writer.begin(EMPTY)
+    return frame
+  }
+
+  /** Nothing reads `frame` any more. */
+  release(frame: Buffer): void {
+    const spare = this.#lent.size === 0 ? undefined : this.#lent.get(frame)
+    if (spare === undefined) return
+    this.#lent.delete(frame)
+    if (spares.length < SPARES_MAX) spares.push(spare)
   }
 
   #prepareProducer(producerId: string, epoch: number): void {

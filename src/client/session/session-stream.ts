@@ -12,14 +12,12 @@ import type { CallEvents, Connection } from './connection.ts'
 import { atEndOfTurn } from './end-of-turn.ts'
 import { Fifo } from './fifo.ts'
 import { type AnswerListener, FrameReader } from './frame-reader.ts'
-import { FrameWriter } from './frame-writer.ts'
+import { FRAME_BYTES_SOFT_MAX, FrameWriter } from './frame-writer.ts'
 import { refusedBy } from './refused.ts'
 import type { Value } from './value.ts'
 
 /** Most calls of a frame. More are not faster, and make the node's turns uneven. */
 const FRAME_CALLS_MAX = 64
-/** Size at which a frame is sent, so that the node can begin with the first batches. One large call may exceed it. */
-const FRAME_BYTES_SOFT_MAX = 256 * 1024
 /**
  * Most bytes that are buffered for the socket. Further calls wait here, since a call that was not sent was not done.
  */
@@ -191,13 +189,14 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   #write(): void {
     const frame = this.#writer.take()
     this.#unsent += frame.length
-    this.#call.write(frame, () => this.#wrote(frame.length))
+    this.#call.write(frame, () => this.#wrote(frame))
     this.#isFull = this.#unsent > UNSENT_BYTES_MAX
   }
 
   /** The socket has taken a frame, or never will. */
-  #wrote(bytes: number): void {
-    this.#unsent -= bytes
+  #wrote(frame: Buffer): void {
+    this.#writer.release(frame)
+    this.#unsent -= frame.length
     if (!this.#isFull || this.#unsent > UNSENT_BYTES_MAX) return
     this.#isFull = false
     this.#schedule()

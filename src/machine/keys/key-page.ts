@@ -347,7 +347,8 @@ export class KeyPage {
   }
 
   /** Like `push`, for a key that is packed from the start. @returns its location */
-  pushPacked({ bytes, size, slot, used }: PackedText, number: number): Location {
+  pushPacked(text: PackedText, number: number): Location {
+    const { size, slot, used } = text
     const place = this.#addPlace()
     this.#doubles[place * DOUBLES + NUMBER] = number
     this.#doubles[place * DOUBLES + USED] = used
@@ -360,7 +361,8 @@ export class KeyPage {
     if (this.#end + size > this.#bytes.length) this.#refit(size, this.#awaited(true))
     this.#words[place * WORDS + OFFSET] = this.#end
     this.#words[place * WORDS + FACTS] = slot | (size << SIZE_SHIFT) | (TEXT << FORM_SHIFT)
-    this.#end += bytes.copy(this.#bytes, this.#end, 0, size)
+    text.copyTo(this.#bytes, this.#end)
+    this.#end += size
     if (this.length === PAGE_PLACES) this.trim(false)
     return this.base + place
   }

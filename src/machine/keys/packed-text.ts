@@ -3,6 +3,7 @@
 // A key that is made in the usual way has a record, a value and two texts, which are thrown away when it is packed. For
 // the keys of a batch of jobs, those objects would cost more than all other work.
 
+import { ByteCopier } from '../../base/byte-copier.ts'
 import { writeVarint } from '../../base/bytes.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
 
@@ -22,6 +23,8 @@ export class PackedText {
   readonly used: Ms
   readonly #prefixEnd: number
   readonly #changed: Index
+  readonly #nameCopier = new ByteCopier()
+  readonly #pageCopier = new ByteCopier()
 
   /** @param prefix what each name begins with, which decides their slot */
   constructor(prefix: string, slot: Slot, changed: Index, used: Ms) {
@@ -37,17 +40,21 @@ export class PackedText {
     this.nameEnd = this.#prefixEnd + to - from
     if (this.nameEnd > 1 + NAME_BYTES_MAX) return false
     this.bytes[0] = this.nameEnd - 1
-    this.size = this.#prefixEnd
-    this.write(source, from, to)
+    this.#nameCopier.copy(source, from, to, this.bytes, this.#prefixEnd)
     this.bytes[this.nameEnd] = 0
     this.size = writeVarint(this.bytes, this.nameEnd + 1, this.#changed)
     return true
   }
 
   /** Adds to the value, which may have 100 bytes and must not be a number. */
-  write(source: Buffer, from = 0, to = source.length): void {
+  write(source: Buffer): void {
     const { bytes, size } = this
-    for (let i = from; i < to; i += 1) bytes[size + i - from] = source[i] as number
-    this.size = size + to - from
+    const { length } = source
+    for (let i = 0; i < length; i += 1) bytes[size + i] = source[i] as number
+    this.size = size + length
+  }
+
+  copyTo(page: Buffer, at: number): void {
+    this.#pageCopier.copy(this.bytes, 0, this.size, page, at)
   }
 }

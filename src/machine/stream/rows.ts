@@ -396,10 +396,14 @@ export class Rows {
       const { words } = chunk
       const added = Math.min(left, words.length / width - chunk.to)
       const seqWord = this.#seqWord
-      for (let i = 1, at = chunk.to * width; i <= added; i += 1, at += width) {
-        for (let k = 0; k < width; k += 1) words[at + k] = model[k] as number
-        words[at + seqWord] = (model[seqWord] as number) + i
-      }
+      const begin = chunk.to * width
+      const end = begin + added * width
+      for (let k = 0; k < width; k += 1) words[begin + k] = model[k] as number
+      // Each copy doubles the rows that are filled.
+      for (let at = begin + width; at < end; at += at - begin)
+        words.copyWithin(at, begin, begin + Math.min(at - begin, end - at))
+      let seq = model[seqWord] as number
+      for (let at = begin + seqWord; at < end; at += width) words[at] = ++seq
       chunk.to += added
       left -= added
     }

@@ -227,13 +227,14 @@ export class Stream implements Value {
   }
 
   /**
-   * Adds as many entries of `run` as `append` would put into the last block's present buffer. That block must end with
-   * `lastId`, and the entries get the IDs after it.
+   * Adds as many entries of `run` as `append` would put into the last block's present buffer. They get the IDs
+   * after `lastId`, so none is added unless that block ends with it.
    *
    * @returns how many it has added
    */
   appendPacked(run: PackedRun, blockEntries: number, copier: ByteCopier): number {
-    const block = this.runs.tail.last() as Block
+    const block = this.runs.tail.last()
+    if (block?.lastMs !== this.#lastMs || block.lastSeq !== this.#lastSeq) return 0
     const countMax = blockEntries > 0 ? blockEntries - block.count : Number.POSITIVE_INFINITY
     const endMax = Math.min(block.start + BLOCK_BYTES_MAX, block.bytes.length)
     const count = appendPacked(block, run, countMax, endMax, copier)

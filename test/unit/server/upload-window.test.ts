@@ -159,7 +159,8 @@ test('a window follows the length and the speed of the link', t => {
   const fast = open()
   assert.equal(fast.upload(50_000, 100), 4 * MIB)
   assert.equal(fast.seen.connection, 4 * MIB)
-  assert.equal(open(0.3).upload(50_000, 100), WINDOW_BYTES)
+  assert.equal(open(0.3).upload(50_000, 100), MIB)
+  assert.equal(open(0.3).upload(100, 5_000), WINDOW_BYTES)
   assert.equal(open().upload(100, 5_000), WINDOW_BYTES)
   assert.equal(open().upload(1_500, 5_000), 512 * KIB)
   // This link is slow, but each of its pieces comes at once.

@@ -202,7 +202,9 @@ type ConsumeOpen struct {
 	CreateFrom *string `protobuf:"bytes,5,opt,name=create_from,json=createFrom,proto3,oneof" json:"create_from,omitempty"`
 	// The maximum interval between frames from the node, from 100 ms to 60 s; 5 s if unset. If there is nothing to send,
 	// the node sends an empty frame. If no frame arrives for two intervals, consider the node lost.
-	Heartbeat     *durationpb.Duration `protobuf:"bytes,6,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	Heartbeat *durationpb.Duration `protobuf:"bytes,6,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	// The client can read `ConsumedEntry.series`, which is much cheaper for a backlog.
+	TakesSeries   bool `protobuf:"varint,7,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -277,6 +279,13 @@ func (x *ConsumeOpen) GetHeartbeat() *durationpb.Duration {
 		return x.Heartbeat
 	}
 	return nil
+}
+
+func (x *ConsumeOpen) GetTakesSeries() bool {
+	if x != nil {
+		return x.TakesSeries
+	}
+	return false
 }
 
 // A stream to consume.
@@ -423,7 +432,10 @@ type ConsumeAck struct {
 	// The stream's key. The call does not need to be consuming the stream.
 	Key []byte `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The IDs of the entries; at least one.
-	Ids           []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
+	Ids []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
+	// Empty, or for each ID the number of consecutive entries that begin with it: `5-0` with 3 means `5-0` to `5-2`. They
+	// may add up to 10,000. Only allowed if ConsumeOpened has `takes_series`.
+	Counts        []uint32 `protobuf:"varint,4,rep,packed,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +487,13 @@ func (x *ConsumeAck) GetKey() []byte {
 func (x *ConsumeAck) GetIds() []string {
 	if x != nil {
 		return x.Ids
+	}
+	return nil
+}
+
+func (x *ConsumeAck) GetCounts() []uint32 {
+	if x != nil {
+		return x.Counts
 	}
 	return nil
 }
@@ -746,7 +765,9 @@ type ConsumeOpened struct {
 	// The node's name.
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The maximum interval between frames.
-	Heartbeat     *durationpb.Duration `protobuf:"bytes,2,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	Heartbeat *durationpb.Duration `protobuf:"bytes,2,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	// The node accepts `ConsumeAck.counts`, because the cluster has version 15.
+	TakesSeries   bool `protobuf:"varint,3,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -793,6 +814,13 @@ func (x *ConsumeOpened) GetHeartbeat() *durationpb.Duration {
 		return x.Heartbeat
 	}
 	return nil
+}
+
+func (x *ConsumeOpened) GetTakesSeries() bool {
+	if x != nil {
+		return x.TakesSeries
+	}
+	return false
 }
 
 // Entries of one stream.
@@ -872,7 +900,10 @@ type ConsumedEntry struct {
 	IdleBefore *durationpb.Duration `protobuf:"bytes,4,opt,name=idle_before,json=idleBefore,proto3" json:"idle_before,omitempty"`
 	// How long the consumer may keep the entry without renewing it (ConsumeClaim.renew); zero means no limit. The lease
 	// began when the node read the entry. Set if and only if the group is managed and `no_ack` is not set.
-	Lease         *durationpb.Duration `protobuf:"bytes,5,opt,name=lease,proto3" json:"lease,omitempty"`
+	Lease *durationpb.Duration `protobuf:"bytes,5,opt,name=lease,proto3" json:"lease,omitempty"`
+	// If set, this message stands for several entries with consecutive IDs, and `entry` has only the first ID. The other
+	// fields apply to each of them. Only with `takes_series`.
+	Series        *PackedFields `protobuf:"bytes,6,opt,name=series,proto3" json:"series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -938,6 +969,13 @@ func (x *ConsumedEntry) GetIdleBefore() *durationpb.Duration {
 func (x *ConsumedEntry) GetLease() *durationpb.Duration {
 	if x != nil {
 		return x.Lease
+	}
+	return nil
+}
+
+func (x *ConsumedEntry) GetSeries() *PackedFields {
+	if x != nil {
+		return x.Series
 	}
 	return nil
 }
@@ -1230,7 +1268,7 @@ const file_slotcast_v1_consume_proto_rawDesc = "" +
 	"\x06credit\x18\x04 \x01(\v2\x1a.slotcast.v1.ConsumeCreditR\x06credit\x12+\n" +
 	"\x04acks\x18\x05 \x03(\v2\x17.slotcast.v1.ConsumeAckR\x04acks\x12.\n" +
 	"\x05nacks\x18\x06 \x03(\v2\x18.slotcast.v1.ConsumeNackR\x05nacks\x121\n" +
-	"\x06claims\x18\a \x03(\v2\x19.slotcast.v1.ConsumeClaimR\x06claims\"\x86\x02\n" +
+	"\x06claims\x18\a \x03(\v2\x19.slotcast.v1.ConsumeClaimR\x06claims\"\xa9\x02\n" +
 	"\vConsumeOpen\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\fR\x05group\x12\x1a\n" +
 	"\bconsumer\x18\x02 \x01(\fR\bconsumer\x12?\n" +
@@ -1238,7 +1276,8 @@ const file_slotcast_v1_consume_proto_rawDesc = "" +
 	"\x06no_ack\x18\x04 \x01(\bR\x05noAck\x12$\n" +
 	"\vcreate_from\x18\x05 \x01(\tH\x00R\n" +
 	"createFrom\x88\x01\x01\x127\n" +
-	"\theartbeat\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\theartbeatB\x0e\n" +
+	"\theartbeat\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12!\n" +
+	"\ftakes_series\x18\a \x01(\bR\vtakesSeriesB\x0e\n" +
 	"\f_create_from\"{\n" +
 	"\rConsumeStream\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12!\n" +
@@ -1247,12 +1286,13 @@ const file_slotcast_v1_consume_proto_rawDesc = "" +
 	"\bpriority\x18\x04 \x01(\x05R\bpriority\"?\n" +
 	"\rConsumeCredit\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\x04R\aentries\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\"B\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\"Z\n" +
 	"\n" +
 	"ConsumeAck\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x10\n" +
-	"\x03ids\x18\x03 \x03(\tR\x03ids\"\xb7\x01\n" +
+	"\x03ids\x18\x03 \x03(\tR\x03ids\x12\x16\n" +
+	"\x06counts\x18\x04 \x03(\rR\x06counts\"\xb7\x01\n" +
 	"\vConsumeNack\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x10\n" +
@@ -1271,21 +1311,23 @@ const file_slotcast_v1_consume_proto_rawDesc = "" +
 	"\aentries\x18\x02 \x03(\v2\x1c.slotcast.v1.ConsumedEntriesR\aentries\x125\n" +
 	"\asettled\x18\x03 \x03(\v2\x1b.slotcast.v1.ConsumeSettledR\asettled\x12/\n" +
 	"\x05ended\x18\x04 \x03(\v2\x19.slotcast.v1.ConsumeEndedR\x05ended\x123\n" +
-	"\ago_away\x18\x05 \x01(\v2\x1a.slotcast.v1.ConsumeGoAwayR\x06goAway\"a\n" +
+	"\ago_away\x18\x05 \x01(\v2\x1a.slotcast.v1.ConsumeGoAwayR\x06goAway\"\x84\x01\n" +
 	"\rConsumeOpened\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x127\n" +
-	"\theartbeat\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\"|\n" +
+	"\theartbeat\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12!\n" +
+	"\ftakes_series\x18\x03 \x01(\bR\vtakesSeries\"|\n" +
 	"\x0fConsumedEntries\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x124\n" +
 	"\aentries\x18\x02 \x03(\v2\x1a.slotcast.v1.ConsumedEntryR\aentries\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\fR\vresumeToken\"\x96\x02\n" +
+	"\fresume_token\x18\x03 \x01(\fR\vresumeToken\"\xc9\x02\n" +
 	"\rConsumedEntry\x12.\n" +
 	"\x05entry\x18\x01 \x01(\v2\x18.slotcast.v1.StreamEntryR\x05entry\x12 \n" +
 	"\vredelivered\x18\x02 \x01(\bR\vredelivered\x120\n" +
 	"\x11deliveries_before\x18\x03 \x01(\x04H\x00R\x10deliveriesBefore\x88\x01\x01\x12:\n" +
 	"\vidle_before\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"idleBefore\x12/\n" +
-	"\x05lease\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05leaseB\x14\n" +
+	"\x05lease\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x121\n" +
+	"\x06series\x18\x06 \x01(\v2\x19.slotcast.v1.PackedFieldsR\x06seriesB\x14\n" +
 	"\x12_deliveries_before\"\xf2\x01\n" +
 	"\x0eConsumeSettled\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\x04R\x03tag\x12\x16\n" +
@@ -1340,8 +1382,9 @@ var file_slotcast_v1_consume_proto_goTypes = []any{
 	(*ConsumeGoAway)(nil),       // 14: slotcast.v1.ConsumeGoAway
 	(*durationpb.Duration)(nil), // 15: google.protobuf.Duration
 	(*StreamEntry)(nil),         // 16: slotcast.v1.StreamEntry
-	(*Redirect)(nil),            // 17: slotcast.v1.Redirect
-	(*Error)(nil),               // 18: slotcast.v1.Error
+	(*PackedFields)(nil),        // 17: slotcast.v1.PackedFields
+	(*Redirect)(nil),            // 18: slotcast.v1.Redirect
+	(*Error)(nil),               // 19: slotcast.v1.Error
 }
 var file_slotcast_v1_consume_proto_depIdxs = []int32{
 	2,  // 0: slotcast.v1.ConsumeRequest.open:type_name -> slotcast.v1.ConsumeOpen
@@ -1365,16 +1408,17 @@ var file_slotcast_v1_consume_proto_depIdxs = []int32{
 	16, // 18: slotcast.v1.ConsumedEntry.entry:type_name -> slotcast.v1.StreamEntry
 	15, // 19: slotcast.v1.ConsumedEntry.idle_before:type_name -> google.protobuf.Duration
 	15, // 20: slotcast.v1.ConsumedEntry.lease:type_name -> google.protobuf.Duration
-	17, // 21: slotcast.v1.ConsumeSettled.redirect:type_name -> slotcast.v1.Redirect
-	18, // 22: slotcast.v1.ConsumeSettled.error:type_name -> slotcast.v1.Error
-	15, // 23: slotcast.v1.ConsumeSettled.lease:type_name -> google.protobuf.Duration
-	17, // 24: slotcast.v1.ConsumeEnded.redirect:type_name -> slotcast.v1.Redirect
-	18, // 25: slotcast.v1.ConsumeEnded.error:type_name -> slotcast.v1.Error
-	26, // [26:26] is the sub-list for method output_type
-	26, // [26:26] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	17, // 21: slotcast.v1.ConsumedEntry.series:type_name -> slotcast.v1.PackedFields
+	18, // 22: slotcast.v1.ConsumeSettled.redirect:type_name -> slotcast.v1.Redirect
+	19, // 23: slotcast.v1.ConsumeSettled.error:type_name -> slotcast.v1.Error
+	15, // 24: slotcast.v1.ConsumeSettled.lease:type_name -> google.protobuf.Duration
+	18, // 25: slotcast.v1.ConsumeEnded.redirect:type_name -> slotcast.v1.Redirect
+	19, // 26: slotcast.v1.ConsumeEnded.error:type_name -> slotcast.v1.Error
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_consume_proto_init() }

@@ -270,6 +270,70 @@ func (x *StreamEntry) GetHistory() *DeliveryHistory {
 	return nil
 }
 
+// The fields of several entries that have the same names, in the form in which a node stores them.
+type PackedFields struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of entries.
+	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// The names of each entry's fields.
+	Names [][]byte `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	// For each entry: three varints to skip, and then for each name the length of its value as a varint, and the value.
+	Values        []byte `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PackedFields) Reset() {
+	*x = PackedFields{}
+	mi := &file_slotcast_v1_stream_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PackedFields) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PackedFields) ProtoMessage() {}
+
+func (x *PackedFields) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_stream_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PackedFields.ProtoReflect.Descriptor instead.
+func (*PackedFields) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *PackedFields) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *PackedFields) GetNames() [][]byte {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *PackedFields) GetValues() []byte {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // The deliveries of an entry before the current one.
 type DeliveryHistory struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -284,7 +348,7 @@ type DeliveryHistory struct {
 
 func (x *DeliveryHistory) Reset() {
 	*x = DeliveryHistory{}
-	mi := &file_slotcast_v1_stream_proto_msgTypes[2]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -296,7 +360,7 @@ func (x *DeliveryHistory) String() string {
 func (*DeliveryHistory) ProtoMessage() {}
 
 func (x *DeliveryHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_stream_proto_msgTypes[2]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -309,7 +373,7 @@ func (x *DeliveryHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryHistory.ProtoReflect.Descriptor instead.
 func (*DeliveryHistory) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{2}
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *DeliveryHistory) GetIdle() *durationpb.Duration {
@@ -339,7 +403,7 @@ type StreamEntries struct {
 
 func (x *StreamEntries) Reset() {
 	*x = StreamEntries{}
-	mi := &file_slotcast_v1_stream_proto_msgTypes[3]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -351,7 +415,7 @@ func (x *StreamEntries) String() string {
 func (*StreamEntries) ProtoMessage() {}
 
 func (x *StreamEntries) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_stream_proto_msgTypes[3]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -364,7 +428,7 @@ func (x *StreamEntries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamEntries.ProtoReflect.Descriptor instead.
 func (*StreamEntries) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{3}
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StreamEntries) GetKey() []byte {
@@ -399,7 +463,7 @@ type StreamPosition struct {
 
 func (x *StreamPosition) Reset() {
 	*x = StreamPosition{}
-	mi := &file_slotcast_v1_stream_proto_msgTypes[4]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +475,7 @@ func (x *StreamPosition) String() string {
 func (*StreamPosition) ProtoMessage() {}
 
 func (x *StreamPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_stream_proto_msgTypes[4]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +488,7 @@ func (x *StreamPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamPosition.ProtoReflect.Descriptor instead.
 func (*StreamPosition) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{4}
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StreamPosition) GetKey() []byte {
@@ -464,7 +528,7 @@ type TrimPolicy struct {
 
 func (x *TrimPolicy) Reset() {
 	*x = TrimPolicy{}
-	mi := &file_slotcast_v1_stream_proto_msgTypes[5]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +540,7 @@ func (x *TrimPolicy) String() string {
 func (*TrimPolicy) ProtoMessage() {}
 
 func (x *TrimPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_stream_proto_msgTypes[5]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +553,7 @@ func (x *TrimPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimPolicy.ProtoReflect.Descriptor instead.
 func (*TrimPolicy) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{5}
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TrimPolicy) GetStrategy() isTrimPolicy_Strategy {
@@ -577,7 +641,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_slotcast_v1_stream_proto_msgTypes[6]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +653,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_stream_proto_msgTypes[6]
+	mi := &file_slotcast_v1_stream_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +666,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{6}
+	return file_slotcast_v1_stream_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Group) GetName() []byte {
@@ -659,7 +723,11 @@ const file_slotcast_v1_stream_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
 	"\x06fields\x18\x02 \x03(\v2\x12.slotcast.v1.FieldR\x06fields\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x126\n" +
-	"\ahistory\x18\x04 \x01(\v2\x1c.slotcast.v1.DeliveryHistoryR\ahistory\"g\n" +
+	"\ahistory\x18\x04 \x01(\v2\x1c.slotcast.v1.DeliveryHistoryR\ahistory\"R\n" +
+	"\fPackedFields\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\fR\x05names\x12\x16\n" +
+	"\x06values\x18\x03 \x01(\fR\x06values\"g\n" +
 	"\x0fDeliveryHistory\x12-\n" +
 	"\x04idle\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04idle\x12%\n" +
 	"\x0edelivery_count\x18\x02 \x01(\x04R\rdeliveryCount\"U\n" +
@@ -715,30 +783,31 @@ func file_slotcast_v1_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_slotcast_v1_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_slotcast_v1_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_slotcast_v1_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_slotcast_v1_stream_proto_goTypes = []any{
 	(ReferencePolicy)(0),        // 0: slotcast.v1.ReferencePolicy
 	(DeleteOutcome)(0),          // 1: slotcast.v1.DeleteOutcome
 	(*Field)(nil),               // 2: slotcast.v1.Field
 	(*StreamEntry)(nil),         // 3: slotcast.v1.StreamEntry
-	(*DeliveryHistory)(nil),     // 4: slotcast.v1.DeliveryHistory
-	(*StreamEntries)(nil),       // 5: slotcast.v1.StreamEntries
-	(*StreamPosition)(nil),      // 6: slotcast.v1.StreamPosition
-	(*TrimPolicy)(nil),          // 7: slotcast.v1.TrimPolicy
-	(*Group)(nil),               // 8: slotcast.v1.Group
-	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
+	(*PackedFields)(nil),        // 4: slotcast.v1.PackedFields
+	(*DeliveryHistory)(nil),     // 5: slotcast.v1.DeliveryHistory
+	(*StreamEntries)(nil),       // 6: slotcast.v1.StreamEntries
+	(*StreamPosition)(nil),      // 7: slotcast.v1.StreamPosition
+	(*TrimPolicy)(nil),          // 8: slotcast.v1.TrimPolicy
+	(*Group)(nil),               // 9: slotcast.v1.Group
+	(*durationpb.Duration)(nil), // 10: google.protobuf.Duration
 }
 var file_slotcast_v1_stream_proto_depIdxs = []int32{
-	2, // 0: slotcast.v1.StreamEntry.fields:type_name -> slotcast.v1.Field
-	4, // 1: slotcast.v1.StreamEntry.history:type_name -> slotcast.v1.DeliveryHistory
-	9, // 2: slotcast.v1.DeliveryHistory.idle:type_name -> google.protobuf.Duration
-	3, // 3: slotcast.v1.StreamEntries.entries:type_name -> slotcast.v1.StreamEntry
-	0, // 4: slotcast.v1.TrimPolicy.references:type_name -> slotcast.v1.ReferencePolicy
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	2,  // 0: slotcast.v1.StreamEntry.fields:type_name -> slotcast.v1.Field
+	5,  // 1: slotcast.v1.StreamEntry.history:type_name -> slotcast.v1.DeliveryHistory
+	10, // 2: slotcast.v1.DeliveryHistory.idle:type_name -> google.protobuf.Duration
+	3,  // 3: slotcast.v1.StreamEntries.entries:type_name -> slotcast.v1.StreamEntry
+	0,  // 4: slotcast.v1.TrimPolicy.references:type_name -> slotcast.v1.ReferencePolicy
+	5,  // [5:5] is the sub-list for method output_type
+	5,  // [5:5] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_stream_proto_init() }
@@ -746,18 +815,18 @@ func file_slotcast_v1_stream_proto_init() {
 	if File_slotcast_v1_stream_proto != nil {
 		return
 	}
-	file_slotcast_v1_stream_proto_msgTypes[5].OneofWrappers = []any{
+	file_slotcast_v1_stream_proto_msgTypes[6].OneofWrappers = []any{
 		(*TrimPolicy_MaxLength)(nil),
 		(*TrimPolicy_MinId)(nil),
 	}
-	file_slotcast_v1_stream_proto_msgTypes[6].OneofWrappers = []any{}
+	file_slotcast_v1_stream_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_stream_proto_rawDesc), len(file_slotcast_v1_stream_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

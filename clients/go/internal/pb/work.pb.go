@@ -38,7 +38,9 @@ type JobServiceWorkRequest struct {
 	// Take no more jobs. The call ends with OK once all jobs have confirmed outcomes. Release jobs that still arrive.
 	Drain bool `protobuf:"varint,5,opt,name=drain,proto3" json:"drain,omitempty"`
 	// The jobs with a `timeout` whose handlers have begun. A new call repeats this for those that it holds.
-	Started       []*JobStart `protobuf:"bytes,6,rep,name=started,proto3" json:"started,omitempty"`
+	Started []*JobStart `protobuf:"bytes,6,rep,name=started,proto3" json:"started,omitempty"`
+	// A short form of `outcomes` for jobs of a series that are `done`.
+	Done          []*TokenSeries `protobuf:"bytes,7,rep,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -115,6 +117,13 @@ func (x *JobServiceWorkRequest) GetStarted() []*JobStart {
 	return nil
 }
 
+func (x *JobServiceWorkRequest) GetDone() []*TokenSeries {
+	if x != nil {
+		return x.Done
+	}
+	return nil
+}
+
 // The worker and its queues.
 type WorkOpen struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -146,6 +155,8 @@ type WorkOpen struct {
 	// The worker tells by `started` when a handler begins. A job's time limit then counts from there, and not from its
 	// delivery, so a job that waits in the worker loses no time.
 	ReportsStarts bool `protobuf:"varint,11,opt,name=reports_starts,json=reportsStarts,proto3" json:"reports_starts,omitempty"`
+	// The worker can read `LeasedJob.series` and `confirmed_series`, which are much cheaper for a backlog.
+	TakesSeries   bool `protobuf:"varint,12,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -257,6 +268,77 @@ func (x *WorkOpen) GetReportsStarts() bool {
 	return false
 }
 
+func (x *WorkOpen) GetTakesSeries() bool {
+	if x != nil {
+		return x.TakesSeries
+	}
+	return false
+}
+
+// The tokens of consecutive jobs of one series.
+type TokenSeries struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The `token` of the series, with its `*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// The number that replaces the `*` in the first token.
+	First uint32 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	// The number of tokens.
+	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TokenSeries) Reset() {
+	*x = TokenSeries{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TokenSeries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TokenSeries) ProtoMessage() {}
+
+func (x *TokenSeries) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TokenSeries.ProtoReflect.Descriptor instead.
+func (*TokenSeries) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TokenSeries) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *TokenSeries) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *TokenSeries) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // The handler of a job has begun.
 type JobStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -270,7 +352,7 @@ type JobStart struct {
 
 func (x *JobStart) Reset() {
 	*x = JobStart{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	mi := &file_slotcast_v1_work_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -282,7 +364,7 @@ func (x *JobStart) String() string {
 func (*JobStart) ProtoMessage() {}
 
 func (x *JobStart) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[2]
+	mi := &file_slotcast_v1_work_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -295,7 +377,7 @@ func (x *JobStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStart.ProtoReflect.Descriptor instead.
 func (*JobStart) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{2}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *JobStart) GetToken() string {
@@ -325,7 +407,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[3]
+	mi := &file_slotcast_v1_work_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -337,7 +419,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[3]
+	mi := &file_slotcast_v1_work_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -350,7 +432,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{3}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *JobProgress) GetToken() string {
@@ -390,7 +472,7 @@ type JobOutcome struct {
 
 func (x *JobOutcome) Reset() {
 	*x = JobOutcome{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[4]
+	mi := &file_slotcast_v1_work_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -402,7 +484,7 @@ func (x *JobOutcome) String() string {
 func (*JobOutcome) ProtoMessage() {}
 
 func (x *JobOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[4]
+	mi := &file_slotcast_v1_work_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -415,7 +497,7 @@ func (x *JobOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobOutcome.ProtoReflect.Descriptor instead.
 func (*JobOutcome) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{4}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobOutcome) GetToken() string {
@@ -540,14 +622,16 @@ type JobServiceWorkResponse struct {
 	// Lines for the worker's log, such as why it gets no jobs.
 	Warnings []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The number of partitions of each queue, if one differs from what the worker knows.
-	Partitions    []uint32 `protobuf:"varint,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Partitions []uint32 `protobuf:"varint,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
+	// A short form of `confirmed`. It only names jobs that the worker has reported in `done`.
+	ConfirmedSeries []*TokenSeries `protobuf:"bytes,8,rep,name=confirmed_series,json=confirmedSeries,proto3" json:"confirmed_series,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobServiceWorkResponse) Reset() {
 	*x = JobServiceWorkResponse{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[5]
+	mi := &file_slotcast_v1_work_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -559,7 +643,7 @@ func (x *JobServiceWorkResponse) String() string {
 func (*JobServiceWorkResponse) ProtoMessage() {}
 
 func (x *JobServiceWorkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[5]
+	mi := &file_slotcast_v1_work_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -572,7 +656,7 @@ func (x *JobServiceWorkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceWorkResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceWorkResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{5}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobServiceWorkResponse) GetConfirmed() []string {
@@ -624,6 +708,13 @@ func (x *JobServiceWorkResponse) GetPartitions() []uint32 {
 	return nil
 }
 
+func (x *JobServiceWorkResponse) GetConfirmedSeries() []*TokenSeries {
+	if x != nil {
+		return x.ConfirmedSeries
+	}
+	return nil
+}
+
 // One attempt of a job.
 type LeasedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -645,14 +736,19 @@ type LeasedJob struct {
 	// repeated here.
 	Fields []*Field `protobuf:"bytes,8,rep,name=fields,proto3" json:"fields,omitempty"`
 	// Its time limit, if it has one and the worker `reports_starts`. The node then expects the token in `started`.
-	Timeout       *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// If set, this message stands for several jobs. Their `data` is the field of that name, and the others are their
+	// `fields`. In `token` and `entry`, replace the `*` with `first` for the first job, and count up from there.
+	Series *PackedFields `protobuf:"bytes,10,opt,name=series,proto3" json:"series,omitempty"`
+	// See `series`.
+	First         uint32 `protobuf:"varint,11,opt,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
 	*x = LeasedJob{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[6]
+	mi := &file_slotcast_v1_work_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +760,7 @@ func (x *LeasedJob) String() string {
 func (*LeasedJob) ProtoMessage() {}
 
 func (x *LeasedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[6]
+	mi := &file_slotcast_v1_work_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +773,7 @@ func (x *LeasedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasedJob.ProtoReflect.Descriptor instead.
 func (*LeasedJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{6}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LeasedJob) GetToken() string {
@@ -743,6 +839,20 @@ func (x *LeasedJob) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *LeasedJob) GetSeries() *PackedFields {
+	if x != nil {
+		return x.Series
+	}
+	return nil
+}
+
+func (x *LeasedJob) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
 // Tells the worker to stop a handler.
 type JobCancellation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -756,7 +866,7 @@ type JobCancellation struct {
 
 func (x *JobCancellation) Reset() {
 	*x = JobCancellation{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[7]
+	mi := &file_slotcast_v1_work_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -768,7 +878,7 @@ func (x *JobCancellation) String() string {
 func (*JobCancellation) ProtoMessage() {}
 
 func (x *JobCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[7]
+	mi := &file_slotcast_v1_work_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -781,7 +891,7 @@ func (x *JobCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCancellation.ProtoReflect.Descriptor instead.
 func (*JobCancellation) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{7}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JobCancellation) GetToken() string {
@@ -802,14 +912,15 @@ var File_slotcast_v1_work_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
-	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\x8e\x02\n" +
+	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\xbc\x02\n" +
 	"\x15JobServiceWorkRequest\x12)\n" +
 	"\x04open\x18\x01 \x01(\v2\x15.slotcast.v1.WorkOpenR\x04open\x12\x18\n" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
 	"\bprogress\x18\x03 \x03(\v2\x18.slotcast.v1.JobProgressR\bprogress\x123\n" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
 	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
-	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\"\xd1\x02\n" +
+	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\x12,\n" +
+	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\"\xf4\x02\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -824,7 +935,12 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"partitions\x12\x1c\n" +
 	"\trelocates\x18\n" +
 	" \x01(\bR\trelocates\x12%\n" +
-	"\x0ereports_starts\x18\v \x01(\bR\rreportsStarts\"U\n" +
+	"\x0ereports_starts\x18\v \x01(\bR\rreportsStarts\x12!\n" +
+	"\ftakes_series\x18\f \x01(\bR\vtakesSeries\"S\n" +
+	"\vTokenSeries\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\rR\x05first\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"U\n" +
 	"\bJobStart\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x123\n" +
 	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
@@ -842,7 +958,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01B\t\n" +
 	"\aoutcomeB\n" +
 	"\n" +
-	"\b_failure\"\x9f\x02\n" +
+	"\b_failure\"\xe4\x02\n" +
 	"\x16JobServiceWorkResponse\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x03(\tR\tconfirmed\x12:\n" +
 	"\tcancelled\x18\x02 \x03(\v2\x1c.slotcast.v1.JobCancellationR\tcancelled\x12*\n" +
@@ -852,7 +968,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x1e\n" +
 	"\n" +
 	"partitions\x18\a \x03(\rR\n" +
-	"partitions\"\x8f\x02\n" +
+	"partitions\x12C\n" +
+	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\"\xd8\x02\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -863,7 +980,10 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\vkeep_result\x18\a \x01(\bR\n" +
 	"keepResult\x12*\n" +
 	"\x06fields\x18\b \x03(\v2\x12.slotcast.v1.FieldR\x06fields\x123\n" +
-	"\atimeout\x18\t \x01(\v2\x19.google.protobuf.DurationR\atimeout\"?\n" +
+	"\atimeout\x18\t \x01(\v2\x19.google.protobuf.DurationR\atimeout\x121\n" +
+	"\x06series\x18\n" +
+	" \x01(\v2\x19.slotcast.v1.PackedFieldsR\x06series\x12\x14\n" +
+	"\x05first\x18\v \x01(\rR\x05first\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reasonb\x06proto3"
@@ -880,40 +1000,45 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
-	(*JobStart)(nil),               // 2: slotcast.v1.JobStart
-	(*JobProgress)(nil),            // 3: slotcast.v1.JobProgress
-	(*JobOutcome)(nil),             // 4: slotcast.v1.JobOutcome
-	(*JobServiceWorkResponse)(nil), // 5: slotcast.v1.JobServiceWorkResponse
-	(*LeasedJob)(nil),              // 6: slotcast.v1.LeasedJob
-	(*JobCancellation)(nil),        // 7: slotcast.v1.JobCancellation
-	(*QueueSettings)(nil),          // 8: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 9: google.protobuf.Duration
-	(*JobFailure)(nil),             // 10: slotcast.v1.JobFailure
-	(*Field)(nil),                  // 11: slotcast.v1.Field
+	(*TokenSeries)(nil),            // 2: slotcast.v1.TokenSeries
+	(*JobStart)(nil),               // 3: slotcast.v1.JobStart
+	(*JobProgress)(nil),            // 4: slotcast.v1.JobProgress
+	(*JobOutcome)(nil),             // 5: slotcast.v1.JobOutcome
+	(*JobServiceWorkResponse)(nil), // 6: slotcast.v1.JobServiceWorkResponse
+	(*LeasedJob)(nil),              // 7: slotcast.v1.LeasedJob
+	(*JobCancellation)(nil),        // 8: slotcast.v1.JobCancellation
+	(*QueueSettings)(nil),          // 9: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 10: google.protobuf.Duration
+	(*JobFailure)(nil),             // 11: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 12: slotcast.v1.Field
+	(*PackedFields)(nil),           // 13: slotcast.v1.PackedFields
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
-	3,  // 1: slotcast.v1.JobServiceWorkRequest.progress:type_name -> slotcast.v1.JobProgress
-	4,  // 2: slotcast.v1.JobServiceWorkRequest.outcomes:type_name -> slotcast.v1.JobOutcome
-	2,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
-	8,  // 4: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	9,  // 5: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
-	9,  // 6: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	10, // 7: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
-	7,  // 8: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
-	6,  // 9: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	9,  // 10: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
-	11, // 11: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	9,  // 12: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	4,  // 1: slotcast.v1.JobServiceWorkRequest.progress:type_name -> slotcast.v1.JobProgress
+	5,  // 2: slotcast.v1.JobServiceWorkRequest.outcomes:type_name -> slotcast.v1.JobOutcome
+	3,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
+	2,  // 4: slotcast.v1.JobServiceWorkRequest.done:type_name -> slotcast.v1.TokenSeries
+	9,  // 5: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	10, // 6: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	10, // 7: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	11, // 8: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	8,  // 9: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
+	7,  // 10: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
+	10, // 11: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	2,  // 12: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
+	12, // 13: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	10, // 14: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	13, // 15: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -923,7 +1048,7 @@ func file_slotcast_v1_work_proto_init() {
 	}
 	file_slotcast_v1_job_proto_init()
 	file_slotcast_v1_stream_proto_init()
-	file_slotcast_v1_work_proto_msgTypes[4].OneofWrappers = []any{
+	file_slotcast_v1_work_proto_msgTypes[5].OneofWrappers = []any{
 		(*JobOutcome_Done)(nil),
 		(*JobOutcome_DoneWithoutResult)(nil),
 		(*JobOutcome_Failed)(nil),
@@ -936,7 +1061,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

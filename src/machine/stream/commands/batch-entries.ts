@@ -143,6 +143,7 @@ export class PackedEntries implements BatchEntries, PackedRun {
   readonly firstField: number
   position: number
   readonly end: number
+  #entryAt = 0
 
   constructor(argv: Argv, at: number) {
     this.entry = viewOf(argv)
@@ -155,6 +156,7 @@ export class PackedEntries implements BatchEntries, PackedRun {
   next(): void {
     const { entry, firstField } = this
     if (entry.buffer[this.position] !== 0) this.#takeNames()
+    this.#entryAt = this.position
     this.position += 1
     this.#takeWords(firstField + 1)
     // The limit of a recurring entry goes by the size that its fields would have in XADD.
@@ -162,6 +164,12 @@ export class PackedEntries implements BatchEntries, PackedRun {
     for (let i = firstField; i < entry.count; i += 1)
       bytes += entry.length(i) + digitsOf(entry.length(i)) + WORD_FRAME_BYTES
     entry.end = entry.from(firstField) + bytes
+  }
+
+  /** The run that has only the current entry. */
+  current(): PackedRun {
+    const { entry, firstField } = this
+    return { entry, firstField, position: this.#entryAt, end: this.position }
   }
 
   #takeNames(): void {

@@ -73,13 +73,19 @@ class NextEntries implements Shortcut {
     return 1 + more
   }
 
-  appendOne({ entry, firstField }: BatchEntries): void {
+  appendOne(entries: BatchEntries): void {
     const { stream } = this
     const state = this.#state
-    const { ms, seq } = stream.lastId
-    const id = { ms, seq: (seq as number) + 1 }
-    if (stream.append(id, entry, firstField, state.shared.blockEntries))
-      state.table.longStreams.note(this.#key, stream)
+    const { blockEntries } = state.shared
+    const isCopied =
+      entries instanceof PackedEntries &&
+      stream.appendPacked(entries.current(), blockEntries, this.#copier) > 0
+    if (!isCopied) {
+      const { ms, seq } = stream.lastId
+      const id = { ms, seq: (seq as number) + 1 }
+      if (stream.append(id, entries.entry, entries.firstField, blockEntries))
+        state.table.longStreams.note(this.#key, stream)
+    }
     state.queues?.wrote(this.#key, stream, 1, this.#at)
     if (state.shared.listener !== null) state.notify(EVENT.STREAM, 'xadd', this.#key)
   }

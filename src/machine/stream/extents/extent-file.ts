@@ -12,7 +12,7 @@
 
 import { Writer } from '../../../base/bytes.ts'
 import { crc32c } from '../../../base/crc32c.ts'
-import { Block, bytesOf, isBefore } from '../block.ts'
+import { Block, bytesOf } from '../block.ts'
 import { type Half, half, type StreamId } from '../stream-id.ts'
 import { OutlineCursor, writeOutline } from './outline.ts'
 
@@ -58,11 +58,11 @@ function writeHalf(bytes: Buffer, at: number, value: Half): void {
   else bytes.writeUInt32LE(Math.floor(value / TWO_32), bytes.writeUInt32LE(value % TWO_32, at))
 }
 
-function readHalf(bytes: Buffer, at: number): Half {
-  const high = bytes.readUInt32LE(at + 4)
+function readHalf(view: DataView, at: number): Half {
+  const high = view.getUint32(at + 4, true)
   return high < UNSAFE_HIGH
-    ? high * TWO_32 + bytes.readUInt32LE(at)
-    : half(bytes.readBigUInt64LE(at))
+    ? high * TWO_32 + view.getUint32(at, true)
+    : half(view.getBigUint64(at, true))
 }
 
 /** Where the index begins, and the blocks end. */
@@ -124,10 +124,12 @@ export function encodeFile(blocks: readonly Block[]): { facts: FileFacts; file: 
 export class ExtentIndex {
   readonly #facts: FileFacts
   readonly #rows: Buffer
+  readonly #view: DataView
 
   private constructor(facts: FileFacts, rows: Buffer) {
     this.#facts = facts
     this.#rows = rows
+    this.#view = new DataView(rows.buffer, rows.byteOffset, rows.length)
   }
 
   /** @param rows the file from `indexOffset` on @returns null: they are damaged */
@@ -162,8 +164,9 @@ export class ExtentIndex {
   /** The first block that ends at or after ms-seq. */
   find(ms: Half, seq: Half): number {
     return this.#search(i => {
-      const last = this.last(i)
-      return isBefore(last.ms, last.seq, ms, seq)
+      const at = i * ROW_BYTES + ROW.last
+      const lastMs = readHalf(this.#view, at)
+      return lastMs === ms ? readHalf(this.#view, at + 8) < seq : lastMs < ms
     })
   }
 
@@ -194,12 +197,12 @@ export class ExtentIndex {
   }
 
   #word(i: number, field: number): number {
-    return this.#rows.readUInt32LE(i * ROW_BYTES + field)
+    return this.#view.getUint32(i * ROW_BYTES + field, true)
   }
 
   #id(i: number, field: number): StreamId {
     const at = i * ROW_BYTES + field
-    return { ms: readHalf(this.#rows, at), seq: readHalf(this.#rows, at + 8) }
+    return { ms: readHalf(this.#view, at), seq: readHalf(this.#view, at + 8) }
   }
 }
 

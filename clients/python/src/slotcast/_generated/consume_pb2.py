@@ -17,41 +17,41 @@ from . import reply_pb2 as slotcast_dot_v1_dot_reply__pb2
 from . import stream_pb2 as slotcast_dot_v1_dot_stream__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19slotcast/v1/consume.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\x98\x02\n\x0e\x43onsumeRequest\x12&\n\x04open\x18\x01 \x01(\x0b\x32\x18.slotcast.v1.ConsumeOpen\x12\'\n\x03\x61\x64\x64\x18\x02 \x03(\x0b\x32\x1a.slotcast.v1.ConsumeStream\x12\x0e\n\x06remove\x18\x03 \x03(\x0c\x12*\n\x06\x63redit\x18\x04 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeCredit\x12%\n\x04\x61\x63ks\x18\x05 \x03(\x0b\x32\x17.slotcast.v1.ConsumeAck\x12\'\n\x05nacks\x18\x06 \x03(\x0b\x32\x18.slotcast.v1.ConsumeNack\x12)\n\x06\x63laims\x18\x07 \x03(\x0b\x32\x19.slotcast.v1.ConsumeClaim\"\xc9\x01\n\x0b\x43onsumeOpen\x12\r\n\x05group\x18\x01 \x01(\x0c\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\x0c\x12\x31\n\x0e\x63laim_min_idle\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06no_ack\x18\x04 \x01(\x08\x12\x18\n\x0b\x63reate_from\x18\x05 \x01(\tH\x00\x88\x01\x01\x12,\n\theartbeat\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationB\x0e\n\x0c_create_from\"V\n\rConsumeStream\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x14\n\x0cresume_token\x18\x02 \x01(\x0c\x12\x10\n\x08only_new\x18\x03 \x01(\x08\x12\x10\n\x08priority\x18\x04 \x01(\x05\"/\n\rConsumeCredit\x12\x0f\n\x07\x65ntries\x18\x01 \x01(\x04\x12\r\n\x05\x62ytes\x18\x02 \x01(\x04\"3\n\nConsumeAck\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\"\x93\x01\n\x0b\x43onsumeNack\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\x12#\n\x04mode\x18\x04 \x01(\x0e\x32\x15.slotcast.v1.NackMode\x12(\n\x05\x64\x65lay\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06reason\x18\x06 \x01(\t\"q\n\x0c\x43onsumeClaim\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\x12+\n\x08min_idle\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05renew\x18\x05 \x01(\x08\"\xf1\x01\n\x0f\x43onsumeResponse\x12*\n\x06opened\x18\x01 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeOpened\x12-\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.ConsumedEntries\x12,\n\x07settled\x18\x03 \x03(\x0b\x32\x1b.slotcast.v1.ConsumeSettled\x12(\n\x05\x65nded\x18\x04 \x03(\x0b\x32\x19.slotcast.v1.ConsumeEnded\x12+\n\x07go_away\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeGoAway\"N\n\rConsumeOpened\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12,\n\theartbeat\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"a\n\x0f\x43onsumedEntries\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12+\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x1a.slotcast.v1.ConsumedEntry\x12\x14\n\x0cresume_token\x18\x03 \x01(\x0c\"\xdd\x01\n\rConsumedEntry\x12\'\n\x05\x65ntry\x18\x01 \x01(\x0b\x32\x18.slotcast.v1.StreamEntry\x12\x13\n\x0bredelivered\x18\x02 \x01(\x08\x12\x1e\n\x11\x64\x65liveries_before\x18\x03 \x01(\x04H\x00\x88\x01\x01\x12.\n\x0bidle_before\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12(\n\x05lease\x18\x05 \x01(\x0b\x32\x19.google.protobuf.DurationB\x14\n\x12_deliveries_before\"\xc5\x01\n\x0e\x43onsumeSettled\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0f\n\x05\x63ount\x18\x02 \x01(\x04H\x00\x12)\n\x08redirect\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x04 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x12\x10\n\x08lost_ids\x18\x05 \x03(\t\x12(\n\x05lease\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationB\t\n\x07outcome\"u\n\x0c\x43onsumeEnded\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12)\n\x08redirect\x18\x02 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\x08\n\x06reason\"\x1f\n\rConsumeGoAway\x12\x0e\n\x06reason\x18\x01 \x01(\t*d\n\x08NackMode\x12\x19\n\x15NACK_MODE_UNSPECIFIED\x10\x00\x12\x14\n\x10NACK_MODE_SILENT\x10\x01\x12\x12\n\x0eNACK_MODE_FAIL\x10\x02\x12\x13\n\x0fNACK_MODE_FATAL\x10\x03\x62\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19slotcast/v1/consume.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\x98\x02\n\x0e\x43onsumeRequest\x12&\n\x04open\x18\x01 \x01(\x0b\x32\x18.slotcast.v1.ConsumeOpen\x12\'\n\x03\x61\x64\x64\x18\x02 \x03(\x0b\x32\x1a.slotcast.v1.ConsumeStream\x12\x0e\n\x06remove\x18\x03 \x03(\x0c\x12*\n\x06\x63redit\x18\x04 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeCredit\x12%\n\x04\x61\x63ks\x18\x05 \x03(\x0b\x32\x17.slotcast.v1.ConsumeAck\x12\'\n\x05nacks\x18\x06 \x03(\x0b\x32\x18.slotcast.v1.ConsumeNack\x12)\n\x06\x63laims\x18\x07 \x03(\x0b\x32\x19.slotcast.v1.ConsumeClaim\"\xdf\x01\n\x0b\x43onsumeOpen\x12\r\n\x05group\x18\x01 \x01(\x0c\x12\x10\n\x08\x63onsumer\x18\x02 \x01(\x0c\x12\x31\n\x0e\x63laim_min_idle\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06no_ack\x18\x04 \x01(\x08\x12\x18\n\x0b\x63reate_from\x18\x05 \x01(\tH\x00\x88\x01\x01\x12,\n\theartbeat\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x14\n\x0ctakes_series\x18\x07 \x01(\x08\x42\x0e\n\x0c_create_from\"V\n\rConsumeStream\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\x14\n\x0cresume_token\x18\x02 \x01(\x0c\x12\x10\n\x08only_new\x18\x03 \x01(\x08\x12\x10\n\x08priority\x18\x04 \x01(\x05\"/\n\rConsumeCredit\x12\x0f\n\x07\x65ntries\x18\x01 \x01(\x04\x12\r\n\x05\x62ytes\x18\x02 \x01(\x04\"C\n\nConsumeAck\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\x12\x0e\n\x06\x63ounts\x18\x04 \x03(\r\"\x93\x01\n\x0b\x43onsumeNack\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\x12#\n\x04mode\x18\x04 \x01(\x0e\x32\x15.slotcast.v1.NackMode\x12(\n\x05\x64\x65lay\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06reason\x18\x06 \x01(\t\"q\n\x0c\x43onsumeClaim\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0b\n\x03key\x18\x02 \x01(\x0c\x12\x0b\n\x03ids\x18\x03 \x03(\t\x12+\n\x08min_idle\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05renew\x18\x05 \x01(\x08\"\xf1\x01\n\x0f\x43onsumeResponse\x12*\n\x06opened\x18\x01 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeOpened\x12-\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.ConsumedEntries\x12,\n\x07settled\x18\x03 \x03(\x0b\x32\x1b.slotcast.v1.ConsumeSettled\x12(\n\x05\x65nded\x18\x04 \x03(\x0b\x32\x19.slotcast.v1.ConsumeEnded\x12+\n\x07go_away\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.ConsumeGoAway\"d\n\rConsumeOpened\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12,\n\theartbeat\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x14\n\x0ctakes_series\x18\x03 \x01(\x08\"a\n\x0f\x43onsumedEntries\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12+\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x1a.slotcast.v1.ConsumedEntry\x12\x14\n\x0cresume_token\x18\x03 \x01(\x0c\"\x88\x02\n\rConsumedEntry\x12\'\n\x05\x65ntry\x18\x01 \x01(\x0b\x32\x18.slotcast.v1.StreamEntry\x12\x13\n\x0bredelivered\x18\x02 \x01(\x08\x12\x1e\n\x11\x64\x65liveries_before\x18\x03 \x01(\x04H\x00\x88\x01\x01\x12.\n\x0bidle_before\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12(\n\x05lease\x18\x05 \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x06series\x18\x06 \x01(\x0b\x32\x19.slotcast.v1.PackedFieldsB\x14\n\x12_deliveries_before\"\xc5\x01\n\x0e\x43onsumeSettled\x12\x0b\n\x03tag\x18\x01 \x01(\x04\x12\x0f\n\x05\x63ount\x18\x02 \x01(\x04H\x00\x12)\n\x08redirect\x18\x03 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x04 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x12\x10\n\x08lost_ids\x18\x05 \x03(\t\x12(\n\x05lease\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationB\t\n\x07outcome\"u\n\x0c\x43onsumeEnded\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12)\n\x08redirect\x18\x02 \x01(\x0b\x32\x15.slotcast.v1.RedirectH\x00\x12#\n\x05\x65rror\x18\x03 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x42\x08\n\x06reason\"\x1f\n\rConsumeGoAway\x12\x0e\n\x06reason\x18\x01 \x01(\t*d\n\x08NackMode\x12\x19\n\x15NACK_MODE_UNSPECIFIED\x10\x00\x12\x14\n\x10NACK_MODE_SILENT\x10\x01\x12\x12\n\x0eNACK_MODE_FAIL\x10\x02\x12\x13\n\x0fNACK_MODE_FATAL\x10\x03\x62\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'slotcast.v1.consume_pb2', _globals)
 if _descriptor._USE_C_DESCRIPTORS == False:
   DESCRIPTOR._options = None
-  _globals['_NACKMODE']._serialized_start=2066
-  _globals['_NACKMODE']._serialized_end=2166
+  _globals['_NACKMODE']._serialized_start=2169
+  _globals['_NACKMODE']._serialized_end=2269
   _globals['_CONSUMEREQUEST']._serialized_start=126
   _globals['_CONSUMEREQUEST']._serialized_end=406
   _globals['_CONSUMEOPEN']._serialized_start=409
-  _globals['_CONSUMEOPEN']._serialized_end=610
-  _globals['_CONSUMESTREAM']._serialized_start=612
-  _globals['_CONSUMESTREAM']._serialized_end=698
-  _globals['_CONSUMECREDIT']._serialized_start=700
-  _globals['_CONSUMECREDIT']._serialized_end=747
-  _globals['_CONSUMEACK']._serialized_start=749
-  _globals['_CONSUMEACK']._serialized_end=800
-  _globals['_CONSUMENACK']._serialized_start=803
-  _globals['_CONSUMENACK']._serialized_end=950
-  _globals['_CONSUMECLAIM']._serialized_start=952
-  _globals['_CONSUMECLAIM']._serialized_end=1065
-  _globals['_CONSUMERESPONSE']._serialized_start=1068
-  _globals['_CONSUMERESPONSE']._serialized_end=1309
-  _globals['_CONSUMEOPENED']._serialized_start=1311
-  _globals['_CONSUMEOPENED']._serialized_end=1389
-  _globals['_CONSUMEDENTRIES']._serialized_start=1391
-  _globals['_CONSUMEDENTRIES']._serialized_end=1488
-  _globals['_CONSUMEDENTRY']._serialized_start=1491
-  _globals['_CONSUMEDENTRY']._serialized_end=1712
-  _globals['_CONSUMESETTLED']._serialized_start=1715
-  _globals['_CONSUMESETTLED']._serialized_end=1912
-  _globals['_CONSUMEENDED']._serialized_start=1914
-  _globals['_CONSUMEENDED']._serialized_end=2031
-  _globals['_CONSUMEGOAWAY']._serialized_start=2033
-  _globals['_CONSUMEGOAWAY']._serialized_end=2064
+  _globals['_CONSUMEOPEN']._serialized_end=632
+  _globals['_CONSUMESTREAM']._serialized_start=634
+  _globals['_CONSUMESTREAM']._serialized_end=720
+  _globals['_CONSUMECREDIT']._serialized_start=722
+  _globals['_CONSUMECREDIT']._serialized_end=769
+  _globals['_CONSUMEACK']._serialized_start=771
+  _globals['_CONSUMEACK']._serialized_end=838
+  _globals['_CONSUMENACK']._serialized_start=841
+  _globals['_CONSUMENACK']._serialized_end=988
+  _globals['_CONSUMECLAIM']._serialized_start=990
+  _globals['_CONSUMECLAIM']._serialized_end=1103
+  _globals['_CONSUMERESPONSE']._serialized_start=1106
+  _globals['_CONSUMERESPONSE']._serialized_end=1347
+  _globals['_CONSUMEOPENED']._serialized_start=1349
+  _globals['_CONSUMEOPENED']._serialized_end=1449
+  _globals['_CONSUMEDENTRIES']._serialized_start=1451
+  _globals['_CONSUMEDENTRIES']._serialized_end=1548
+  _globals['_CONSUMEDENTRY']._serialized_start=1551
+  _globals['_CONSUMEDENTRY']._serialized_end=1815
+  _globals['_CONSUMESETTLED']._serialized_start=1818
+  _globals['_CONSUMESETTLED']._serialized_end=2015
+  _globals['_CONSUMEENDED']._serialized_start=2017
+  _globals['_CONSUMEENDED']._serialized_end=2134
+  _globals['_CONSUMEGOAWAY']._serialized_start=2136
+  _globals['_CONSUMEGOAWAY']._serialized_end=2167
 # @@protoc_insertion_point(module_scope)

@@ -39,20 +39,22 @@ class ConsumeRequest(_message.Message):
     def __init__(self, open: _Optional[_Union[ConsumeOpen, _Mapping]] = ..., add: _Optional[_Iterable[_Union[ConsumeStream, _Mapping]]] = ..., remove: _Optional[_Iterable[bytes]] = ..., credit: _Optional[_Union[ConsumeCredit, _Mapping]] = ..., acks: _Optional[_Iterable[_Union[ConsumeAck, _Mapping]]] = ..., nacks: _Optional[_Iterable[_Union[ConsumeNack, _Mapping]]] = ..., claims: _Optional[_Iterable[_Union[ConsumeClaim, _Mapping]]] = ...) -> None: ...
 
 class ConsumeOpen(_message.Message):
-    __slots__ = ("group", "consumer", "claim_min_idle", "no_ack", "create_from", "heartbeat")
+    __slots__ = ("group", "consumer", "claim_min_idle", "no_ack", "create_from", "heartbeat", "takes_series")
     GROUP_FIELD_NUMBER: _ClassVar[int]
     CONSUMER_FIELD_NUMBER: _ClassVar[int]
     CLAIM_MIN_IDLE_FIELD_NUMBER: _ClassVar[int]
     NO_ACK_FIELD_NUMBER: _ClassVar[int]
     CREATE_FROM_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
+    TAKES_SERIES_FIELD_NUMBER: _ClassVar[int]
     group: bytes
     consumer: bytes
     claim_min_idle: _duration_pb2.Duration
     no_ack: bool
     create_from: str
     heartbeat: _duration_pb2.Duration
-    def __init__(self, group: _Optional[bytes] = ..., consumer: _Optional[bytes] = ..., claim_min_idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., no_ack: bool = ..., create_from: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    takes_series: bool
+    def __init__(self, group: _Optional[bytes] = ..., consumer: _Optional[bytes] = ..., claim_min_idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., no_ack: bool = ..., create_from: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., takes_series: bool = ...) -> None: ...
 
 class ConsumeStream(_message.Message):
     __slots__ = ("key", "resume_token", "only_new", "priority")
@@ -75,14 +77,16 @@ class ConsumeCredit(_message.Message):
     def __init__(self, entries: _Optional[int] = ..., bytes: _Optional[int] = ...) -> None: ...
 
 class ConsumeAck(_message.Message):
-    __slots__ = ("tag", "key", "ids")
+    __slots__ = ("tag", "key", "ids", "counts")
     TAG_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     IDS_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_FIELD_NUMBER: _ClassVar[int]
     tag: int
     key: bytes
     ids: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ...) -> None: ...
+    counts: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ..., counts: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ConsumeNack(_message.Message):
     __slots__ = ("tag", "key", "ids", "mode", "delay", "reason")
@@ -129,12 +133,14 @@ class ConsumeResponse(_message.Message):
     def __init__(self, opened: _Optional[_Union[ConsumeOpened, _Mapping]] = ..., entries: _Optional[_Iterable[_Union[ConsumedEntries, _Mapping]]] = ..., settled: _Optional[_Iterable[_Union[ConsumeSettled, _Mapping]]] = ..., ended: _Optional[_Iterable[_Union[ConsumeEnded, _Mapping]]] = ..., go_away: _Optional[_Union[ConsumeGoAway, _Mapping]] = ...) -> None: ...
 
 class ConsumeOpened(_message.Message):
-    __slots__ = ("node_id", "heartbeat")
+    __slots__ = ("node_id", "heartbeat", "takes_series")
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
+    TAKES_SERIES_FIELD_NUMBER: _ClassVar[int]
     node_id: str
     heartbeat: _duration_pb2.Duration
-    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    takes_series: bool
+    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., takes_series: bool = ...) -> None: ...
 
 class ConsumedEntries(_message.Message):
     __slots__ = ("key", "entries", "resume_token")
@@ -147,18 +153,20 @@ class ConsumedEntries(_message.Message):
     def __init__(self, key: _Optional[bytes] = ..., entries: _Optional[_Iterable[_Union[ConsumedEntry, _Mapping]]] = ..., resume_token: _Optional[bytes] = ...) -> None: ...
 
 class ConsumedEntry(_message.Message):
-    __slots__ = ("entry", "redelivered", "deliveries_before", "idle_before", "lease")
+    __slots__ = ("entry", "redelivered", "deliveries_before", "idle_before", "lease", "series")
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     REDELIVERED_FIELD_NUMBER: _ClassVar[int]
     DELIVERIES_BEFORE_FIELD_NUMBER: _ClassVar[int]
     IDLE_BEFORE_FIELD_NUMBER: _ClassVar[int]
     LEASE_FIELD_NUMBER: _ClassVar[int]
+    SERIES_FIELD_NUMBER: _ClassVar[int]
     entry: _stream_pb2.StreamEntry
     redelivered: bool
     deliveries_before: int
     idle_before: _duration_pb2.Duration
     lease: _duration_pb2.Duration
-    def __init__(self, entry: _Optional[_Union[_stream_pb2.StreamEntry, _Mapping]] = ..., redelivered: bool = ..., deliveries_before: _Optional[int] = ..., idle_before: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    series: _stream_pb2.PackedFields
+    def __init__(self, entry: _Optional[_Union[_stream_pb2.StreamEntry, _Mapping]] = ..., redelivered: bool = ..., deliveries_before: _Optional[int] = ..., idle_before: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ...) -> None: ...
 
 class ConsumeSettled(_message.Message):
     __slots__ = ("tag", "count", "redirect", "error", "lost_ids", "lease")

@@ -15,29 +15,31 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18slotcast/v1/stream.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\"$\n\x05\x46ield\x12\x0c\n\x04name\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\"}\n\x0bStreamEntry\x12\n\n\x02id\x18\x01 \x01(\t\x12\"\n\x06\x66ields\x18\x02 \x03(\x0b\x32\x12.slotcast.v1.Field\x12\x0f\n\x07\x64\x65leted\x18\x03 \x01(\x08\x12-\n\x07history\x18\x04 \x01(\x0b\x32\x1c.slotcast.v1.DeliveryHistory\"R\n\x0f\x44\x65liveryHistory\x12\'\n\x04idle\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x64\x65livery_count\x18\x02 \x01(\x04\"G\n\rStreamEntries\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12)\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x18.slotcast.v1.StreamEntry\",\n\x0eStreamPosition\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05\x61\x66ter\x18\x02 \x01(\t\"\xa5\x01\n\nTrimPolicy\x12\x14\n\nmax_length\x18\x01 \x01(\x04H\x00\x12\x10\n\x06min_id\x18\x02 \x01(\tH\x00\x12\x13\n\x0b\x61pproximate\x18\x03 \x01(\x08\x12\x12\n\x05limit\x18\x04 \x01(\x04H\x01\x88\x01\x01\x12\x30\n\nreferences\x18\x05 \x01(\x0e\x32\x1c.slotcast.v1.ReferencePolicyB\n\n\x08strategyB\x08\n\x06_limit\"\x9a\x01\n\x05Group\x12\x0c\n\x04name\x18\x01 \x01(\x0c\x12\x11\n\tconsumers\x18\x02 \x01(\x04\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x19\n\x11last_delivered_id\x18\x04 \x01(\t\x12\x19\n\x0c\x65ntries_read\x18\x05 \x01(\x04H\x00\x88\x01\x01\x12\x10\n\x03lag\x18\x06 \x01(\x04H\x01\x88\x01\x01\x42\x0f\n\r_entries_readB\x06\n\x04_lag*\x87\x01\n\x0fReferencePolicy\x12 \n\x1cREFERENCE_POLICY_UNSPECIFIED\x10\x00\x12\x19\n\x15REFERENCE_POLICY_KEEP\x10\x01\x12\x1b\n\x17REFERENCE_POLICY_DELETE\x10\x02\x12\x1a\n\x16REFERENCE_POLICY_ACKED\x10\x03*\x86\x01\n\rDeleteOutcome\x12\x1e\n\x1a\x44\x45LETE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1a\n\x16\x44\x45LETE_OUTCOME_DELETED\x10\x01\x12\x1d\n\x19\x44\x45LETE_OUTCOME_REFERENCED\x10\x02\x12\x1a\n\x16\x44\x45LETE_OUTCOME_MISSING\x10\x03\x62\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18slotcast/v1/stream.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\"$\n\x05\x46ield\x12\x0c\n\x04name\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\"}\n\x0bStreamEntry\x12\n\n\x02id\x18\x01 \x01(\t\x12\"\n\x06\x66ields\x18\x02 \x03(\x0b\x32\x12.slotcast.v1.Field\x12\x0f\n\x07\x64\x65leted\x18\x03 \x01(\x08\x12-\n\x07history\x18\x04 \x01(\x0b\x32\x1c.slotcast.v1.DeliveryHistory\"<\n\x0cPackedFields\x12\r\n\x05\x63ount\x18\x01 \x01(\r\x12\r\n\x05names\x18\x02 \x03(\x0c\x12\x0e\n\x06values\x18\x03 \x01(\x0c\"R\n\x0f\x44\x65liveryHistory\x12\'\n\x04idle\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x64\x65livery_count\x18\x02 \x01(\x04\"G\n\rStreamEntries\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12)\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x18.slotcast.v1.StreamEntry\",\n\x0eStreamPosition\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05\x61\x66ter\x18\x02 \x01(\t\"\xa5\x01\n\nTrimPolicy\x12\x14\n\nmax_length\x18\x01 \x01(\x04H\x00\x12\x10\n\x06min_id\x18\x02 \x01(\tH\x00\x12\x13\n\x0b\x61pproximate\x18\x03 \x01(\x08\x12\x12\n\x05limit\x18\x04 \x01(\x04H\x01\x88\x01\x01\x12\x30\n\nreferences\x18\x05 \x01(\x0e\x32\x1c.slotcast.v1.ReferencePolicyB\n\n\x08strategyB\x08\n\x06_limit\"\x9a\x01\n\x05Group\x12\x0c\n\x04name\x18\x01 \x01(\x0c\x12\x11\n\tconsumers\x18\x02 \x01(\x04\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x19\n\x11last_delivered_id\x18\x04 \x01(\t\x12\x19\n\x0c\x65ntries_read\x18\x05 \x01(\x04H\x00\x88\x01\x01\x12\x10\n\x03lag\x18\x06 \x01(\x04H\x01\x88\x01\x01\x42\x0f\n\r_entries_readB\x06\n\x04_lag*\x87\x01\n\x0fReferencePolicy\x12 \n\x1cREFERENCE_POLICY_UNSPECIFIED\x10\x00\x12\x19\n\x15REFERENCE_POLICY_KEEP\x10\x01\x12\x1b\n\x17REFERENCE_POLICY_DELETE\x10\x02\x12\x1a\n\x16REFERENCE_POLICY_ACKED\x10\x03*\x86\x01\n\rDeleteOutcome\x12\x1e\n\x1a\x44\x45LETE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1a\n\x16\x44\x45LETE_OUTCOME_DELETED\x10\x01\x12\x1d\n\x19\x44\x45LETE_OUTCOME_REFERENCED\x10\x02\x12\x1a\n\x16\x44\x45LETE_OUTCOME_MISSING\x10\x03\x62\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'slotcast.v1.stream_pb2', _globals)
 if _descriptor._USE_C_DESCRIPTORS == False:
   DESCRIPTOR._options = None
-  _globals['_REFERENCEPOLICY']._serialized_start=767
-  _globals['_REFERENCEPOLICY']._serialized_end=902
-  _globals['_DELETEOUTCOME']._serialized_start=905
-  _globals['_DELETEOUTCOME']._serialized_end=1039
+  _globals['_REFERENCEPOLICY']._serialized_start=829
+  _globals['_REFERENCEPOLICY']._serialized_end=964
+  _globals['_DELETEOUTCOME']._serialized_start=967
+  _globals['_DELETEOUTCOME']._serialized_end=1101
   _globals['_FIELD']._serialized_start=73
   _globals['_FIELD']._serialized_end=109
   _globals['_STREAMENTRY']._serialized_start=111
   _globals['_STREAMENTRY']._serialized_end=236
-  _globals['_DELIVERYHISTORY']._serialized_start=238
-  _globals['_DELIVERYHISTORY']._serialized_end=320
-  _globals['_STREAMENTRIES']._serialized_start=322
-  _globals['_STREAMENTRIES']._serialized_end=393
-  _globals['_STREAMPOSITION']._serialized_start=395
-  _globals['_STREAMPOSITION']._serialized_end=439
-  _globals['_TRIMPOLICY']._serialized_start=442
-  _globals['_TRIMPOLICY']._serialized_end=607
-  _globals['_GROUP']._serialized_start=610
-  _globals['_GROUP']._serialized_end=764
+  _globals['_PACKEDFIELDS']._serialized_start=238
+  _globals['_PACKEDFIELDS']._serialized_end=298
+  _globals['_DELIVERYHISTORY']._serialized_start=300
+  _globals['_DELIVERYHISTORY']._serialized_end=382
+  _globals['_STREAMENTRIES']._serialized_start=384
+  _globals['_STREAMENTRIES']._serialized_end=455
+  _globals['_STREAMPOSITION']._serialized_start=457
+  _globals['_STREAMPOSITION']._serialized_end=501
+  _globals['_TRIMPOLICY']._serialized_start=504
+  _globals['_TRIMPOLICY']._serialized_end=669
+  _globals['_GROUP']._serialized_start=672
+  _globals['_GROUP']._serialized_end=826
 # @@protoc_insertion_point(module_scope)

@@ -49,6 +49,16 @@ class StreamEntry(_message.Message):
     history: DeliveryHistory
     def __init__(self, id: _Optional[str] = ..., fields: _Optional[_Iterable[_Union[Field, _Mapping]]] = ..., deleted: bool = ..., history: _Optional[_Union[DeliveryHistory, _Mapping]] = ...) -> None: ...
 
+class PackedFields(_message.Message):
+    __slots__ = ("count", "names", "values")
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    NAMES_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    names: _containers.RepeatedScalarFieldContainer[bytes]
+    values: bytes
+    def __init__(self, count: _Optional[int] = ..., names: _Optional[_Iterable[bytes]] = ..., values: _Optional[bytes] = ...) -> None: ...
+
 class DeliveryHistory(_message.Message):
     __slots__ = ("idle", "delivery_count")
     IDLE_FIELD_NUMBER: _ClassVar[int]

@@ -9,23 +9,25 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceWorkRequest(_message.Message):
-    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started")
+    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started", "done")
     OPEN_FIELD_NUMBER: _ClassVar[int]
     RUNNING_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
     DRAIN_FIELD_NUMBER: _ClassVar[int]
     STARTED_FIELD_NUMBER: _ClassVar[int]
+    DONE_FIELD_NUMBER: _ClassVar[int]
     open: WorkOpen
     running: _containers.RepeatedScalarFieldContainer[str]
     progress: _containers.RepeatedCompositeFieldContainer[JobProgress]
     outcomes: _containers.RepeatedCompositeFieldContainer[JobOutcome]
     drain: bool
     started: _containers.RepeatedCompositeFieldContainer[JobStart]
-    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ...) -> None: ...
+    done: _containers.RepeatedCompositeFieldContainer[TokenSeries]
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -37,6 +39,7 @@ class WorkOpen(_message.Message):
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     RELOCATES_FIELD_NUMBER: _ClassVar[int]
     REPORTS_STARTS_FIELD_NUMBER: _ClassVar[int]
+    TAKES_SERIES_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -48,7 +51,18 @@ class WorkOpen(_message.Message):
     partitions: _containers.RepeatedScalarFieldContainer[int]
     relocates: bool
     reports_starts: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ...) -> None: ...
+    takes_series: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ..., takes_series: bool = ...) -> None: ...
+
+class TokenSeries(_message.Message):
+    __slots__ = ("pattern", "first", "count")
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    FIRST_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    first: int
+    count: int
+    def __init__(self, pattern: _Optional[str] = ..., first: _Optional[int] = ..., count: _Optional[int] = ...) -> None: ...
 
 class JobStart(_message.Message):
     __slots__ = ("token", "elapsed")
@@ -85,7 +99,7 @@ class JobOutcome(_message.Message):
     def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
-    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions")
+    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series")
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
@@ -93,6 +107,7 @@ class JobServiceWorkResponse(_message.Message):
     READY_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    CONFIRMED_SERIES_FIELD_NUMBER: _ClassVar[int]
     confirmed: _containers.RepeatedScalarFieldContainer[str]
     cancelled: _containers.RepeatedCompositeFieldContainer[JobCancellation]
     jobs: _containers.RepeatedCompositeFieldContainer[LeasedJob]
@@ -100,10 +115,11 @@ class JobServiceWorkResponse(_message.Message):
     ready: bool
     warnings: _containers.RepeatedScalarFieldContainer[str]
     partitions: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ...) -> None: ...
+    confirmed_series: _containers.RepeatedCompositeFieldContainer[TokenSeries]
+    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
-    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout")
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
@@ -113,6 +129,8 @@ class LeasedJob(_message.Message):
     KEEP_RESULT_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    SERIES_FIELD_NUMBER: _ClassVar[int]
+    FIRST_FIELD_NUMBER: _ClassVar[int]
     token: str
     queue: str
     entry: str
@@ -122,7 +140,9 @@ class LeasedJob(_message.Message):
     keep_result: bool
     fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
     timeout: _duration_pb2.Duration
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    series: _stream_pb2.PackedFields
+    first: int
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")
