@@ -170,8 +170,10 @@ export class Lanes implements Appender {
     this.#answeredAt = performance.now()
     lane.storedAt = this.#answeredAt
     const isMissing = reply === null && needsStream(batch.appends[0] as Append)
+    const { appends } = batch
     batch.distribute(reply, this.#settle)
     this.#remove(lane, batch, true)
+    for (const { chunk } of appends) chunk.release()
     if (isMissing) this.#missStream(lane)
   }
 

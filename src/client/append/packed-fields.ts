@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer'
 import { readVarint, varintEnd } from '../../base/bytes.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
 import type { Word } from '../session/call.ts'
+import { Chunk } from './chunks.ts'
 
 /** The field of a call that has its arguments. */
 const ARGV = 2
@@ -11,44 +12,45 @@ const ARGV = 2
 const HEAD_BYTES_MAX = 6
 /** Longer text is measured, since three bytes for each of its units would waste memory. */
 const LONG_TEXT = 2_048
-/** Words that may be larger get a buffer of their own. */
-const SHARED_BYTES_MAX = 16 * 1024
+/** Larger names are not kept for the next entry. */
+const KEPT_NAMES_BYTES_MAX = 16 * 1024
 
-/** Entries that are made one after the other lie side by side, so a batch copies them in a few large pieces. */
-const shared = new ProtobufWriter()
+/** A number, and after it every second word of an entry. */
+type PackedWords = { readonly buffer: Buffer; readonly from: number; readonly to: number }
 
-/** A number, and after it every second word of `fields` from `first` on. */
-class PackedWords {
-  readonly buffer: Buffer
-  readonly from: number
-  readonly to: number
-
-  constructor(number: number, fields: readonly Word[], first: number) {
-    let bytes = HEAD_BYTES_MAX
-    for (let i = first; i < fields.length; i += 2) bytes += bytesAtMost(fields[i] as Word)
-    const writer =
-      bytes > SHARED_BYTES_MAX ? new ProtobufWriter(Buffer.allocUnsafeSlow(bytes)) : shared
-    writer.begin(writer.buffer, writer.position)
-    writer.reserve(bytes)
-    this.buffer = writer.buffer
-    this.from = writer.position
-    writer.varint(number)
-    for (let i = first; i < fields.length; i += 2) {
-      const word = fields[i] as Word
-      if (typeof word === 'object') {
-        writer.varint(word.length)
-        writer.raw(word)
-      } else writer.sizedText(typeof word === 'string' ? word : String(word))
-    }
-    this.to = writer.position
-  }
+function wordsBytesAtMost(fields: readonly Word[], first: number): number {
+  let bytes = HEAD_BYTES_MAX
+  for (let i = first; i < fields.length; i += 2) bytes += bytesAtMost(fields[i] as Word)
+  return bytes
 }
 
-class Names extends PackedWords {
+/** Writes `number`, and every second word of `fields` from `first` on. @returns their end */
+function packWords(
+  writer: ProtobufWriter,
+  number: number,
+  fields: readonly Word[],
+  first: number,
+): number {
+  writer.varint(number)
+  for (let i = first; i < fields.length; i += 2) {
+    const word = fields[i] as Word
+    if (typeof word === 'object') {
+      writer.varint(word.length)
+      writer.raw(word)
+    } else writer.sizedText(typeof word === 'string' ? word : String(word))
+  }
+  return writer.position
+}
+
+class Names implements PackedWords {
+  readonly buffer: Buffer
+  readonly from = 0
+  readonly to: number
   readonly words: readonly Word[]
 
   constructor(fields: readonly Word[]) {
-    super(fields.length / 2, fields, 0)
+    this.buffer = Buffer.allocUnsafe(wordsBytesAtMost(fields, 0))
+    this.to = packWords(new ProtobufWriter(this.buffer), fields.length / 2, fields, 0)
     this.words = fields.filter((_, i) => i % 2 === 0)
   }
 
@@ -67,19 +69,27 @@ let lastNames = new Names([])
 function namesOf(fields: readonly Word[]): Names {
   if (lastNames.match(fields)) return lastNames
   const names = new Names(fields)
-  if (names.buffer === shared.buffer) lastNames = names
+  if (names.buffer.length <= KEPT_NAMES_BYTES_MAX) lastNames = names
   return names
 }
 
 /** The values are encoded at once, so the caller may reuse its buffers. */
-export class PackedFields extends PackedWords {
+export class PackedFields implements PackedWords {
+  readonly chunk: Chunk
+  readonly buffer: Buffer
+  readonly from: number
+  readonly to: number
   readonly names: Names
   /** No form of the entry is larger. */
   readonly bytes: number
 
   constructor(fields: readonly Word[]) {
     const names = namesOf(fields)
-    super(0, fields, 1)
+    this.chunk = Chunk.take(wordsBytesAtMost(fields, 1))
+    const { writer } = this.chunk
+    this.buffer = writer.buffer
+    this.from = writer.position
+    this.to = packWords(writer, 0, fields, 1)
     this.names = names
     this.bytes = this.to - this.from + names.to - names.from + fields.length + HEAD_BYTES_MAX
   }
@@ -99,7 +109,7 @@ export function writePacked(
 ): void {
   const at = writer.open(ARGV, bytes)
   let names: Names | null = null
-  let { buffer } = shared
+  let { buffer } = lastNames
   let from = 0
   let to = 0
   const add = (piece: PackedWords): void => {

@@ -62,3 +62,17 @@ test('results come in slices, in their order', async () => {
   assert.deepEqual(counts, [1_024, 2_048, 2_500])
   assert.deepEqual(given, all)
 })
+
+test('an entry keeps its bytes while the memory of answered ones is used again', () => {
+  const [waiting, buffers] = [[], new Set()]
+  for (let i = 0; i < 3_000; i += 1) {
+    const value = `${i}`.padEnd(1_000, '.')
+    const entry = new PackedFields(['v', value])
+    buffers.add(entry.buffer)
+    if (i % 500 === 0) waiting.push({ entry, value })
+    else entry.chunk.release()
+  }
+  for (const { entry, value } of waiting)
+    assert.equal(entry.buffer.toString('latin1', entry.to - 1_000, entry.to), value)
+  assert.equal(buffers.size, waiting.length + 1)
+})

@@ -120,3 +120,18 @@ test('answers are read as the generated code writes them', () => {
     }),
   )
 })
+
+test('the memory of a large frame is used again only after its release', () => {
+  const writer = new FrameWriter()
+  const frameOf = (fill: string, bytes = 50_000) => {
+    writer.add(new Call([Buffer.alloc(bytes, fill)], 'text', NO_SLOT, false, false), 1, '', 0)
+    return writer.take()
+  }
+  const [first, second, small] = [frameOf('a'), frameOf('b'), frameOf('c', 9)]
+  const kept = [second, small].map(frame => Buffer.from(frame))
+  writer.release(first)
+  writer.release(first)
+  assert.equal(frameOf('d').buffer, first.buffer)
+  assert.notEqual(frameOf('e').buffer, first.buffer)
+  assert.deepEqual([second, small], kept)
+})
