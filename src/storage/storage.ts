@@ -11,6 +11,7 @@
 // could keep the removal and lose the repair.
 
 import { assert } from '../base/assert.ts'
+import { EXTENTS_LEVEL, FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Logger } from '../base/log.ts'
 import type { Counter, Histogram, Metrics } from '../base/metrics.ts'
 import type { Roster } from '../base/roster.ts'
@@ -25,7 +26,7 @@ import type { ExtentStore } from './extent-store.ts'
 import { type Doubt, LEVELS_FORMAT, writeIdentity } from './identity.ts'
 import { KnownPeers } from './known-peers.ts'
 import { openStorage, type StorageOptions } from './open-storage.ts'
-import { writeRoster } from './roster-file.ts'
+import { readBelonging, writeRoster } from './roster-file.ts'
 import type { ShardLog } from './shard-log.ts'
 import type { Damage } from './shard-state.ts'
 import { CARRY_SEGMENTS_MIN, Shards } from './shards.ts'
@@ -70,6 +71,8 @@ export class Storage {
   readonly #bytesTotal: Counter
   readonly #dropping = new Set<ShardId>()
   #dataDir: DataDir
+  /** The cluster version in the stored roster. */
+  #level: Level
   /**
    * Damaged shards that are repaired, each with the number of the write that contains the last of the
    * repair. The mark is removed when that write is durable.
@@ -133,8 +136,9 @@ export class Storage {
     const { walPath, incarnation } = opened.dataDir
     this.#birthmark = new Birthmark(disk, walPath)
     this.#knownPeers = new KnownPeers(disk, directory, logger)
-    // Both came with cluster version 9, so no earlier build opens a log that has had extents beside it.
-    const mayKeepRecords = (): boolean => this.extents.bytes > 0
+    this.#level = readBelonging(disk, directory).roster?.level ?? FIRST_LEVEL
+    // Only builds that know extents can read a segment with old records, and no other opens such a directory.
+    const mayKeepRecords = (): boolean => this.#level >= EXTENTS_LEVEL || this.extents.bytes > 0
     const fittingBytes = (): number => fittingSegmentBytes(segmentBytes, this.space.freeBytes)
     const wal = {
       directory: walPath,
@@ -191,6 +195,7 @@ export class Storage {
         this.#dataDir = raised
       }
       writeRoster(this.#disk, path, incarnation, roster)
+      this.#level = roster.level
       return true
     } catch (error) {
       this.#logger.warn({ error: asDiskError(error).message }, 'cannot write the file `cluster`')

@@ -273,6 +273,20 @@ test('old records after the end of the log are no reason for a warning', () => {
   assert.ok(!rig.logger.has('torn tail'))
 })
 
+test('without extents, old records stay once no earlier build can open the directory', () => {
+  for (const [level, restarts] of [
+    [8, false],
+    [9, false],
+    [9, true],
+  ]) {
+    const rig = new Rig({ segmentBytes: 32_768 })
+    assert.ok(rig.open().rememberRoster({ level }))
+    if (restarts) rig.restart()
+    churn(rig, 1, 80)
+    assert.equal(rig.disk.bytes(rig.segment()).subarray(-4_000).some(Boolean), level === 9)
+  }
+})
+
 test('damage in a segment with old records is found, in its header too', () => {
   for (const offset of [20, 100]) {
     const rig = reusedLog(1)
