@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { done, type SimWorker } from './job-callers.ts'
+import type { SimWorker } from './job-callers.ts'
 import { numbered, Site } from './job-site.ts'
 import { replicaOn } from './pop-faults.ts'
 
@@ -19,15 +19,6 @@ function busyWorker(site: Site, node: number): SimWorker {
   return worker
 }
 
-function finishAll(worker: SimWorker, jobs): void {
-  const outcomes = jobs.map(({ token }) => ({ token, outcome: done() }))
-  for (const { token, outcome } of outcomes) {
-    worker.running.delete(token)
-    worker.unconfirmed.set(token, outcome)
-  }
-  worker.send({ outcomes })
-}
-
 /** From now on the worker finishes its jobs at once, in two halves that overlap. */
 function workInHalves(site: Site, worker: SimWorker): void {
   const { scheduler } = site.cluster
@@ -37,9 +28,9 @@ function workInHalves(site: Site, worker: SimWorker): void {
   ]
   worker.onFrame = ({ jobs }) =>
     jobs.length > 0 &&
-    scheduler.after(200, 0, 'handlers', () => finishAll(worker, jobs.toReversed()))
-  finishAll(worker, first)
-  scheduler.after(100, 0, 'handlers', () => finishAll(worker, second))
+    scheduler.after(200, 0, 'handlers', () => worker.finishAll(jobs.toReversed()))
+  worker.finishAll(first)
+  scheduler.after(100, 0, 'handlers', () => worker.finishAll(second))
 }
 
 test('the acks of one half of the jobs and the read of the next share a log entry', () => {

@@ -1,5 +1,7 @@
 // Callers of a node's JobService: a unary call, and a worker that follows work.proto.
 
+import { fillPattern } from '../../src/base/id-series.ts'
+import { fieldsIn } from '../../src/broker/jobs/replies.ts'
 import type {
   NodeFrame,
   Outcome,
@@ -7,6 +9,7 @@ import type {
   WorkOpen,
 } from '../../src/broker/jobs/work/frames.ts'
 import { isError } from '../../src/machine/command.ts'
+import { boundsIn } from '../../src/machine/stream/block.ts'
 import type { Cluster } from './cluster.ts'
 
 const WIRE_US = 300
@@ -38,6 +41,38 @@ export function callJobs(cluster: Cluster, node: number, method: string, request
 
 export const done = (result = ''): Outcome => ({ kind: 'done', result: Buffer.from(result) })
 export const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
+
+function jobsOf({ token: pattern, queue, entry, slice }) {
+  return boundsIn(slice).map((bounds, i) => {
+    const { data, others: fields } = fieldsIn({ kind: 'bulks', bytes: slice.bytes, bounds })
+    const number = slice.seq + i
+    const names = { token: fillPattern(pattern, number), queue, entry: fillPattern(entry, number) }
+    return {
+      ...names,
+      id: '',
+      data,
+      fields,
+      delivery: 1,
+      keepResult: false,
+      timeoutMs: 0,
+      pattern,
+      number,
+    }
+  })
+}
+
+/** The frame with each job and token of its series spelled out. A released build sends none. */
+function unfolded({ confirmed, confirmedSeries = [], jobs, ...rest }: NodeFrame) {
+  const tokens = confirmedSeries.flatMap(({ pattern, first, count }) =>
+    Array.from({ length: count }, (_, i) => fillPattern(pattern, first + i)),
+  )
+  return {
+    ...rest,
+    confirmedSeries,
+    confirmed: [...confirmed, ...tokens],
+    jobs: jobs.flatMap(job => ('slice' in job ? jobsOf(job) : job)),
+  }
+}
 
 export class SimWorker {
   /** All that it has got, each with `cancelled` once it is. */
@@ -86,7 +121,8 @@ export class SimWorker {
       scheduler.after(WIRE_US, 0, 'frame', () => this.#call === call && work())
     const client = {
       isFull: false,
-      send: frame => {
+      send: sent => {
+        const frame = unfolded(sent)
         arrive(() => {
           this.onFrame(frame)
           this.#receive(frame)
@@ -134,10 +170,22 @@ export class SimWorker {
     this.send({ started: [{ token, elapsedMs }] })
   }
 
-  finish({ token }, outcome: Outcome): void {
-    this.running.delete(token)
-    this.unconfirmed.set(token, outcome)
-    this.send({ outcomes: [{ token, outcome }] })
+  finish(job, outcome: Outcome): void {
+    this.finishAll([job], outcome)
+  }
+
+  /** Sends one frame. Jobs of a series that are done go in the short form. */
+  finishAll(jobs, outcome: Outcome = done()): void {
+    const frame = { outcomes: [], done: [] }
+    for (const { token, pattern, number } of jobs) {
+      this.running.delete(token)
+      this.unconfirmed.set(token, outcome)
+      const last = frame.done.at(-1)
+      if (pattern === undefined || outcome.kind !== 'done') frame.outcomes.push({ token, outcome })
+      else if (last?.pattern === pattern && last.first + last.count === number) last.count += 1
+      else frame.done.push({ pattern, first: number, count: 1 })
+    }
+    this.send(frame)
   }
 
   #expect(us: number): void {

@@ -44,6 +44,10 @@ export class JobServiceLoad {
 
   readonly #anyNode = () => this.#prng.pick(this.#cluster.nodes)
 
+  get #hasBatches(): boolean {
+    return this.#cluster.knobs.workloads.has('batches')
+  }
+
   #after(us: number, work: () => void) {
     return this.#cluster.scheduler.after(us, 0, 'job service', () => this.#isOver || work())
   }
@@ -72,7 +76,8 @@ export class JobServiceLoad {
       ][place],
       group: isFurther ? 'search' : '',
       worker: `w${++this.#names}`,
-      concurrency: 3,
+      concurrency: this.#hasBatches ? 12 : 3,
+      takesSeries: true,
       settings: isFurther ? FURTHER_SETTINGS : SETTINGS,
     }
     const worker = new SimWorker(this.#cluster, open, this.#anyNode)
@@ -86,7 +91,10 @@ export class JobServiceLoad {
         worker.finish(leased, done())
         return
       }
-      worker.send({ progress: [{ token: leased.token, value: Buffer.from('1') }] })
+      if (leased.pattern !== undefined) this.#cluster.invariants.counts.add('jobs in series')
+      // Progress takes a job out of its series.
+      if (leased.pattern === undefined || this.#prng.chance(0.2))
+        worker.send({ progress: [{ token: leased.token, value: Buffer.from('1') }] })
       const us = this.#prng.pick([0, 0, 1_000, 30_000, this.#isStopped ? 0 : 900_000])
       this.#after(us, () => worker.finish(leased, this.#outcomeOf(job, leased)))
     }
@@ -123,15 +131,18 @@ export class JobServiceLoad {
     if (prng.chance(0.03)) this.#startWorker(prng.below(this.#workers.length))
     const queue = prng.pick(this.#queues)
     const sequence = this.#jobs.size + 1
-    const jobs = Array.from({ length: prng.between(1, 4) }, (_, i) => {
-      const id = prng.chance(0.7) ? `job${sequence + i}` : ''
-      const options = {
-        id,
-        keepResult: id !== '',
-        order: prng.pick(['', 'a', 'b']),
-        delayMs: prng.chance(0.3) ? 200 : undefined,
-        timeoutMs: prng.chance(0.5) ? 500 : undefined,
-      }
+    const isSeries = this.#hasBatches && prng.chance(0.2)
+    const jobs = Array.from({ length: isSeries ? 8 : prng.between(1, 4) }, (_, i) => {
+      const id = !isSeries && prng.chance(0.7) ? `job${sequence + i}` : ''
+      const options = isSeries
+        ? { id, keepResult: false, order: '' }
+        : {
+            id,
+            keepResult: id !== '',
+            order: prng.pick(['', 'a', 'b']),
+            delayMs: prng.chance(0.3) ? 200 : undefined,
+            timeoutMs: prng.chance(0.5) ? 500 : undefined,
+          }
       const facts = {
         entries: new Set(),
         results: new Set(),
@@ -142,8 +153,7 @@ export class JobServiceLoad {
       return job
     })
     const producer = { id: 'job-service', epoch: 1, sequence }
-    const { knobs, map } = this.#cluster
-    const isBatch = knobs.workloads.has('batches') && map.level >= BATCH_LEVEL && prng.chance(0.5)
+    const isBatch = this.#hasBatches && this.#cluster.map.level >= BATCH_LEVEL && prng.chance(0.5)
     this.#ask('add', { queue, jobs, producer, rememberMs: REMEMBER_MS, isBatch }, added => {
       for (const [i, each] of added.entries())
         if (!isError(each) && !jobs[i].isAdded) this.#added(jobs[i])

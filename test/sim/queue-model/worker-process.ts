@@ -60,12 +60,16 @@ export class WorkerProcess {
     const reportsStarts = plan.lags !== null
     const open = { queues: [queue.name], group, worker: name, concurrency, settings, reportsStarts }
     queue.tell(`${name} starts in ${group} with ${JSON.stringify({ ...settings, partitions })}`)
-    this.#worker = new SimWorker(cluster, { ...open, partitions: [partitions ?? 0] }, () => {
-      this.#node = caller.anyNode()
-      this.record.openedAt.push(this.#now)
-      cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
-      return this.#node
-    })
+    this.#worker = new SimWorker(
+      cluster,
+      { ...open, takesSeries: reportsStarts, partitions: [partitions ?? 0] },
+      () => {
+        this.#node = caller.anyNode()
+        this.record.openedAt.push(this.#now)
+        cluster.scheduler.after(0, 0, 'opened', () => this.#repeatFrames())
+        return this.#node
+      },
+    )
     this.#worker.onJob = leased => this.#begin(leased)
     this.#worker.onFrame = frame => this.#hear(frame)
     this.#worker.onEnd = how => this.#ended(how)

@@ -68,6 +68,30 @@ function startQueue(stage: Stage, producer: Client, consumer: Client, name: stri
   }
 }
 
+/** Plain jobs that are added together reach their worker as a series, which a few leave by failing. */
+function startSeries(stage: Stage, producer: Client, consumer: Client, name: string) {
+  const queue = producer.queue<number>(name)
+  const open = new Set<number>()
+  let added = 0
+  const handle = async ({ data, delivery }): Promise<void> => {
+    if (data % 70 === 0 && delivery === 1) throw new Error('the first attempt fails')
+    open.delete(data)
+  }
+  const worker = consumer.queue<number>(name).work(handle, { ...WORK, concurrency: 50 })
+  void stage.watch(`the worker of ${name}`, worker.done)
+  stage.repeat(`adding to ${name}`, { restMs: 500, limitMs: WRITE_MS }, async () => {
+    const batch = Array.from({ length: 30 }, () => ({ data: added++ }))
+    for (const { data } of batch) open.add(data)
+    await queue.addMany(batch)
+  })
+  return async (): Promise<string> => {
+    await stage.until(async () => (await producer.command('XLEN', name)) === 0, `${name} is empty`)
+    await worker.close()
+    assert.deepEqual([[...open], (await queue.describe()).counts.done], [[], added])
+    return `${added} in the series of ${name}`
+  }
+}
+
 async function startPartitioned(stage: Stage, producer: Client, consumer: Client, name: string) {
   const queue = producer.queue<number>(name, { partitions: PARTITIONS })
   await queue.configure({ groups: [FURTHER_WORK.group] })
@@ -165,6 +189,7 @@ export const jobs: Workload = async (stage, { fixed, moving }, random) => {
     startQueue(stage, producer, consumer, `${tag}jobs`, random.fork(tag)),
   )
   checks.push(startWaits(stage, producer, consumer, `${moving}results`))
+  checks.push(startSeries(stage, producer, consumer, `${moving}series`))
   // With this name the list and the first partition are in the slot that moves.
   checks.push(await startPartitioned(stage, producer, consumer, moving.slice(1, -1)))
   return async () => (await Promise.all(checks.map(check => check()))).join('; ')
