@@ -1,5 +1,5 @@
-// A series is consecutive stream IDs with the same time, such as `5-0`, `5-1` and `5-2`. The entries of a batch get such
-// IDs, so they can be delivered and acknowledged in one step (decision 56).
+// A series is consecutive stream IDs with the same time, such as `5-0`, `5-1` and `5-2`. The entries of a batch get
+// such IDs, so they can be delivered and acknowledged in one step (decision 56).
 
 /** `ms` and `seq` are its first ID. */
 export type IdSeries = { readonly ms: number; readonly seq: number; readonly count: number }
@@ -12,8 +12,8 @@ export const SERIES_MIN = 4
 export const SERIES_IDS_MAX = 10_000
 
 const ZERO = 0x30
-/** Numbers with this many digits are exact. */
-const DIGITS_MAX = 15
+/** No exact number has more digits. */
+const DIGITS_MAX = 16
 
 /** The ID number `i` of `series`, counted from 0. */
 export function idIn({ ms, seq }: IdSeries, i: number): { ms: number; seq: number } {
@@ -37,7 +37,7 @@ function numberIn(text: string, from: number, to: number): number {
     if (digit < 0 || digit > 9) return -1
     value = value * 10 + digit
   }
-  return value
+  return value <= Number.MAX_SAFE_INTEGER ? value : -1
 }
 
 /** Gathers IDs into series, and keeps their order. */

@@ -4,9 +4,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Argv } from '../../src/base/argv.ts'
 import { FoldedIds, idIn } from '../../src/base/id-series.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import { replyBytes } from '../../src/machine/replies/reply-room.ts'
+import { closeEstimateOf } from '../../src/machine/scripts/close-estimates.ts'
 import { BlockCursor } from '../../src/machine/stream/block.ts'
 import { SeriesAcks } from '../../src/machine/stream/delivery/series-acks.ts'
 import { Group } from '../../src/machine/stream/groups/group.ts'
@@ -235,5 +237,15 @@ test('XACK takes exactly the IDs that it names, and none from a malformed series
   assert.deepEqual(
     run('XPENDING q g - + 99').map(([id]) => id),
     ['5-0', '5-5', '5-7', '6-18', '6-19'],
+  )
+})
+
+test('a script pays for each entry of a series, and for other acks what it did before', () => {
+  const workOf = (level, line) =>
+    closeEstimateOf({ name: 'xack' }, null)({ shared: { level } }, Argv.from(line.split(' ')))
+  const series = 'XACK q g SERIES 1-0 9000 2-0 5'
+  assert.deepEqual(
+    [workOf(15, series), workOf(14, series), workOf(15, 'XACK q g 1-0')],
+    [9_005, 0, 0],
   )
 })

@@ -74,6 +74,29 @@ test('a job that comes again cancels its attempt in a series', () => {
   )
 })
 
+test('IDs at the limits of a series are delivered, cancelled and acknowledged', () => {
+  for (const [ms, seq] of [
+    [2n ** 53n - 1n, 0],
+    [2n ** 53n, 0],
+    [5, 2 ** 30 - 5],
+  ]) {
+    const site = new Site('large IDs')
+    site.at = site.leader()
+    for (let i = 0; i < 8; i += 1) site.redis(`XADD q ${ms}-${seq + i} data 1`)
+    const worker = site.worker({ concurrency: 50, takesSeries: true })
+    worker.answersPings = false
+    site.nth(worker, 8)
+    worker.finishAll(worker.jobs.slice(0, 2))
+    site.until('both are confirmed', () => worker.unconfirmed.size === 0)
+    site.redis('XGROUP SETID q workers 0')
+    site.nth(worker, 14)
+    assert.equal(worker.jobs.filter(job => job.cancelled).length, 6)
+    worker.finishAll(worker.jobs.slice(8))
+    site.until('all are confirmed', () => worker.unconfirmed.size === 0)
+    assert.equal(site.call('describe').counts.done, 8)
+  }
+})
+
 test('a worker that drains does not get the jobs of its series again', () => {
   const { site, worker, counts } = withSeries('drain')
   worker.answersPings = false

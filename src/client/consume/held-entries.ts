@@ -1,7 +1,7 @@
 // The entries that a consumer has of one stream, in the order of their arrival.
 //
-// A map by ID would cost a large part of all that the client does for an entry. New entries come in rising order and are
-// finished through their Delivery, so the index by ID is made only when an entry comes again or has to be found.
+// A map by ID would be a large part of what an entry costs. New entries come in rising order and are finished through
+// their Delivery, so the map is made only when an entry comes again or has to be found.
 
 import type { IdSeries } from '../../base/id-series.ts'
 import { TurnoverMap } from '../../base/turnover-map.ts'

@@ -1,10 +1,12 @@
 // Estimates of a command's work from UNDO_LEVEL on. Some in work.ts assume the worst, and would stop a quick script.
 
 import type { Argv } from '../../base/argv.ts'
+import { SERIES_LEVEL } from '../../base/level.ts'
 import type { CommandSpec } from '../command.ts'
 import type { Estimate } from '../cost/work.ts'
 import { parseInteger } from '../integers.ts'
 import { encoded } from '../list/element.ts'
+import { hasSeries, parseSeries } from '../stream/commands/ack-series.ts'
 
 /** A shorter list counts as searched whole. */
 const SEARCHED_WHOLE_MAX = 1024
@@ -18,8 +20,18 @@ const SEARCHES: Readonly<Record<string, Search>> = {
   lrem: argv => [3, Number(parseInteger(argv, 2) ?? 0)],
 }
 
+/** Approximate microseconds to acknowledge an entry. */
+const ACK = 1
+
+/** The words of an XACK show its work, unless they name series. */
+const seriesWork: Estimate = ({ shared }, argv) => {
+  const all = shared.level >= SERIES_LEVEL && hasSeries(argv) ? parseSeries(argv) : null
+  return Array.isArray(all) ? all.reduce((sum, { count }) => sum + count * ACK, 0) : 0
+}
+
 /** @param worst the estimate of work.ts */
 export function closeEstimateOf(spec: CommandSpec, worst: Estimate | null): Estimate | null {
+  if (spec.name === 'xack') return seriesWork
   const search = SEARCHES[spec.name]
   if (spec.writesInPlace) return null
   if (search === undefined || worst === null) return worst

@@ -1,4 +1,4 @@
-// The IDs of an XACK as series: those of `XACK key group SERIES id count ...`, and those that a plain list happens to have.
+// The IDs of an XACK as series: those of `XACK key group SERIES id count ...`, and those in a plain list.
 
 import type { Argv } from '../../../base/argv.ts'
 import { SERIES_IDS_MAX, SERIES_SEQ_END } from '../../../base/id-series.ts'

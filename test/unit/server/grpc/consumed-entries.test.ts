@@ -53,6 +53,7 @@ test('entries have the same content as in the typed calls', () => {
         deliveriesBefore: claims ? history?.deliveryCount : undefined,
         idleBefore: claims ? history?.idle : undefined,
         lease: undefined,
+        series: undefined,
       }))
       const expected = [{ key: KEY, entries, resumeToken: Buffer.from('1-2') }]
       assert.deepEqual(ConsumeResponse.decode(frame.take()).entries, expected)
