@@ -109,7 +109,7 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
   'JobServiceConfigureRequest.settings': { lease: '1s' },
   held: null,
   outcomes: null,
-  'JobServiceWorkRequest.done': null,
+  done: null,
   progress: null,
   'WorkOpen.settings': { lease: '1s' },
   'JobServiceAddRequest.jobs': [{ data: Buffer.from('1').toString('base64') }],
