@@ -185,3 +185,9 @@ test('the forecast of a batch has all that its trim reads of extents', () => {
   }
   assert.ok(foreseen > 10 * LOGS, `${foreseen} pieces were read`)
 })
+
+test('several entries cannot share an idempotent ID', () => {
+  const r = new Runner(LEVELS.max)
+  assert.match(r.run(...'XADDMANY s 2 IDMP p i * 1 a b 1 c d'.split(' ')), /^!ERR IDMP names one/)
+  assert.deepEqual(r.run(...'XADDMANY s 1 IDMP p i * 1 a b'.split(' ')), [1, '1000-0'])
+})

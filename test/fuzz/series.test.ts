@@ -228,10 +228,12 @@ test('XACK takes exactly the IDs that it names, and none from a malformed series
     run('XREADGROUP GROUP g a STREAMS q >', runner)
   }
   assert.match(run('XACK q g SERIES 5-0 4', old), /^!ERR/)
-  for (const rest of ['', ' 5-0', ' 5-0 0', ' 5-0 -1', ' 5-0 x', ' 5-0 4 6-0', ' 5-0 9999 6-0 2'])
-    assert.match(run(`XACK q g SERIES${rest}`), /^!ERR SERIES takes pairs/)
+  for (const rest of ['', ' 5-0', ' 5-0 0', ' 5-0 -1', ' 5-0 x'])
+    assert.match(run(`XACK q g SERIES${rest}`), /^!ERR series 1 needs an ID and a count/)
+  assert.match(run('XACK q g SERIES 5-0 4 6-0'), /series 2 needs an ID and a count/)
+  assert.match(run('XACK q g SERIES 5-0 9999 6-0 2'), /over 10000 entries/)
   assert.match(run('XACK q g SERIES 5-0 4 x 1'), /Invalid stream ID/)
-  assert.match(run('XACK q g SERIES 5-0 4 5-18446744073709551615 2'), /sequences below/)
+  assert.match(run('XACK q g SERIES 5-0 4 5-18446744073709551615 2'), /sequence below/)
   assert.equal(run('XACK q g 5-1 5-2 5-3 5-4 5-6 6-7 5-6'), 5)
   assert.equal(run('XACK q g SERIES 5-8 9000 6-0 18'), 10)
   assert.deepEqual(

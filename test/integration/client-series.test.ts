@@ -97,6 +97,7 @@ test('backlogs are worked off in series', { timeout: 180_000 }, t =>
   LocalCluster.run({}, async cluster => {
     await cluster.awaitHome()
     const client = await connect({
+      producer: { id: 'series', epoch: 1 },
       seeds: cluster.nodes.map(({ number }) => cluster.grpcAddress(number)),
     })
     const unpacked = [
@@ -106,6 +107,8 @@ test('backlogs are worked off in series', { timeout: 180_000 }, t =>
     t.mock.method(console, 'error', () => {})
     try {
       await workOddJobs(client)
+      const twins = [1, 1, 1].map(n => client.streams.append('once', { n }, { dedupe: 'same' }))
+      assert.equal(new Set(await Promise.all(twins)).size, 1)
       await workAll(client, 'spread', { partitions: 4 })
       await client.command('XGROUP', 'CREATE', 'managed', 'g', 0, 'MKSTREAM')
       await client.command('XGROUP', 'CFGSET', 'managed', 'g', 'LEASE', 60_000)

@@ -82,7 +82,8 @@ export class Lane {
 
   #takeBatch(first: Append, canChain: boolean): Batch {
     const { waiting } = this
-    const most = canChain ? BATCH_ENTRIES_MAX : 1
+    // An idempotent ID names one entry, so a batch cannot have it twice.
+    const most = canChain && first.head[0] !== 'IDMP' ? BATCH_ENTRIES_MAX : 1
     const appends = [waiting.shift() as Append]
     let bytes = first.bytes
     for (let next = waiting.peek(); next && appends.length < most; next = waiting.peek()) {

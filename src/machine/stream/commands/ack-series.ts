@@ -7,10 +7,16 @@ import { parseId } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
 import { numberAt } from './batch-entries.ts'
 
-const badCounts = fail(
-  `ERR SERIES takes pairs of an ID and a count above 0, for at most ${SERIES_IDS_MAX} entries in all`,
+const tooMany = fail(
+  `ERR the series have over ${SERIES_IDS_MAX} entries in all. None was acknowledged`,
 )
-const tooHigh = fail('ERR a series needs a time below 2^53, and sequences below 2^30')
+const NO_COUNT = 'needs an ID and a count above 0'
+const TOO_HIGH = 'needs IDs with a time below 2^53 and a sequence below 2^30'
+
+/** @param before how many series come before it */
+function badSeries(before: number, fault: string): ErrorReply {
+  return fail(`ERR series ${before + 1} ${fault}. None was acknowledged`)
+}
 
 /** With a count above 1 it is an `IdSeries`. */
 export type AckedIds = StreamId & { count: number }
@@ -29,13 +35,14 @@ export function parseSeries(argv: Argv): AckedIds[] | ErrorReply {
   for (let i = 4; i < argv.count; i += 2) {
     const id = parseId(argv, i)
     if (id === null) return invalidStreamId
-    const count = numberAt(argv, i + 1, left)
-    if (count === 0) return badCounts
-    if (count > 1 && !fitsSeries(id, count)) return tooHigh
+    const count = numberAt(argv, i + 1, Number.MAX_SAFE_INTEGER)
+    if (count === 0) return badSeries(all.length, NO_COUNT)
+    if (count > left) return tooMany
+    if (count > 1 && !fitsSeries(id, count)) return badSeries(all.length, TOO_HIGH)
     left -= count
     all.push({ ms: id.ms, seq: id.seq, count })
   }
-  return all.length === 0 ? badCounts : all
+  return all.length === 0 ? badSeries(0, NO_COUNT) : all
 }
 
 /** The plain list from word 3 on. */

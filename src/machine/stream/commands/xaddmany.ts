@@ -38,6 +38,9 @@ const DELIVERY_BYTES = 512
 
 const badCount = fail(`ERR a batch has 1 to ${limits.batchEntriesMax} entries. None was added`)
 const badSequence = fail('ERR AFTER needs a sequence from 1 to 2^53 - 1')
+const sharedIid = fail(
+  'ERR IDMP names one entry, so the others of the batch would be dropped as duplicates. None was added',
+)
 
 type Batch = {
   readonly argv: Argv
@@ -85,6 +88,7 @@ function parseBatch(argv: Argv): Batch | ErrorReply {
   if (headAt(argv) > AFTER_AT && predecessorOf(argv) === 0) return badSequence
   const head = headOf(argv)
   if (isError(head)) return head
+  if (count > 1 && head.producer > 0 && !head.isAuto) return sharedIid
   const measured = measureEntries(argv, head.firstField, count)
   if (isError(measured)) return measured
   const batch = { argv, count, head }
