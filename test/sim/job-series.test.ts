@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { done, RELEASED } from './job-callers.ts'
 import { numbered, Site } from './job-site.ts'
 import { Prng } from './prng.ts'
+import { RedisClient } from './redis-client.ts'
 
 function withSeries(name: string, open = {}, jobs = numbered(20)) {
   const site = new Site(name)
@@ -54,6 +55,23 @@ test('a job fails alone, and the others keep their leases', () => {
   assert.deepEqual([counts(), worker.jobs.length], [{ done: 5, running: 14, dead: 1 }, 20])
   worker.finishAll([...worker.running.values()])
   assert.deepEqual(counts(), { done: 19, running: 0, dead: 1 })
+})
+
+test('full nodes let a worker finish a backlog in series', () => {
+  const { site, worker, counts } = withSeries('full', {}, numbered(200))
+  for (const node of site.cluster.nodes) new RedisClient(site, node).ask('CONFIG SET maxmemory 1')
+  site.pass(500)
+  assert.match(JSON.stringify(site.put(numbered(1))), /OOM/)
+  while (counts().done < 200) {
+    site.until('a job runs', () => worker.running.size > 0)
+    worker.finishAll([...worker.running.values()])
+  }
+  assert.deepEqual(
+    worker.jobs.map(({ data }) => ({ data: `${data}` })),
+    numbered(200),
+  )
+  assert.ok(worker.jobs.slice(50).some(isInSeries))
+  assert.deepEqual(counts(), { done: 200, running: 0, dead: 0 })
 })
 
 test('a series shares its XACK with a job that has a result', () => {

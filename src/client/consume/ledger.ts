@@ -27,7 +27,7 @@ export type Batch = {
   readonly action: AckAction
   readonly failure: Failure
   readonly ids: string[]
-  /** The same IDs as series. Absent: it is no ack. */
+  /** Only a batch of acks has this short form of `ids`, in which consecutive IDs are one series. */
   folded?: FoldedIds
   readonly resolve: (done: boolean, settled: ConsumeSettled) => void
   readonly reject: (error: Error) => void

@@ -40,19 +40,19 @@ export class PackedEntries {
       throw new ProtobufError('a series has more values than entries')
   }
 
-  /** Both are counted from 0. */
+  /** `entry` and `field` are counted from 0. */
   value(entry: number, field: number): Buffer {
     const at = 2 * (entry * this.names.length + field)
     return this.#values.subarray(this.#bounds[at], this.#bounds[at + 1])
   }
 
-  /** The same as text. */
+  /** Decodes a field's value as UTF-8, without the cost of a Buffer for it. */
   text(entry: number, field: number): string {
     const at = 2 * (entry * this.names.length + field)
     return this.#values.utf8Slice(this.#bounds[at] as number, this.#bounds[at + 1] as number)
   }
 
-  /** Its names and values in turn. */
+  /** Returns the names and values of `entry` in turn. */
   fields(entry: number): Buffer[] {
     const { names } = this
     const fields = new Array<Buffer>(2 * names.length)

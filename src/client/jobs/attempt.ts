@@ -26,7 +26,7 @@ export class Attempt {
   isCancelled = false
   /** The present call has not been told that the handler has begun. */
   owesStart = false
-  /** It has news for the present call. */
+  /** The attempt has a start, progress or an outcome that the present call has not sent yet. */
   isUnsent = false
   /** Its place among the running attempts of its worker; -1: it is not running. */
   runningAt = -1

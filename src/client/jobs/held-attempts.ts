@@ -1,6 +1,6 @@
 // The attempts of a worker whose outcomes no node has confirmed yet.
 //
-// Those of a series are kept together, without their tokens, until the node names one of them by its token.
+// The attempts of a series are kept together, which saves making their tokens until the node names a single job.
 
 import { fillPattern, type TokenSeries } from '../../base/id-series.ts'
 import { TurnoverMap } from '../../base/turnover-map.ts'

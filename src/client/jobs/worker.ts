@@ -61,7 +61,7 @@ export class Worker {
   readonly #onFailure: WorkOptions['onFailure']
   readonly #link: WorkLink
   readonly #steps = new Fifo<Step>()
-  /** Each knows its place here, which is much cheaper than a Set. */
+  /** Each running attempt knows its index in this array, which is much cheaper than a Set. */
   readonly #running: Attempt[] = []
   /** Resolves when `done` settles. */
   readonly #ended: Promise<void>

@@ -41,7 +41,7 @@ import { foresee, type Reading } from './extents/look-ahead.ts'
 import { StoredRun } from './extents/stored-run.ts'
 import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
-import { increase, increment } from './groups/lag.ts'
+import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
 import type { Trail } from './jobs/trail.ts'
@@ -240,7 +240,7 @@ export class Stream implements Value {
     const count = appendPacked(block, run, countMax, endMax, copier)
     this.#length += count
     this.#lastSeq = block.lastSeq
-    this.entriesAdded = increase(this.entriesAdded, count)
+    this.entriesAdded = increment(this.entriesAdded, count)
     return count
   }
 

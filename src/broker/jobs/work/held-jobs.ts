@@ -36,7 +36,7 @@ const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
 const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
 
 export class HeldJobs {
-  /** All but the jobs of series. */
+  /** A job is missing from this map while it belongs to a series. */
   readonly byToken = new TurnoverMap<string, Attempt>()
   /** How many of them earlier calls have delivered. Only those may exceed the concurrency. */
   adoptedCount = 0
@@ -45,7 +45,7 @@ export class HeldJobs {
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
   readonly #takesSeries: boolean
-  /** By their patterns. */
+  /** The key of a series is the pattern of its tokens. */
   readonly #series = new TurnoverMap<string, JobSeries>()
   #inSeries = 0
   #marks: number

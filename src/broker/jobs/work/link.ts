@@ -31,7 +31,7 @@ export interface LinkHost {
   readonly warned: Map<string, number>
   warn(text: string): void
   noteSharedName(): void
-  /** Makes the `attempts` of each link complete, which lack the jobs of series. */
+  /** Gives each job of a series an attempt of its own, so that a link's `attempts` has all its jobs. */
   dissolveSeries(): void
   /** A stream may have jobs. */
   offer(): void

@@ -8,7 +8,7 @@ import { NULL_ARRAY, type Reply, ZERO } from '../../replies/reply.ts'
 import { BlockCursor, type EntryOutline } from '../block.ts'
 import type { DeliveryFilter } from '../delivery/delivery-filter.ts'
 import { indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
-import { entriesReadAt, hasTombstoneFrom, increase } from '../groups/lag.ts'
+import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
 import { entryReply } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { CLAIM_NUMBERS_BYTES, claimReply, type GroupRead } from './group-reading.ts'
@@ -104,7 +104,7 @@ class NewEntries {
   /** Moves the group to `id`. @param count how many entries that is, which is 1 until they are counted */
   #advance(id: StreamId, count: number): void {
     const { stream, group } = this.#reading
-    if (this.#isCounted) group.entriesRead = increase(group.entriesRead ?? 0, count)
+    if (this.#isCounted) group.entriesRead = increment(group.entriesRead ?? 0, count)
     else {
       group.entriesRead = entriesReadAt(stream, group, id)
       this.#isCounted = group.entriesRead !== null && !hasTombstoneFrom(stream, id)

@@ -32,15 +32,9 @@ function minus(a: Half, b: Half): number | bigint {
 /** Largest counter value: as in Redis, counters are signed 64-bit numbers. */
 export const COUNT_MAX = (1n << 63n) - 1n
 
-/** `value` plus one, at most COUNT_MAX. */
-export function increment(value: Half): Half {
-  if (typeof value === 'number' && value < Number.MAX_SAFE_INTEGER) return value + 1
-  return value < COUNT_MAX ? half(BigInt(value) + 1n) : COUNT_MAX
-}
-
 /** `value` plus `count`, at most COUNT_MAX. */
-export function increase(value: Half, count: number): Half {
-  if (typeof value === 'number' && Number.isSafeInteger(value + count)) return value + count
+export function increment(value: Half, count = 1): Half {
+  if (typeof value === 'number' && value <= Number.MAX_SAFE_INTEGER - count) return value + count
   const sum = BigInt(value) + BigInt(count)
   return sum < COUNT_MAX ? half(sum) : COUNT_MAX
 }
