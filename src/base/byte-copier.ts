@@ -3,11 +3,10 @@
 // `Buffer.copy` calls into the runtime, which takes longer than copying a few hundred bytes through DataViews. Making
 // a view takes longer still, so this uses them only once the same buffers come again.
 
-/** Below this many bytes a plain loop is fastest. */
-const LOOP_BYTES_MAX = 24
+/** Pieces below one step are copied by a plain loop. */
+const STEP_BYTES = 32
 /** Above this many bytes the runtime is fastest. */
 const VIEW_BYTES_MAX = 256
-const STEP_BYTES = 16
 
 /** It keeps its last two buffers alive, so it should not outlive the batch. */
 export class ByteCopier {
@@ -19,7 +18,7 @@ export class ByteCopier {
   /** The buffers must not overlap, and `target` must have room. */
   copy(source: Uint8Array, from: number, to: number, target: Uint8Array, at: number): void {
     const length = to - from
-    if (length <= LOOP_BYTES_MAX) {
+    if (length < STEP_BYTES) {
       for (let i = 0; i < length; i += 1) target[at + i] = source[from + i] as number
     } else if (length <= VIEW_BYTES_MAX && source === this.#source && target === this.#target) {
       this.#sourceView ??= viewOf(source)
@@ -42,10 +41,14 @@ function viewOf(bytes: Uint8Array): DataView {
 /** The last step overlaps the one before it, unless the length is a multiple of a step. */
 function copySteps(source: DataView, from: number, target: DataView, at: number, length: number) {
   const last = length - STEP_BYTES
-  for (let next = 0; next < length; next += STEP_BYTES) {
-    const i = from + Math.min(next, last)
-    const k = at + Math.min(next, last)
-    target.setBigInt64(k, source.getBigInt64(i, true), true)
-    target.setBigInt64(k + 8, source.getBigInt64(i + 8, true), true)
-  }
+  for (let done = 0; done < last; done += STEP_BYTES)
+    copyStep(source, from + done, target, at + done)
+  copyStep(source, from + last, target, at + last)
+}
+
+function copyStep(source: DataView, from: number, target: DataView, at: number): void {
+  target.setBigInt64(at, source.getBigInt64(from, true), true)
+  target.setBigInt64(at + 8, source.getBigInt64(from + 8, true), true)
+  target.setBigInt64(at + 16, source.getBigInt64(from + 16, true), true)
+  target.setBigInt64(at + 24, source.getBigInt64(from + 24, true), true)
 }

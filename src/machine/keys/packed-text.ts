@@ -23,11 +23,17 @@ export class PackedText {
   readonly used: Ms
   readonly #prefixEnd: number
   readonly #changed: Index
+  readonly #valueHead: Buffer
+  #headEnd = 0
   readonly #nameCopier = new ByteCopier()
   readonly #pageCopier = new ByteCopier()
 
-  /** @param prefix what each name begins with, which decides their slot */
-  constructor(prefix: string, slot: Slot, changed: Index, used: Ms) {
+  /**
+   * @param prefix    what each name begins with, which decides their slot
+   * @param valueHead what each value begins with
+   */
+  constructor(prefix: string, valueHead: Buffer, slot: Slot, changed: Index, used: Ms) {
+    this.#valueHead = valueHead
     this.#prefixEnd = 1 + prefix.length
     if (prefix.length <= NAME_BYTES_MAX) this.bytes.write(prefix, 1, 'latin1')
     this.slot = slot
@@ -37,13 +43,22 @@ export class PackedText {
 
   /** Begins a key whose name ends with these bytes of `source`. @returns false: it is too long to be packed */
   begin(source: Buffer, from: number, to: number): boolean {
-    this.nameEnd = this.#prefixEnd + to - from
-    if (this.nameEnd > 1 + NAME_BYTES_MAX) return false
-    this.bytes[0] = this.nameEnd - 1
+    const nameEnd = this.#prefixEnd + to - from
+    if (nameEnd > 1 + NAME_BYTES_MAX) return false
     this.#nameCopier.copy(source, from, to, this.bytes, this.#prefixEnd)
-    this.bytes[this.nameEnd] = 0
-    this.size = writeVarint(this.bytes, this.nameEnd + 1, this.#changed)
+    if (nameEnd !== this.nameEnd) this.#writeAround(nameEnd)
+    this.size = this.#headEnd
     return true
+  }
+
+  /** Writes what all keys with a name of this length share. */
+  #writeAround(nameEnd: number): void {
+    this.nameEnd = nameEnd
+    this.bytes[0] = nameEnd - 1
+    this.bytes[nameEnd] = 0
+    this.size = writeVarint(this.bytes, nameEnd + 1, this.#changed)
+    this.write(this.#valueHead)
+    this.#headEnd = this.size
   }
 
   /** Adds to the value, which may have 100 bytes and must not be a number. */

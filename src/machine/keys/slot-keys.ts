@@ -28,9 +28,12 @@ export class SlotKeys {
   }
 
   #set(slot: Slot, word: number, value: number): void {
-    const heads = this.#heads[slot >> GROUP_BITS] ?? new Int32Array(GROUP_SLOTS * WORDS)
-    heads[(slot % GROUP_SLOTS) * WORDS + word] = value
-    this.#heads[slot >> GROUP_BITS] = heads
+    this.#headsOf(slot)[(slot % GROUP_SLOTS) * WORDS + word] = value
+  }
+
+  #headsOf(slot: Slot): Int32Array {
+    this.#heads[slot >> GROUP_BITS] ??= new Int32Array(GROUP_SLOTS * WORDS)
+    return this.#heads[slot >> GROUP_BITS] as Int32Array
   }
 
   #link(location: Location, link: SlotLink): Location {
@@ -67,10 +70,17 @@ export class SlotKeys {
   }
 
   add(slot: Slot, location: Location): void {
-    const count = this.count(slot)
-    this.#connect(slot, count === 0 ? NOWHERE : this.#get(slot, LAST), location)
-    this.#connect(slot, location, NOWHERE)
-    this.#set(slot, COUNT, count + 1)
+    const heads = this.#headsOf(slot)
+    const at = (slot % GROUP_SLOTS) * WORDS
+    const count = heads[at + COUNT] as number
+    const last = count === 0 ? NOWHERE : (heads[at + LAST] as Location)
+    if (last === NOWHERE) heads[at + FIRST] = location
+    else this.#order.pageOf(last).setLink(placeOf(last), AFTER, location)
+    const page = this.#order.pageOf(location)
+    page.setLink(placeOf(location), BEFORE, last)
+    page.setLink(placeOf(location), AFTER, NOWHERE)
+    heads[at + LAST] = location
+    heads[at + COUNT] = count + 1
   }
 
   remove(slot: Slot, location: Location): void {

@@ -29,6 +29,8 @@ export interface BatchEntries {
   readonly entry: Argv
   readonly firstField: number
   next(): void
+  /** Makes `entry` as long as the XADD of the current entry would be. The limit of a recurring entry goes by that. */
+  measure(): void
 }
 
 /** Word i as a number from 1 to `max`, or else 0. */
@@ -134,6 +136,10 @@ class WordEntries implements BatchEntries {
     const { entry } = this
     this.firstField = entry.count + 1
     entry.count = this.firstField + 2 * (parseInteger(entry, entry.count) as number)
+  }
+
+  measure(): void {
+    const { entry } = this
     entry.end = entry.to(entry.count - 1) + 2
   }
 }
@@ -159,7 +165,10 @@ export class PackedEntries implements BatchEntries, PackedRun {
     this.#entryAt = this.position
     this.position += 1
     this.#takeWords(firstField + 1)
-    // The limit of a recurring entry goes by the size that its fields would have in XADD.
+  }
+
+  measure(): void {
+    const { entry, firstField } = this
     let bytes = -digitsOf(entry.length(firstField)) - 3
     for (let i = firstField; i < entry.count; i += 1)
       bytes += entry.length(i) + digitsOf(entry.length(i)) + WORD_FRAME_BYTES

@@ -97,22 +97,21 @@ class NextJobs implements Shortcut {
   readonly #entries: NextEntries
   readonly #idKey: PackedText
   readonly #recordKey: PackedText
-  /** What the value of each `id` begins with. */
-  readonly #time: Buffer
-  readonly #record: readonly [before: Buffer, after: Buffer]
+  readonly #recordTail: Buffer
   readonly #expiry: Ms
 
   constructor(state: Keyspace, key: string, entries: NextEntries, rememberMs: Ms, now: Ms) {
     const { index, age } = state.shared
     const entryId = entries.stream.lastId
-    const keyOf = (prefix: string | null): PackedText =>
-      new PackedText(prefix as string, slotOfKey(key), index, age)
+    const keyOf = (prefix: string | null, valueHead: Buffer): PackedText =>
+      new PackedText(prefix as string, valueHead, slotOfKey(key), index, age)
+    const record = newRecord({ location: 'queue', entryId }, rememberMs, now)
+    const [recordHead, recordTail] = recordAround(key, record)
     this.#state = state
     this.#entries = entries
-    this.#idKey = keyOf(idKeyOf(key, ''))
-    this.#recordKey = keyOf(recordKeyOf(key, ''))
-    this.#time = Buffer.from(`${entryId.ms}-`)
-    this.#record = recordAround(key, newRecord({ location: 'queue', entryId }, rememberMs, now))
+    this.#idKey = keyOf(idKeyOf(key, ''), Buffer.from(`${entryId.ms}-`))
+    this.#recordKey = keyOf(recordKeyOf(key, ''), recordHead)
+    this.#recordTail = recordTail
     this.#expiry = now + rememberMs
   }
 
@@ -131,12 +130,10 @@ class NextJobs implements Shortcut {
     this.#entries.appendOne(entries)
     const seq = this.#entries.stream.lastId.seq as number
     const digits = digitsOf(seq)
-    idKey.write(this.#time)
     writeDigits(idKey.bytes, idKey.size, seq, digits)
     idKey.size += digits
-    recordKey.write(this.#record[0])
     recordKey.size = writeVarint(recordKey.bytes, recordKey.size, seq)
-    recordKey.write(this.#record[1])
+    recordKey.write(this.#recordTail)
     table.addPacked(idKey, idHash, this.#expiry)
     table.addPacked(recordKey, recordHash, this.#expiry)
     return 1

@@ -142,6 +142,7 @@ function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyCont
     runs.extend(added)
     left -= Math.max(added, 1)
     if (added > 0) continue
+    entries.measure()
     args.firstField = entries.firstField
     const isAdded = runs.add(applyXadd(state, args, at))
     if (isAdded && left > 0) made ??= shortcutFor(state, key, head, at)
