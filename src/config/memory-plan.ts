@@ -38,6 +38,8 @@ const TUNING_FLAGS = [
   '--external-memory-accounted-in-global-limit',
   // Once a batch of replies has survived, later ones would begin old, and keep their buffers until a full collection.
   '--no-allocation-site-pretenuring',
+  // Few young objects survive, so waking helper threads and waiting for them costs more than they save.
+  '--no-parallel-scavenge',
   // Much code runs once for each batch, and each of its rare branches would put the compiler off by 500 calls.
   '--invocation-count-for-maglev=200',
   '--minimum-invocations-after-ic-update=20',
