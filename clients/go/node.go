@@ -74,12 +74,12 @@ type stream struct {
 }
 
 // open starts a call. The context must derive from n.ctx.
-func (n *node) open(ctx context.Context, method string) (stream, error) {
+func (n *node) open(ctx context.Context, method string, options ...grpc.CallOption) (stream, error) {
 	if n.dialHangs(ctx) {
 		n.isLate.Store(true)
 		return stream{}, linkError{n.address, "there is no connection yet"}
 	}
-	call, err := n.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+	call, err := n.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method, options...)
 	if err != nil && ctx.Err() == nil {
 		n.giveUp(callError(n.address, err))
 	}

@@ -155,7 +155,7 @@ func (s *session) removeAll() []*exchange {
 }
 
 func (s *session) run() error {
-	call, err := s.node.open(s.ctx, "/slotcast.v1.CommandService/Session")
+	call, err := s.node.open(s.ctx, "/slotcast.v1.CommandService/Session", withFrameCodec)
 	if err != nil {
 		return err
 	}
