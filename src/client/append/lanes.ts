@@ -10,7 +10,7 @@ import { wrongAppend } from '../arguments.ts'
 import { AbortedError, ClosedError, type SlotcastError } from '../errors.ts'
 import { Call, NO_SLOT, unproven, type Word } from '../session/call.ts'
 import { Deadlines } from '../session/deadlines.ts'
-import { atEndOfTurn } from '../session/end-of-turn.ts'
+import { atEndOfTurn, endTurnWith } from '../session/end-of-turn.ts'
 import type { Value } from '../session/value.ts'
 import { Append, type Appender, type AppendLimits, type Receiver } from './append.ts'
 import type { Batch } from './batch.ts'
@@ -18,6 +18,8 @@ import { Lane, UNKNOWN_VERSION } from './lane.ts'
 
 /** What the lanes need of the dispatcher. */
 export interface LaneHost {
+  /** Calls without a result, including the appends. */
+  readonly open: number
   /** Makes the client ready for another call. @returns why it takes none */
   accept(signal: AbortSignal | null): SlotcastError | null
   /** Numbers a call, and sends it. */
@@ -61,7 +63,7 @@ export class Lanes implements Appender {
     }
     const lane = this.#laneOf(key)
     const append = new Append(lane.name, head, fields, receiver)
-    this.#schedule(lane)
+    this.#schedule(lane, this.#host.open === 0)
     if (signal) this.#watch(append, signal)
     append.order = order
     append.lifetime = deadlineMs ?? this.#deadlineMs
@@ -135,10 +137,13 @@ export class Lanes implements Appender {
     return lane
   }
 
-  #schedule(lane: Lane): void {
+  /** @param wasIdle no reply can come in this turn, so no caller is about to append because of one */
+  #schedule(lane: Lane, wasIdle = false): void {
     if (lane.isDue) return
     lane.isDue = true
-    if (this.#due.push(lane) === 1) atEndOfTurn(this.#sendDue, true)
+    if (this.#due.push(lane) > 1) return
+    if (wasIdle) endTurnWith(this.#sendDue)
+    else atEndOfTurn(this.#sendDue, true)
   }
 
   readonly #sendDue = (): void => {

@@ -13,6 +13,17 @@ export function atEndOfTurn(task: () => void, isFirst = false): void {
   setImmediate(runTasks)
 }
 
+/**
+ * Like `atEndOfTurn` for a task that is first, but ends the turn as soon as the running code has returned. HTTP/2 then
+ * writes in the same iteration of the event loop, and not in the next one.
+ */
+export function endTurnWith(task: () => void): void {
+  tasks.unshift(task)
+  if (isScheduled) return
+  isScheduled = true
+  process.nextTick(runTasks)
+}
+
 function runTasks(): void {
   try {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task()
