@@ -25,7 +25,7 @@ export type Context = {
   readonly kafka: {
     readonly rows: readonly string[]
     readonly plan: Plan
-    /** Of Kafka's producer. Its share group gets half as much. */
+    /** Of Kafka's producer, and of our nodes. Kafka's share group gets half as much. */
     readonly warmUpSeconds: number
   }
   readonly releaseRows: readonly string[]

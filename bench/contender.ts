@@ -52,7 +52,7 @@ export async function compete(contenders: readonly Contender[], plan: Plan): Pro
   for (const contender of contenders) contender.hold()
   try {
     for (let i = -1; i < plan.rounds; i += 1) {
-      for (const [k, contender] of contenders.entries()) {
+      for (const [k, contender] of inOrderOf(i, contenders.entries())) {
         if (i < 0 && contender.isWarm) continue
         const round = await turn(contender, i < 0 ? plan.warmUpSeconds : plan.seconds)
         if (i >= 0) rounds[k]?.push(round)
@@ -62,6 +62,11 @@ export async function compete(contenders: readonly Contender[], plan: Plan): Pro
     for (const contender of contenders) contender.release()
   }
   return rounds
+}
+
+/** Every second round is run backwards, or a machine that speeds up would always favour the last side. */
+export function inOrderOf<T>(round: number, sides: Iterable<T>): T[] {
+  return round % 2 === 0 ? [...sides] : [...sides].reverse()
 }
 
 async function turn(contender: Contender, seconds: number): Promise<Round> {

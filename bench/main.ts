@@ -45,7 +45,7 @@ import { SCALE_ROWS } from './scale-plan.ts'
 const PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 6 }
 const QUICK = { rounds: 1, seconds: 0.5, warmUpSeconds: 0.5 }
 /** The phase `kafka` has many rows, and each of them warms the nodes up for the next. */
-const KAFKA_PLAN = { rounds: 3, seconds: 3, warmUpSeconds: 10 }
+const KAFKA_PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 10 }
 /** Kafka's rate rises for several million records. */
 const KAFKA_WARM_UP_SECONDS = 120
 const ENTRIES = 1_000_000
@@ -171,7 +171,7 @@ function flagsOf(): Flags {
     .option('--kafka-rows <list>', `of ${KAFKA_ROWS.join(', ')}`, namesOf(KAFKA_ROWS), [])
     .option(
       '--kafka-warm-up <n>',
-      `seconds for Kafka (default: ${KAFKA_WARM_UP_SECONDS})`,
+      `seconds for Kafka, and for our nodes beside it (default: ${KAFKA_WARM_UP_SECONDS})`,
       positive,
     )
     .option('--release-rows <list>', `of ${RELEASE_ROWS.join(', ')}`, namesOf(RELEASE_ROWS), [])

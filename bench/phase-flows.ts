@@ -6,6 +6,7 @@
 import { join } from 'node:path'
 import { type Context, startCluster } from './bench-context.ts'
 import { Cluster } from './cluster.ts'
+import { inOrderOf } from './contender.ts'
 import { FLOWS, type Flow } from './flows/plan.ts'
 import { type FlowRound, runFlow, type System } from './flows/round.ts'
 import { natsSystem, ourSystem, redisSystem } from './flows/systems.ts'
@@ -71,7 +72,7 @@ async function alternate(
     rounds.set(name, [])
   }
   for (let i = 0; i < context.plan.rounds; i += 1)
-    for (const [name, system] of systems)
+    for (const [name, system] of inOrderOf(i, systems))
       rounds.get(name)?.push(await roundOf(system, flow, seconds))
   return rounds
 }

@@ -50,13 +50,16 @@ type Race = {
   readonly ours: Language | ((site: Site) => Promise<Contender>)
 }
 
+function appends({ cluster, client }: Site): Promise<Contender> {
+  return appendsContender(cluster, KEY, time => appendBy(client, KEY, APPENDS_IN_FLIGHT, time))
+}
+
 const RACES: Readonly<Record<string, Race>> = {
   typescript: {
     what: 'appends from TypeScript',
     peer: 'produce',
     target: 1.2,
-    ours: ({ cluster, client }) =>
-      appendsContender(cluster, KEY, seconds => appendBy(client, KEY, APPENDS_IN_FLIGHT, seconds)),
+    ours: appends,
   },
   go: { what: 'appends from Go', peer: 'produce', target: 1.2, ours: 'go' },
   java: { what: 'appends from Java', peer: 'produce', target: 1.2, ours: 'java' },
@@ -84,7 +87,7 @@ const RACES: Readonly<Record<string, Race>> = {
 }
 export const KAFKA_ROWS = Object.keys(RACES)
 
-/** Kafka's warm-up has so many parts, whose rates show whether it was long enough. */
+/** A warm-up has so many parts, whose rates show whether it was long enough. */
 const WARM_UP_PARTS = 5
 /** The backlog of the share group is so many times what its round is expected to read. */
 const BACKLOG_SPARE = 1.3
@@ -108,6 +111,7 @@ export async function kafkaPhase(context: Context): Promise<void> {
   const pids = [...cluster.pids(), ...kafka.pids()]
   const client = await connect(cluster.grpcAddress(1))
   try {
+    await warmUpNodes(context, await appends({ cluster, client }))
     for (const race of races) {
       const peer = peers.get(race.peer) ?? (await warmedUp(context, kafka, race.peer))
       peers.set(race.peer, peer)
@@ -133,6 +137,19 @@ function whenCalm(side: Contender, pids: readonly number[]): Contender {
       await untilCalm(pids)
     },
   }
+}
+
+/** Code that runs once for each commit takes V8 minutes to compile, so our nodes get the warm-up of Kafka's. */
+async function warmUpNodes({ kafka, say }: Context, side: Contender): Promise<void> {
+  const seconds = Math.min(kafka.plan.seconds, kafka.warmUpSeconds / WARM_UP_PARTS)
+  const rounds = Math.round(kafka.warmUpSeconds / WARM_UP_PARTS / seconds)
+  const rates: number[] = []
+  while (rates.length < WARM_UP_PARTS) {
+    const plan = { rounds, seconds, warmUpSeconds: 0 }
+    const [own = []] = await compete([{ ...side, isWarm: true }], plan)
+    rates.push(Math.round(medianOf(perSecond(own))))
+  }
+  say(`Slotcast warms up: ${rates.join(', ')} a second`)
 }
 
 async function warmedUp(
