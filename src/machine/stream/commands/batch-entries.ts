@@ -19,6 +19,8 @@ const LENGTH_SHIFT_MAX = 21
 /** What a word takes in a command besides its bytes and the digits of its length. */
 const WORD_FRAME_BYTES = 5
 
+const BAD_LENGTH = 'is cut off, or its length is not a varint in its shortest form'
+
 const tooLarge = fail(
   `ERR with the names of each entry, the batch has over ${limits.commandBytesMax} bytes or ${limits.argsMax} words. None was added`,
 )
@@ -73,15 +75,20 @@ function measurePacked(argv: Argv, word: number, count: number): number | ErrorR
   let saved = 0
   let words = 0
   for (let number = 1; number <= count; number += 1) {
+    if (at === end) return badlyPacked(number, count, 'the bytes end before it')
     if (bytes[at] !== 0) {
       const from = at
       pairs = checkedLength(bytes, at, end)
-      at = skipWords(bytes, lengthEnd, end, pairs)
+      at = pairs < 0 ? -1 : skipWords(bytes, lengthEnd, end, pairs)
+      if (at < 0) return badlyPacked(number, count, `one of its names ${BAD_LENGTH}`)
+      if (at === end || bytes[at] !== 0)
+        return badlyPacked(number, count, 'a zero byte must follow its names')
       namesBytes = at - from
-    } else saved += namesBytes
-    const isEntry = pairs > 0 && at >= 0 && at < end && bytes[at] === 0
-    at = isEntry ? skipWords(bytes, at + 1, end, pairs) : -1
-    if (at < 0) return fail(`ERR entry ${number} of ${count} is not packed well. None was added`)
+    } else if (pairs === 0)
+      return badlyPacked(number, count, 'the names of its fields must come first')
+    else saved += namesBytes
+    at = skipWords(bytes, at + 1, end, pairs)
+    if (at < 0) return badlyPacked(number, count, `one of its values ${BAD_LENGTH}`)
     words += 2 * pairs
   }
   if (at < end)
@@ -90,6 +97,10 @@ function measurePacked(argv: Argv, word: number, count: number): number | ErrorR
     )
   const fits = words <= limits.argsMax && saved + argv.length(word) <= limits.commandBytesMax
   return fits ? saved : tooLarge
+}
+
+function badlyPacked(number: number, count: number, cause: string): ErrorReply {
+  return fail(`ERR entry ${number} of ${count} is not packed well: ${cause}. None was added`)
 }
 
 /** The position after the last `checkedLength`. */

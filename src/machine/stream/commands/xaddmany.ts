@@ -14,7 +14,7 @@ import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { type ErrorReply, fail, type Reply } from '../../replies/reply.ts'
+import { type ErrorReply, fail, invalidStreamId, type Reply } from '../../replies/reply.ts'
 import { jobIdWord } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -38,6 +38,9 @@ const DELIVERY_BYTES = 512
 
 const badCount = fail(`ERR a batch has 1 to ${limits.batchEntriesMax} entries. None was added`)
 const badSequence = fail('ERR AFTER needs a sequence from 1 to 2^53 - 1')
+const neitherOptionNorId = fail(
+  `${invalidStreamId.text}, or an option before the ID is misspelt or out of place. None was added`,
+)
 const sharedIid = fail(
   'ERR IDMP names one entry, so the others of the batch would be dropped as duplicates. None was added',
 )
@@ -67,7 +70,7 @@ export function predecessorOf(argv: Argv): number {
 function headOf(argv: Argv): XaddArgs | ErrorReply {
   const head = new XaddArgs()
   const fault = parseHead(head, argv, headAt(argv))
-  if (fault !== null) return fault
+  if (fault !== null) return fault === invalidStreamId ? neitherOptionNorId : fault
   return head.id !== null && equalIds(head.id, MIN_ID) ? notAboveZero : head
 }
 

@@ -11,7 +11,7 @@ import { packed } from '../../../../support/packed-entries.ts'
 import { Runner } from '../../run.ts'
 
 const SHAPES = [['f'], ['f'], ['f', 'g'], ['', 'n'.repeat(200)], ['g']]
-const SIZES = [0, 1, 23, 24, 25, 31, 47, 127, 128, 200, 255, 257, 3_000, 17_000]
+const SIZES = [0, 1, 23, 29, 30, 31, 47, 62, 63, 127, 128, 200, 255, 257, 3_000, 17_000]
 
 test('packed entries give the blocks and replies of their words', () => {
   const random = new Prng('packed')
@@ -50,8 +50,14 @@ test('a packed word that is cut, changed or too long is stored whole or not at a
   for (let end = 0; end < good.length; end += 1)
     assert.match(`${run(good.subarray(0, end))}`, /entry \d of 3 is not packed well/)
   assert.match(`${run(good, 2)}`, /has bytes after its entry 2/)
-  assert.match(`${run(Buffer.of(0, 1, 97), 1)}`, /entry 1 of 1/, 'it has no names')
-  assert.match(`${run(Buffer.of(1, 1, 97, 0, 0x81, 0, 97), 1)}`, /entry 1 of 1/, 'a padded length')
+  assert.match(`${run(good, 4)}`, /entry 4 of 4 .* the bytes end before it/)
+  for (const [bytes, cause] of [
+    [[0, 1, 97], /the names of its fields must come first/],
+    [[1, 5, 97], /one of its names is cut off/],
+    [[1, 1, 97, 1, 97], /a zero byte must follow its names/],
+    [[1, 1, 97, 0, 0x81, 0, 97], /one of its values .* its shortest form/],
+  ])
+    assert.match(`${run(Buffer.from(bytes), 1)}`, cause)
   assert.equal(r.run('EXISTS', 's'), 0)
   for (let at = 0; at < good.length; at += 1)
     for (const byte of [0, 1, 2, 0x7f, 0x80, 0xff]) {
@@ -81,4 +87,31 @@ test('a packed job without an id fails its whole batch', () => {
     /entry 2 of 2 needs/,
   )
   assert.equal(r.run('EXISTS', 'q'), 0)
+})
+
+test('a misspelt option is named as a possible cause', () => {
+  const r = new Runner(LEVELS.max)
+  const reply = r.run('XADDMANY', 's', 1, 'MAXLN', 5, '*', 1, 'f', 'v')
+  assert.match(`${reply}`, /an option before the ID is misspelt/)
+  assert.equal(r.run('EXISTS', 's'), 0)
+})
+
+test('jobs whose ids differ in length get the keys that XADD gives them', () => {
+  const [singles, batch] = [new Runner(LEVELS.max), new Runner(LEVELS.max)]
+  const ids = [5, 40, 40, 3, 3, 41, 300, 41, 1].map((length, n) => `${n}`.repeat(length))
+  for (const id of ids) singles.run('XADD', 'q', 'JOB', 500, '*', 'id', id)
+  batch.run(
+    'XADDMANY',
+    'q',
+    ids.length,
+    'JOB',
+    500,
+    '*',
+    'PACKED',
+    packed(ids.map(id => ['id', id])),
+  )
+  const valuesOf = r =>
+    ids.flatMap(id => ['id', 'job'].map(kind => r.run('GET', `{q}:${kind}:${id}`)))
+  assert.ok(valuesOf(singles).every(value => value !== null))
+  assert.deepEqual(valuesOf(batch), valuesOf(singles))
 })
