@@ -24,6 +24,11 @@ public record Command(String name, List<ByteString> argv, ByteString key, int sl
   private static final Set<String> STATEFUL = Set.of("AUTH", "HELLO", "SELECT", "RESET", "QUIT", "READONLY",
       "READWRITE", "ASKING", "MONITOR", "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "SUBSCRIBE", "PSUBSCRIBE",
       "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE");
+  private static final int NAME_LENGTH_MAX = 128;
+  /** The names of recent streams and fields, by their hashes. Threads need no lock for it, since a name is immutable. */
+  private static final @Nullable Name[] NAMES = new Name[256];
+
+  private record Name(String text, ByteString bytes) {}
 
   public static Command of(Object... arguments) {
     List<ByteString> argv = encode(arguments);
@@ -53,10 +58,10 @@ public record Command(String name, List<ByteString> argv, ByteString key, int sl
   static List<ByteString> xadd(String stream, Map<String, ?> fields) {
     List<ByteString> argv = new ArrayList<>(Append.HEAD_WORDS + 2 * fields.size());
     argv.add(XADD);
-    argv.add(encode(stream, 1));
+    argv.add(encodeName(stream, 1));
     argv.add(NEW_ID);
     fields.forEach((name, value) -> {
-      argv.add(encode(name, argv.size()));
+      argv.add(encodeName(name, argv.size()));
       argv.add(encode(value, argv.size()));
     });
     if (argv.size() == Append.HEAD_WORDS) throw new IllegalArgumentException("an entry needs a field");
@@ -91,6 +96,18 @@ public record Command(String name, List<ByteString> argv, ByteString key, int sl
       if (size > BYTES_MAX) throw new IllegalArgumentException("the command exceeds the limit of 32 MiB");
     }
     return argv;
+  }
+
+  /** Most entries repeat their names, and copies of those would stay in memory until each is answered. */
+  private static ByteString encodeName(@Nullable Object name, int position) {
+    if (!(name instanceof String text) || text.length() > NAME_LENGTH_MAX) return encode(name, position);
+    int place = text.hashCode() & (NAMES.length - 1);
+    Name known = NAMES[place];
+    if (known == null || !known.text.equals(text)) {
+      known = new Name(text, encode(text, position));
+      NAMES[place] = known;
+    }
+    return known.bytes;
   }
 
   private static ByteString encode(@Nullable Object argument, int position) {

@@ -37,6 +37,17 @@ class CommandTest {
   }
 
   @Test
+  void namesWithTheSameHashStayApart() {
+    assertEquals("Aa".hashCode(), "BB".hashCode());
+    for (var names : List.of(List.of("Aa", "BB"), List.of("BB", "BB"), List.of("é", "n".repeat(200)))) {
+      var argv = Command.xadd(names.get(0), Map.of(names.get(1), "v"));
+      assertEquals(List.of("XADD", names.get(0), "*", names.get(1), "v"),
+          argv.stream().map(ByteString::toStringUtf8).toList());
+    }
+    refuses("argument 3 has half of a surrogate pair", () -> Command.xadd("k", Map.of("\ud83c", "v")));
+  }
+
+  @Test
   void itRefusesWhatWouldHarmTheSharedSessionOrChangeData() {
     refuses("MULTI needs a connection of its own", () -> Command.of("multi"));
     refuses("needs a name", Command::of);
