@@ -81,6 +81,20 @@ scenario('one append is an XADD, and those of one turn are a batch', async ({ ta
   assert.deepEqual(await Promise.all([alone, ...many]), ['1-0', '1-9', '1-10', 'WRONGTYPE', '2-0'])
 })
 
+scenario('only an idle client sends before the turn ends', async ({ client, take, append }) => {
+  const sentAtOnce = async values => {
+    const before = client.stats.sent
+    for (const value of values) void append(value)
+    await new Promise(resolve => process.nextTick(resolve))
+    return client.stats.sent - before
+  }
+  assert.equal(await sentAtOnce(['a', 'b']), 2)
+  assert.deepEqual(textsOf(await take(1)), ['XADDMANY s 2 * 1 f a 1 f b'])
+  assert.equal(await sentAtOnce(['c']), 0)
+  void append('d')
+  assert.match((await take(1))[0].text, / 1 f c 1 f d$/)
+})
+
 scenario('a bad append fails alone', async ({ client, take, append }) => {
   const all = [append('a'), append(undefined), append('x'.repeat(2 ** 24 + 1)), append('b')]
   const empty = outcomeOf(client.streams.append('s', {}))
