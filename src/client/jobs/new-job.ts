@@ -159,8 +159,13 @@ export function withFields(job: PreparedJob, given: OutgoingJob['fields']): Prep
   return isRecurring ? job : { ...job, fields, dataLength }
 }
 
-function onceHeadOf(to: Destination): Word[] {
-  return ['JOB', rememberWordOf(to), '*']
+/** Jobs that share this array join a batch without a comparison of their words. */
+let lastOnceHead: readonly Word[] = []
+
+function onceHeadOf(to: Destination): readonly Word[] {
+  const remember = rememberWordOf(to)
+  if (lastOnceHead[1] !== remember) lastOnceHead = ['JOB', remember, '*']
+  return lastOnceHead
 }
 
 function laterHeadOf(to: Destination, options: JobOptions): Word[] {
