@@ -116,7 +116,7 @@ function nameOf(args: readonly Word[], i: number): string {
   return `argument ${i + 1} of ${args[0]}${field}`
 }
 
-function kindOf(word: unknown): string {
+export function kindOf(word: unknown): string {
   if (word === undefined || word === null) return String(word)
   if (Array.isArray(word)) return 'an array'
   return typeof word === 'object' ? 'an object' : `a ${typeof word}`

@@ -28,7 +28,12 @@ export class AddManyError extends SlotcastError {
 
   constructor(outcomes: readonly (AddedJob | Error)[], cause: unknown) {
     const added = outcomes.filter(each => !(each instanceof Error)).length
-    super('ADDMANY', `addMany has stopped after ${added} jobs: ${reasonOf(cause)}`, false, cause)
+    super(
+      'ADDMANY',
+      `addMany has stopped after adding ${added} jobs: ${reasonOf(cause)}`,
+      false,
+      cause,
+    )
     this.outcomes = outcomes
   }
 }

@@ -8,7 +8,7 @@ import {
   type JobServiceRemoveRequest,
   JobServiceService as service,
 } from '../../gen/slotcast/v1/job_service.ts'
-import { checkFlag, checkText, checkWhole } from '../arguments.ts'
+import { checkFlag, checkText, checkWhole, kindOf } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
@@ -213,6 +213,10 @@ export class Queue<Data = unknown, Input = Data> {
     if (!(Symbol.iterator in Object(jobs) || Symbol.asyncIterator in Object(jobs)))
       throw new UsageError('addMany takes an iterable of { data, ...options }')
     return await this.#host.adder.addMany(jobs, options, job => {
+      if (typeof job !== 'object' || job === null)
+        throw new UsageError(
+          `a job of addMany must be an object such as { data }, not ${kindOf(job)}`,
+        )
       JOB_NAMES.check(job)
       return prepare(this.#destination, job.data, job)
     })

@@ -85,6 +85,7 @@ export class Streams {
 
   /** The words of XADD between its key and its fields. */
   #headOf(options: AnyAppendOptions): Word[] {
+    if (options === null) throw new UsageError('the options of append must be an object, not null')
     const args: Word[] = []
     if (options.dedupe !== undefined) {
       if (this.#producerId === null || options.id !== undefined)

@@ -105,6 +105,12 @@ scenario('a bad append fails alone', async ({ client, take, append }) => {
   assert.deepEqual(await Promise.all([...all, empty]), ['1-0', 'USAGE', 'USAGE', '1-1', 'ERR'])
 })
 
+scenario('null in place of options or of a job is named', async ({ client, take }) => {
+  assert.throws(() => client.streams.append('s', { f: 1 }, null), /options of append .* not null/)
+  await assert.rejects(client.queue('q').addMany([null]), /adding 0 jobs: a job of .* not null/)
+  await take(0)
+})
+
 scenario('another head or command on the key ends a batch', async ({ client, take, append }) => {
   void append('a')
   void outcomeOf(client.command('GET', 'other'))

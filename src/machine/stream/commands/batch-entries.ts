@@ -56,14 +56,20 @@ export function measureEntries(argv: Argv, at: number, count: number): number | 
   let next = at
   for (let number = 1; number <= count; number += 1) {
     const pairs = numberAt(argv, next, (argv.count - next - 1) / 2)
-    if (pairs === 0)
-      return fail(
-        `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values. None was added`,
-      )
+    if (pairs === 0) return badWords(number, count)
     next += 1 + 2 * pairs
   }
   if (next === argv.count) return 0
   return fail(`ERR the batch has words after its entry ${count}, which is the last. None was added`)
+}
+
+function badWords(number: number, count: number): ErrorReply {
+  // A first entry that looks wrong is often an option in the wrong place, or the sign of a missing ID.
+  const order =
+    number === 1 ? ' The order is options, an ID such as *, and then the entries or PACKED.' : ''
+  return fail(
+    `ERR entry ${number} of ${count} must be a number above 0 and as many fields with their values.${order} None was added`,
+  )
 }
 
 function measurePacked(argv: Argv, word: number, count: number): number | ErrorReply {

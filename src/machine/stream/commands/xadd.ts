@@ -181,6 +181,7 @@ export function parseHead(
         continue
       }
       // The first word that is not an option is the ID.
+      args.firstField = i + 1
       args.time = parseTimeWithStar(argv, i)
       if (args.time !== null) break
       args.id = parseId(argv, i)

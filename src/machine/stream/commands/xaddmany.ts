@@ -20,6 +20,7 @@ import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { type BatchEntries, entriesOf, measureEntries, numberAt } from './batch-entries.ts'
 import { type Shortcut, shortcutFor } from './batch-shortcuts.ts'
+import { shown } from './group-lookup.ts'
 import { ReplyRuns } from './reply-runs.ts'
 import {
   appendMayRead,
@@ -35,12 +36,10 @@ const COUNT_AT = 2
 const AFTER_AT = 3
 /** The memory of an entry's due time, or of a job's two keys, beyond the words that name them. */
 const DELIVERY_BYTES = 512
+const SHOWN_BYTES_MAX = 64
 
 const badCount = fail(`ERR a batch has 1 to ${limits.batchEntriesMax} entries. None was added`)
 const badSequence = fail('ERR AFTER needs a sequence from 1 to 2^53 - 1')
-const neitherOptionNorId = fail(
-  `${invalidStreamId.text}, or an option before the ID is misspelt or out of place. None was added`,
-)
 const sharedIid = fail(
   'ERR IDMP names one entry, so the others of the batch would be dropped as duplicates. None was added',
 )
@@ -70,8 +69,18 @@ export function predecessorOf(argv: Argv): number {
 function headOf(argv: Argv): XaddArgs | ErrorReply {
   const head = new XaddArgs()
   const fault = parseHead(head, argv, headAt(argv))
-  if (fault !== null) return fault === invalidStreamId ? neitherOptionNorId : fault
+  if (fault === invalidStreamId && head.firstField > 0)
+    return unknownWord(argv, head.firstField - 1)
+  if (fault !== null) return fault
   return head.id !== null && equalIds(head.id, MIN_ID) ? notAboveZero : head
+}
+
+/** It begins as the error of XADD does, since a library may have made the batch from calls with a wrong ID. */
+function unknownWord(argv: Argv, at: number): ErrorReply {
+  const word = shown(argv.latin1(at).slice(0, SHOWN_BYTES_MAX))
+  return fail(
+    `${invalidStreamId.text}: '${word}' is neither an ID nor an option that can come here. None was added`,
+  )
 }
 
 /** Whether the batch is for a partition of a queue, and must not make it. */

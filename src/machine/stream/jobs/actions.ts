@@ -1,6 +1,7 @@
 // Adds, retries and removes one job.
 
 import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { EVENT } from '../../keys/key-events.ts'
@@ -34,7 +35,11 @@ import { decodeRecord, idKeyOf, type JobLocation, newRecord, recordKeyOf } from 
 import { removeFromFurtherGroups } from './removal.ts'
 
 const needsId = fail('ERR JOB needs a field id that is not empty')
+/** Producer sessions store replies, so earlier levels keep this one. */
 const noRecordKey = fail('ERR the id is too long, or the key has no companions')
+const takesNoIds = fail(
+  'ERR jobs of this queue cannot have an id, because its name is empty, too long, or has a } without a hash tag',
+)
 const noWorkers = fail('NOGROUP the queue has no group of workers: start a worker first')
 
 export type NewJob = {
@@ -61,7 +66,7 @@ export function addOnce(
   const { now } = at
   if (id === '') return needsId
   const recordKey = recordKeyOf(key, id)
-  if (recordKey === null) return noRecordKey
+  if (recordKey === null) return at.level < SHARED_QUEUES_LEVEL ? noRecordKey : unfitId(key, id)
   const idKey = idKeyOf(key, id) as string
   const first = state.text(idKey)
   if (first !== null) return isError(first) ? first : array([locationIn(first), ONE])
@@ -80,6 +85,12 @@ export function addOnce(
     writeRecord(state, key, recordKey, record, readyAt)
   }
   return array([text(name), ZERO])
+}
+
+function unfitId(queue: string, id: string): Reply {
+  const room = limits.keyBytesMax - (recordKeyOf(queue, '')?.length ?? limits.keyBytesMax)
+  if (room === 0) return takesNoIds
+  return fail(`ERR the id has ${id.length} bytes, and the limit in this queue is ${room}`)
 }
 
 const LOCATION = /^(?:later:)?\d+-\d+$/

@@ -89,10 +89,15 @@ test('a packed job without an id fails its whole batch', () => {
   assert.equal(r.run('EXISTS', 'q'), 0)
 })
 
-test('a misspelt option is named as a possible cause', () => {
+test('a misspelt option is quoted, and one after the ID gets the order of the words', () => {
   const r = new Runner(LEVELS.max)
   const reply = r.run('XADDMANY', 's', 1, 'MAXLN', 5, '*', 1, 'f', 'v')
-  assert.match(`${reply}`, /an option before the ID is misspelt/)
+  assert.match(`${reply}`, /'MAXLN' is neither an ID nor an option/)
+  assert.match(
+    `${r.run('XADDMANY', 's', 1, '*', 'MAXLEN', 5, 1, 'f', 'v')}`,
+    /order is options, an ID/,
+  )
+  assert.doesNotMatch(`${r.run('XADDMANY', 's', 1, 'MINID', 'x', '*', 1, 'f', 'v')}`, /neither/)
   assert.equal(r.run('EXISTS', 's'), 0)
 })
 
@@ -114,4 +119,16 @@ test('jobs whose ids differ in length get the keys that XADD gives them', () => 
     ids.flatMap(id => ['id', 'job'].map(kind => r.run('GET', `{q}:${kind}:${id}`)))
   assert.ok(valuesOf(singles).every(value => value !== null))
   assert.deepEqual(valuesOf(batch), valuesOf(singles))
+})
+
+test('an id that cannot be stored is told its limit, from the level of batches on', () => {
+  const add = (level, key, bytes) =>
+    `${new Runner(level).run('XADD', key, 'JOB', 500, '*', 'id', 'i'.repeat(bytes))}`
+  const [, limit] = /the id has 70000 bytes, and the limit in this queue is (\d+)/.exec(
+    add(15, 'q', 70_000),
+  )
+  assert.doesNotMatch(add(15, 'q', Number(limit)), /ERR/)
+  assert.match(add(15, 'q', Number(limit) + 1), /the limit in this queue/)
+  assert.match(add(15, 'q}', 1), /jobs of this queue cannot have an id/)
+  assert.match(add(14, 'q', 70_000), /ERR the id is too long, or the key has no companions$/)
 })
