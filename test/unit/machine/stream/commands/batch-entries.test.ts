@@ -132,3 +132,17 @@ test('an id that cannot be stored is told its limit, from the level of batches o
   assert.match(add(15, 'q}', 1), /jobs of this queue cannot have an id/)
   assert.match(add(14, 'q', 70_000), /ERR the id is too long, or the key has no companions$/)
 })
+
+test('a recurring entry of a batch has the size limit that it has in XADD', () => {
+  const head = ['EVERY', 'e', 1_000, '*']
+  const verdicts = new Set()
+  for (let bytes = 2 ** 20 - 20; bytes <= 2 ** 20 - 12; bytes += 1) {
+    const fields = ['f', 'v'.repeat(bytes)]
+    const isRefused = (...words) => /has at most/.test(`${new Runner(LEVELS.max).run(...words)}`)
+    const verdict = isRefused('XADD', 's', ...head, ...fields)
+    assert.equal(isRefused('XADDMANY', 's', 1, ...head, 1, ...fields), verdict)
+    assert.equal(isRefused('XADDMANY', 's', 1, ...head, 'PACKED', packed([fields])), verdict)
+    verdicts.add(verdict)
+  }
+  assert.equal(verdicts.size, 2)
+})
