@@ -36,6 +36,8 @@ const SLOWER_MAX = 1.15
 const PYTHON_RATIO_MIN = 3
 /** The difference is small beside the swings of a machine, so the rounds are cut into short ones. */
 const PARTS = 3
+/** At a few hundred appends a second, V8 takes so many usual warm-ups to compile a library. */
+const APPEND_WARM_UPS = 4
 const KEY = 'bench-release'
 const ROOT = join(import.meta.dirname, '..')
 
@@ -116,7 +118,8 @@ async function append(context: Context, sides: readonly Side[]): Promise<void> {
     const client = clients.adopt(await clientOf(root, cluster.grpcAddress(1)), each => each.close())
     contenders.push(await appendsContender(cluster, KEY, time => appendBy(client, KEY, 1, time)))
   }
-  const rounds = await inParts(context, contenders)
+  const plan = { ...context.plan, warmUpSeconds: context.plan.warmUpSeconds * APPEND_WARM_UPS }
+  const rounds = await inParts({ ...context, plan }, contenders)
   reportRates(context, 'one append at a time from TypeScript', rounds, 1 / SLOWER_MAX)
 }
 
