@@ -90,7 +90,7 @@ export function addOnce(
 function unfitId(queue: string, id: string): Reply {
   const room = limits.keyBytesMax - (recordKeyOf(queue, '')?.length ?? limits.keyBytesMax)
   if (room === 0) return takesNoIds
-  return fail(`ERR the id has ${id.length} bytes, and the limit in this queue is ${room}`)
+  return fail(`ERR the id is too long: it has ${id.length} bytes, and this queue allows ${room}`)
 }
 
 const LOCATION = /^(?:later:)?\d+-\d+$/

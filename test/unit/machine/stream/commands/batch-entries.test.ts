@@ -124,11 +124,11 @@ test('jobs whose ids differ in length get the keys that XADD gives them', () => 
 test('an id that cannot be stored is told its limit, from the level of batches on', () => {
   const add = (level, key, bytes) =>
     `${new Runner(level).run('XADD', key, 'JOB', 500, '*', 'id', 'i'.repeat(bytes))}`
-  const [, limit] = /the id has 70000 bytes, and the limit in this queue is (\d+)/.exec(
+  const [, limit] = /too long: it has 70000 bytes, and this queue allows (\d+)/.exec(
     add(15, 'q', 70_000),
   )
   assert.doesNotMatch(add(15, 'q', Number(limit)), /ERR/)
-  assert.match(add(15, 'q', Number(limit) + 1), /the limit in this queue/)
+  assert.match(add(15, 'q', Number(limit) + 1), /this queue allows/)
   assert.match(add(15, 'q}', 1), /jobs of this queue cannot have an id/)
   assert.match(add(14, 'q', 70_000), /ERR the id is too long, or the key has no companions$/)
 })

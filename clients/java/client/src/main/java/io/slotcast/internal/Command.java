@@ -25,7 +25,7 @@ public record Command(String name, List<ByteString> argv, ByteString key, int sl
       "READWRITE", "ASKING", "MONITOR", "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "SUBSCRIBE", "PSUBSCRIBE",
       "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE");
   private static final int NAME_LENGTH_MAX = 128;
-  /** The names of recent streams and fields, by their hashes. Threads need no lock for it, since a name is immutable. */
+  /** The names of recent streams and fields, by their hashes. It needs no lock, since a name is immutable. */
   private static final @Nullable Name[] NAMES = new Name[256];
 
   private record Name(String text, ByteString bytes) {}
