@@ -139,7 +139,7 @@ function whenCalm(side: Contender, pids: readonly number[]): Contender {
   }
 }
 
-/** Code that runs once for each commit takes V8 minutes to compile, so our nodes get the warm-up of Kafka's. */
+/** V8 is slow to optimize code that runs once for each commit, so our nodes warm up for as long as Kafka's. */
 async function warmUpNodes({ kafka, say }: Context, side: Contender): Promise<void> {
   const seconds = Math.min(kafka.plan.seconds, kafka.warmUpSeconds / WARM_UP_PARTS)
   const rounds = Math.round(kafka.warmUpSeconds / WARM_UP_PARTS / seconds)

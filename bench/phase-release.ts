@@ -36,7 +36,7 @@ const SLOWER_MAX = 1.15
 const PYTHON_RATIO_MIN = 3
 /** The difference is small beside the swings of a machine, so the rounds are cut into short ones. */
 const PARTS = 3
-/** At a few hundred appends a second, V8 takes so many usual warm-ups to compile a library. */
+/** This row warms up so many times as long, because V8 compiles slowly at a few hundred appends a second. */
 const APPEND_WARM_UPS = 4
 const KEY = 'bench-release'
 const ROOT = join(import.meta.dirname, '..')

@@ -46,7 +46,7 @@ export class Streams {
   }
 
   /**
-   * Appends an entry. The appends of one turn travel as a batch, and a stream stores them in the order of their calls.
+   * Appends an entry. Concurrent appends travel in batches, and a stream stores them in the order of their calls.
    *
    * @returns its ID. With `delayMs`, `at` or `every` it is the ID under which the entry waits, for `cancel`.
    */
