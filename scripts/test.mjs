@@ -48,6 +48,7 @@ const SUITES = {
     singly: within('fuzz', 'sim'),
     minutes: 5,
     jobs: 2,
+    flags: [`--import=${new URL('../test/support/turns.ts', import.meta.url)}`],
   },
   integration: { files: within('integration'), jobs: 3 },
   chaos: { files: ['test/chaos/**/!(soak).test.ts'], jobs: 3 },
