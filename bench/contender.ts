@@ -19,6 +19,8 @@ export type Contender = {
   finish?(driven: Driven): Promise<void>
   /** It needs no warm-up. */
   readonly isWarm?: boolean
+  /** It works on what the contender before it has left, so it always runs right after that one. */
+  readonly followsPrevious?: boolean
   /** Stops the processes where they are, and lets them go on. */
   hold(): void
   release(): void
@@ -52,7 +54,7 @@ export async function compete(contenders: readonly Contender[], plan: Plan): Pro
   for (const contender of contenders) contender.hold()
   try {
     for (let i = -1; i < plan.rounds; i += 1) {
-      for (const [k, contender] of inOrderOf(i, contenders.entries())) {
+      for (const [k, contender] of inOrderOf(i, chainsOf(contenders)).flat()) {
         if (i < 0 && contender.isWarm) continue
         const round = await turn(contender, i < 0 ? plan.warmUpSeconds : plan.seconds)
         if (i >= 0) rounds[k]?.push(round)
@@ -62,6 +64,16 @@ export async function compete(contenders: readonly Contender[], plan: Plan): Pro
     for (const contender of contenders) contender.release()
   }
   return rounds
+}
+
+/** The contenders with their indexes, in groups whose order is fixed. */
+function chainsOf(contenders: readonly Contender[]): [number, Contender][][] {
+  const chains: [number, Contender][][] = []
+  for (const [k, contender] of contenders.entries()) {
+    if (contender.followsPrevious) chains.at(-1)?.push([k, contender])
+    else chains.push([[k, contender]])
+  }
+  return chains
 }
 
 /** Every second round is run backwards, or a machine that speeds up would always favour the last side. */

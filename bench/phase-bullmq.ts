@@ -25,9 +25,10 @@ export async function bullmqPhase(context: Context): Promise<void> {
   const cluster = await Cluster.start(join(context.directory, 'bullmq'), { hasSlots: false })
   const servers: RedisServer[] = []
   try {
+    const working = await ourContender(cluster, '', (seconds, { resp }) => work(seconds, resp))
     const contenders = [
       await ourContender(cluster, '', (seconds, { resp }) => add(seconds, resp)),
-      await ourContender(cluster, '', (seconds, { resp }) => work(seconds, resp)),
+      { ...working, followsPrevious: true },
     ]
     for (const fsync of RIVALS) {
       const directory = join(context.directory, `redis-${fsync}`)
@@ -35,7 +36,8 @@ export async function bullmqPhase(context: Context): Promise<void> {
       const durability = ['--appendonly', 'yes', '--appendfsync', fsync, '--dir', directory]
       const server = await RedisServer.start(durability)
       servers.push(server)
-      contenders.push(redisContender(server, add), redisContender(server, work))
+      contenders.push(redisContender(server, add))
+      contenders.push({ ...redisContender(server, work), followsPrevious: true })
     }
     const rounds = await compete(contenders, {
       rounds: context.plan.rounds,

@@ -102,14 +102,14 @@ async function race(
   const sides: Contender[][] = [
     [
       { ...adding, prepare: time => emptied(cluster).then(() => adding.prepare?.(time)) },
-      await ours(queue => work(queue)),
+      { ...(await ours(queue => work(queue))), followsPrevious: true },
     ],
     [
       {
         ...redisContender(server, bullmq.add),
         prepare: async () => void (await ask(server.port, ['FLUSHALL'])),
       },
-      redisContender(server, bullmq.work),
+      { ...redisContender(server, bullmq.work), followsPrevious: true },
     ],
   ]
   const { plan } = context
