@@ -11,5 +11,10 @@ export function isLoopback(host: string): boolean {
 
 /** @param address of a client: `host:port`, with or without brackets */
 export function isLocalClient(address: string): boolean {
-  return isLoopback(address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, ''))
+  return isLoopback(hostOf(address))
+}
+
+/** @param address `host:port`, with or without brackets */
+export function hostOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '')
 }

@@ -227,6 +227,14 @@ function inProject(): void {
   })
 }
 
+fullTest('on Node.js 26, the client reaches an IP address with TLS', async () => {
+  const folder = await project('newer node', 'node@26')
+  assert.match(await user.run('npx node --version', folder), /^v26\./m)
+  const files = `'${join(ROOT, 'test/unit/client/{server-name,credentials}.test.ts')}'`
+  const report = await user.run(`npx node --test --test-reporter=tap ${files}`, folder)
+  assert.match(report, /^# pass [1-9]/m)
+})
+
 const skip = ONLY_FULL || (await whyNotFollowReadme())
 
 suite('the package is installed', { concurrency: 2 }, () => {

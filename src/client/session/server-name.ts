@@ -1,44 +1,18 @@
 // The server name of a TLS handshake (SNI).
 
 import { isIP } from 'node:net'
-import {
-  type CallCredentials,
-  ChannelCredentials,
-  type ChannelOptions,
-  type experimental,
-} from '@grpc/grpc-js'
+import type { ChannelOptions } from '@grpc/grpc-js'
+import { hostOf } from '../../base/loopback.ts'
 
-/** An undocumented field of grpc-js. A connector without it is left as it is. */
-type Connector = experimental.SecureConnector & { connectionOptions?: { servername?: string } }
+/** From this version on, Node.js refuses an IP address as the server name. */
+const STRICT_NODE = 25
 
 /**
- * Credentials that send no IP address as the server name. grpc-js would, and Node.js refuses that from version 25 on.
- * Without a name, Node.js checks the certificate against the address.
+ * grpc-js always sends a server name, even if the host is an IP address. With a final dot, Node.js accepts the address
+ * as a name, and still looks for it among the IP addresses of the certificate.
  */
-export class HostNameOnlyCredentials extends ChannelCredentials {
-  readonly #inner: ChannelCredentials
-
-  constructor(inner: ChannelCredentials) {
-    super()
-    this.#inner = inner
-  }
-
-  _isSecure(): boolean {
-    return this.#inner._isSecure()
-  }
-
-  _equals(other: ChannelCredentials): boolean {
-    return other instanceof HostNameOnlyCredentials && this.#inner._equals(other.#inner)
-  }
-
-  _createSecureConnector(
-    target: experimental.GrpcUri,
-    options: ChannelOptions,
-    ofCalls?: CallCredentials,
-  ): experimental.SecureConnector {
-    const connector: Connector = this.#inner._createSecureConnector(target, options, ofCalls)
-    const tls = connector.connectionOptions
-    if (tls?.servername !== undefined && isIP(tls.servername) !== 0) delete tls.servername
-    return connector
-  }
+export function serverNameOptions(address: string): ChannelOptions {
+  const host = hostOf(address)
+  if (isIP(host) === 0 || Number.parseInt(process.versions.node, 10) < STRICT_NODE) return {}
+  return { 'grpc.ssl_target_name_override': `${host}.` }
 }
