@@ -2,14 +2,20 @@
 
 import json
 import math
+import re
 from typing import Any
 
 from . import _models
+
+# Only a key that was a number, a boolean or None can have become equal to another, so other texts are not read again.
+_CONVERTED_KEY = re.compile(r'"(?:-?[0-9][-+.e0-9]*|true|false|null)":')
 
 
 def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> bytes:
     try:
         text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
+        if _CONVERTED_KEY.search(text):
+            json.loads(text, object_pairs_hook=_check_keys)
     except (TypeError, ValueError, RecursionError) as error:
         raise (TypeError if isinstance(error, TypeError) else ValueError)(f"{what} cannot be JSON: {error}") from None
     # UTF-8 cannot hold a lone surrogate. Python's escape for one is also JSON's.
@@ -39,6 +45,14 @@ def _plain(value: object) -> object:
     if (fields := _models.fields_of(value)) is None:
         raise TypeError(f"it has a value of type {type(value).__name__}")
     return fields
+
+
+def _check_keys(pairs: list[tuple[str, object]]) -> None:
+    seen: set[str] = set()
+    for key, _ in pairs:
+        if key in seen:
+            raise ValueError(f"two keys of a dictionary both become the string {key[:32]!r}")
+        seen.add(key)
 
 
 def _finite(text: str) -> float:
