@@ -103,7 +103,7 @@ function settingsIn(reply: Reply | undefined): QueueSettings {
 
 function shown(option: WorkerOption, { rate, backoffMs, ...numbers }: QueueSettings): string {
   if (option === 'rate') return rate?.[0] ? `${rate[0]} in ${rate[1]} ms` : 'none'
-  if (option === 'backoffMs') return `${backoffMs?.[0]} to ${backoffMs?.[1]}`
+  if (option === 'backoffMs') return `[${backoffMs?.[0]}, ${backoffMs?.[1]}]`
   return numbers[option] === NO_LIMIT ? 'all' : String(numbers[option])
 }
 
