@@ -24,6 +24,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'delayed entries move from memory to disk',
   'a producer can repeat a command that found no memory for its delivery',
   'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch, a failure keeps its stack',
+  'silent producers are forgotten, a late ack is ignored, a replay runs a retried job once, a restore fills a queue that was made anew',
 ]
 
 /** The only level of builds that name none. */
@@ -82,6 +83,12 @@ export const BATCH_LEVEL: Level = 15
 export const SERIES_LEVEL: Level = 15
 /** From this level on a failure keeps its error, and an attempt its start (machine/stream/delivery/story.ts). */
 export const FAILURES_LEVEL: Level = 15
+/** From this level on a shard forgets the producers and workers that have gone (machine/producers). */
+export const RECLAIM_LEVEL: Level = 16
+/** From this level on XACK can name its delivery, and a replay runs a retried job once (machine/stream/jobs). */
+export const FENCE_LEVEL: Level = 16
+/** From this level on a restore fills a queue that a running application has made anew (machine/load). */
+export const LIVE_RESTORE_LEVEL: Level = 16
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

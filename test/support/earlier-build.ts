@@ -22,9 +22,17 @@ export const RELEASE_0_2: Build = { name: '0.2', commit: '3a69e18f', level: 6 }
 export const RELEASE_0_3: Build = { name: '0.3', commit: '246fb63e', level: 9 }
 /** The first with JobService, partitions and the library for Java. */
 export const RELEASE_0_4: Build = { name: '0.4', commit: '7fba833f', level: 14 }
+/** The first with batches, series and the outbox. */
+export const RELEASE_0_5: Build = { name: '0.5', commit: '5dee8361', level: 15 }
 
 /** Oldest first. */
-export const RELEASES: readonly Build[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4]
+export const RELEASES: readonly Build[] = [
+  RELEASE_0_1,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  RELEASE_0_5,
+]
 export const LAST_RELEASE = RELEASES.at(-1) as Build
 
 /** They write the cluster versions between those of the releases. */
