@@ -1,4 +1,4 @@
-// Writes the pages, the chart's schema and the clients' tables of commands from tables in src/. Run: npm run docs
+// Writes the pages, the chart's schema and the clients' tables from tables in src/ and from proto/. Run: npm run docs
 // With --check it writes nothing and fails when a page on disk differs.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { openApi } from '../src/api/openapi.ts'
@@ -8,6 +8,7 @@ import { cliPage } from './docs/cli-page.ts'
 import { clientCommands, javaCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
 import { errorsPage } from './docs/errors-page.ts'
+import { jobOptions } from './docs/job-options.ts'
 
 const pages = [
   ['docs/reference/configuration.md', configurationPage],
@@ -18,6 +19,7 @@ const pages = [
   ['cluster/chart/values.schema.json', chartSchema],
   // A chart can read only its own files.
   ['cluster/chart/haproxy.cfg', () => readFileSync('cluster/no-slots/haproxy.cfg', 'utf8')],
+  ['src/base/job-options.ts', jobOptions],
   ['src/client/command-table.ts', clientCommands],
   ['clients/java/client/src/main/java/io/slotcast/internal/CommandTable.java', javaCommands],
 ]

@@ -1,6 +1,7 @@
 // Schemas of jobs and their queues. The broker checks the ranges of values.
 
 import * as z from 'zod'
+import { type EntryOptions, JOB_OPTIONS } from '../../base/job-options.ts'
 import { AllowPartial, Bytes, Count, May, Missing, pageSize, UnixMs } from './common.ts'
 
 const JobState = z.enum(['delayed', 'waiting', 'running', 'done', 'dead'])
@@ -159,18 +160,22 @@ const Name = z
   .min(1)
   .refine(text => text.isWellFormed(), 'expected valid Unicode')
 
+const KINDS = { text: Name, duration: Count, flag: z.boolean() }
+const OPTIONS = Object.fromEntries(
+  JOB_OPTIONS.map(({ key, kind, comment }) => [key, KINDS[kind].optional().describe(comment)]),
+) as unknown as {
+  [Key in keyof EntryOptions]-?: z.ZodOptional<z.ZodType<Required<EntryOptions>[Key]>>
+}
+
 const NewJob = z.strictObject({
   data: z.string(AS_TEXT).refine(parses, AS_TEXT).describe('JSON text, which is stored as it is.'),
-  id: Name.optional(),
-  order: Name.optional(),
+  ...OPTIONS,
   delayMs: Count.optional(),
   at: UnixMs.optional(),
   every: z
     .strictObject({ name: Name, rule: Name.describe('Milliseconds, or cron fields.') })
     .optional(),
   skipIfWaiting: z.boolean().optional(),
-  timeoutMs: Count.optional(),
-  keepResult: z.boolean().optional(),
 })
 
 export const NewJobs = z.strictObject({

@@ -1,6 +1,13 @@
 // Adds jobs, with one pipeline for each stream of their queue.
 
 import { isUtf8 } from 'node:buffer'
+import {
+  type EntryOptions,
+  FURTHER_FIELDS_MAX,
+  JOB_OPTIONS,
+  OWN_FIELDS,
+} from '../../base/job-options.ts'
+import type { Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
 import type { Ms } from '../../base/types.ts'
@@ -25,7 +32,8 @@ import { declare, queueDeleted, recreatePartition } from './configuring.ts'
 import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
-import { type EntryField, FURTHER_FIELDS_MAX, itemsOf, numberIn, textIn } from './replies.ts'
+import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
+import { levelFault } from './settings.ts'
 
 /** A shard remembers twice as many replies of a producer. */
 export const BATCH_JOBS_MAX = 512
@@ -34,16 +42,12 @@ const WORD_FRAME_BYTES = 16
 const HEAD_BYTES = 80
 
 /** See `NewJob` in job.proto. An empty text counts as absent. */
-export type NewJob = {
+export type NewJob = { readonly [Name in keyof EntryOptions]?: EntryOptions[Name] | undefined } & {
   readonly data: Uint8Array
-  readonly id?: string | undefined
-  readonly order?: string | undefined
   readonly delayMs?: Ms | undefined
   readonly at?: Ms | undefined
   readonly every?: { readonly name: Word; readonly rule: string } | undefined
   readonly skipIfWaiting?: boolean | undefined
-  readonly timeoutMs?: Ms | undefined
-  readonly keepResult?: boolean | undefined
   readonly fields?: readonly EntryField[] | undefined
 }
 
@@ -75,30 +79,40 @@ function notRecreated({ text }: ErrorReply): ErrorReply {
   return fail(`${missingPartition.text}. Making the partition failed: ${text}`)
 }
 
-function faultOf({
-  data,
-  id,
-  every,
-  keepResult,
-  fields = [],
-  ...times
-}: NewJob): ErrorReply | null {
+function faultOf(job: NewJob, level: Level): ErrorReply | null {
+  const { data, id, every, fields = [] } = job
   if (data.length === 0 || !isUtf8(data)) return fail('ERR the data of a job must be JSON in UTF-8')
   if (id && every) return fail('ERR a recurring job cannot have an id: its name identifies it')
-  if (keepResult && !id) return fail('ERR only a job with an id can keep its result')
-  const own: readonly string[] = Object.values(JOB_FIELDS)
   if (
     fields.length > FURTHER_FIELDS_MAX ||
-    fields.some(({ name }) => own.includes(name.toString()))
+    fields.some(({ name }) => OWN_FIELDS.includes(name.toString()))
   )
     return fail(
-      `ERR a job has at most ${FURTHER_FIELDS_MAX} further fields, and none called ${own.join(', ')}`,
+      `ERR a job has at most ${FURTHER_FIELDS_MAX} further fields, and none called ${OWN_FIELDS.join(', ')}`,
     )
   return (
-    rangeFault('the delay in ms', times.delayMs, 0) ??
-    rangeFault('the time of arrival', times.at, 0, TIME_MAX) ??
-    rangeFault('the time limit in ms', times.timeoutMs, 1)
+    rangeFault('the delay in ms', job.delayMs, 0) ??
+    rangeFault('the time of arrival', job.at, 0, TIME_MAX) ??
+    optionFault(job, level)
   )
+}
+
+function optionFault(job: NewJob, level: Level): ErrorReply | null {
+  for (const { name, key, needs, since } of JOB_OPTIONS) {
+    const value = job[key]
+    if (!isGiven(value)) continue
+    if (needs !== null && !isGiven(job[needs]))
+      return fail(`ERR the option ${name} of a job needs the option ${needs}`)
+    const fault =
+      levelFault(level, since) ??
+      (typeof value === 'number' ? rangeFault(`the ${name} in ms`, value, 1) : null)
+    if (fault !== null) return fault
+  }
+  return null
+}
+
+function isGiven(value: string | number | boolean | undefined): boolean {
+  return value !== undefined && value !== '' && value !== false
 }
 
 function wordsOf(
@@ -116,10 +130,10 @@ function wordsOf(
   if (job.skipIfWaiting) words.push('SKIP')
   const firstField = words.push('*')
   words.push(JOB_FIELDS.data, job.data)
-  add(JOB_FIELDS.id, job.id)
-  add(JOB_FIELDS.order, job.order)
-  add(JOB_FIELDS.timeout, job.timeoutMs)
-  if (job.keepResult) add(JOB_FIELDS.keepResult, 1)
+  for (const { key, field } of JOB_OPTIONS) {
+    const value = job[key]
+    if (isGiven(value)) words.push(field, value === true ? '1' : String(value))
+  }
   for (const { name, value } of job.fields ?? []) words.push(name, value)
   const fits = words.every(word => Buffer.byteLength(word) <= limits.valueBytesMax)
   if (fits) return { words, firstField }
@@ -151,8 +165,9 @@ export function addJobs(
   if (fault !== null) return fault
   const added: AddedJob[] = []
   const valid: Valid[] = []
+  const { level } = commands.ports.directory.map()
   for (const [index, job] of jobs.entries()) {
-    const words = faultOf(job) ?? wordsOf(request, job)
+    const words = faultOf(job, level) ?? wordsOf(request, job)
     if (isError(words)) added[index] = words
     else valid.push({ ...words, job, index })
   }

@@ -1,6 +1,7 @@
 // Takes apart the replies of the commands on jobs.
 
 import { isTextAt } from '../../base/ascii.ts'
+import { FURTHER_FIELDS_MAX } from '../../base/job-options.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { decodeFailure, type Failure } from '../../machine/stream/delivery/failure.ts'
@@ -8,8 +9,6 @@ import { JOB_FIELDS, type JobState, WORKERS } from '../../machine/stream/jobs/fo
 import { formatId } from '../../machine/stream/stream-id.ts'
 
 export const NO_BYTES: Buffer = Buffer.alloc(0)
-/** A job has at most so many fields beside its own. An entry may have half a million. */
-export const FURTHER_FIELDS_MAX = 64
 const KNOWN = Object.entries(JOB_FIELDS).map(([key, name]) => ({
   key: key as keyof typeof JOB_FIELDS,
   name,

@@ -45,6 +45,7 @@ export function topology(clusterMap: ClusterMap, listener: ListenerName, self: s
   return {
     clusterId: map.clusterId,
     configEpoch: BigInt(map.epoch),
+    clusterVersion: map.level,
     nodeId: self,
     nodes: [...map.nodes.values()].map(node => ({
       nodeId: node.name,

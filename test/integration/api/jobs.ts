@@ -19,7 +19,7 @@ test('a job is added, dies, is retried, awaited and removed', async () => {
   const added = await api.ask('addJobs', { params, body: { jobs } })
   assert.deepEqual(
     added.jobs.map(({ duplicate, error }) => error ?? duplicate),
-    [false, true, 'ERR only a job with an id can keep its result', false],
+    [false, true, 'ERR the option keep_result of a job needs the option id', false],
   )
   assert.equal((await api.ask('waitForJob', { ...job, query: { timeoutMs: 1 } })).state, 'waiting')
   await redis(`XNACK pdf workers FATAL IDS 1 ${await take()} REASON broken`)

@@ -625,14 +625,17 @@ func (*JobSelector_Entry) isJobSelector_By() {}
 func (*JobSelector_Schedule) isJobSelector_By() {}
 
 // A job to add.
+//
+// An option that the job's entry stores in a field has a note with that field's name, the cluster version that it needs,
+// and any option that it needs. The libraries' options are generated from these notes.
 type NewJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// JSON in UTF-8; required.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// A job with an `id` that the queue remembers is not added again. Only such jobs have progress and results.
-	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // Entry field: id. Since: 11.
 	// Jobs with the same value run one at a time, in the order of their arrival.
-	Order string `protobuf:"bytes,3,opt,name=order,proto3" json:"order,omitempty"`
+	Order string `protobuf:"bytes,3,opt,name=order,proto3" json:"order,omitempty"` // Entry field: order. Since: 11.
 	// When it arrives; at once if unset.
 	//
 	// Types that are valid to be assigned to When:
@@ -644,10 +647,10 @@ type NewJob struct {
 	// With `every`: leave out an arrival while the last one waits.
 	SkipIfWaiting bool `protobuf:"varint,7,opt,name=skip_if_waiting,json=skipIfWaiting,proto3" json:"skip_if_waiting,omitempty"`
 	// An attempt fails after this time. If unset, the time limit of its group or queue applies.
-	Timeout *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// Store the handler's result. It needs an `id`.
-	KeepResult bool `protobuf:"varint,9,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"`
-	// Further fields of its entry, such as a trace context.
+	Timeout *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"` // Entry field: timeout-ms. Since: 11.
+	// Stores the handler's result, so that you can get it or wait for it later.
+	KeepResult bool `protobuf:"varint,9,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"` // Entry field: keep-result. Since: 11. Needs: id.
+	// At most 64 further fields of its entry, such as a trace context.
 	Fields        []*Field `protobuf:"bytes,10,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -394,9 +394,12 @@ type Topology struct {
 	// All shards of the cluster.
 	Shards []*Shard `protobuf:"bytes,4,rep,name=shards,proto3" json:"shards,omitempty"`
 	// The name of the node that sent the response.
-	NodeId        string `protobuf:"bytes,5,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	NodeId string `protobuf:"bytes,5,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The cluster version. A node ignores the fields of a request that it does not know, so check this before you send a
+	// field that needs a certain version. Nodes before release 0.6 leave it 0.
+	ClusterVersion uint32 `protobuf:"varint,6,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Topology) Reset() {
@@ -464,6 +467,13 @@ func (x *Topology) GetNodeId() string {
 	return ""
 }
 
+func (x *Topology) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
+}
+
 var File_slotcast_v1_topology_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_topology_proto_rawDesc = "" +
@@ -493,14 +503,15 @@ const file_slotcast_v1_topology_proto_rawDesc = "" +
 	"\bshard_id\x18\x01 \x01(\rR\ashardId\x12.\n" +
 	"\x06ranges\x18\x02 \x03(\v2\x16.slotcast.v1.SlotRangeR\x06ranges\x12(\n" +
 	"\x10replica_node_ids\x18\x03 \x03(\tR\x0ereplicaNodeIds\x12$\n" +
-	"\x0eleader_node_id\x18\x04 \x01(\tR\fleaderNodeId\"\xba\x01\n" +
+	"\x0eleader_node_id\x18\x04 \x01(\tR\fleaderNodeId\"\xe3\x01\n" +
 	"\bTopology\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
 	"\fconfig_epoch\x18\x02 \x01(\x04R\vconfigEpoch\x12'\n" +
 	"\x05nodes\x18\x03 \x03(\v2\x11.slotcast.v1.NodeR\x05nodes\x12*\n" +
 	"\x06shards\x18\x04 \x03(\v2\x12.slotcast.v1.ShardR\x06shards\x12\x17\n" +
-	"\anode_id\x18\x05 \x01(\tR\x06nodeIdb\x06proto3"
+	"\anode_id\x18\x05 \x01(\tR\x06nodeId\x12'\n" +
+	"\x0fcluster_version\x18\x06 \x01(\rR\x0eclusterVersionb\x06proto3"
 
 var (
 	file_slotcast_v1_topology_proto_rawDescOnce sync.Once

@@ -4,11 +4,11 @@
 // or another delivery, the job leaves its series and becomes the Attempt that it would have been.
 
 import type { IdSeries } from '../../../base/id-series.ts'
+import { FURTHER_FIELDS_MAX } from '../../../base/job-options.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { BlockSlice } from '../../../machine/stream/block.ts'
 import { countNamed } from '../../../machine/stream/delivery/notes.ts'
 import { JOB_FIELDS } from '../../../machine/stream/jobs/format.ts'
-import { FURTHER_FIELDS_MAX } from '../replies.ts'
 import { Attempt, markOf, type StreamLocation, tokenOf } from './attempt.ts'
 
 const FIRST_DELIVERY = '1'

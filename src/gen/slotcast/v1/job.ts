@@ -210,7 +210,12 @@ export interface JobSelector {
     | undefined;
 }
 
-/** A job to add. */
+/**
+ * A job to add.
+ *
+ * An option that the job's entry stores in a field has a note with that field's name, the cluster version that it needs,
+ * and any option that it needs. The libraries' options are generated from these notes.
+ */
 export interface NewJob {
   /** JSON in UTF-8; required. */
   data: Buffer;
@@ -236,9 +241,9 @@ export interface NewJob {
   timeout:
     | Duration
     | undefined;
-  /** Store the handler's result. It needs an `id`. */
+  /** Stores the handler's result, so that you can get it or wait for it later. */
   keepResult: boolean;
-  /** Further fields of its entry, such as a trace context. */
+  /** At most 64 further fields of its entry, such as a trace context. */
   fields: Field[];
 }
 

@@ -92,6 +92,11 @@ export interface Topology {
   shards: Shard[];
   /** The name of the node that sent the response. */
   nodeId: string;
+  /**
+   * The cluster version. A node ignores the fields of a request that it does not know, so check this before you send a
+   * field that needs a certain version. Nodes before release 0.6 leave it 0.
+   */
+  clusterVersion: number;
 }
 
 function createBaseEndpoint(): Endpoint {
@@ -705,7 +710,7 @@ export const Shard: MessageFns<Shard> = {
 };
 
 function createBaseTopology(): Topology {
-  return { clusterId: "", configEpoch: 0n, nodes: [], shards: [], nodeId: "" };
+  return { clusterId: "", configEpoch: 0n, nodes: [], shards: [], nodeId: "", clusterVersion: 0 };
 }
 
 export const Topology: MessageFns<Topology> = {
@@ -727,6 +732,9 @@ export const Topology: MessageFns<Topology> = {
     }
     if (message.nodeId !== "") {
       writer.uint32(42).string(message.nodeId);
+    }
+    if (message.clusterVersion !== 0) {
+      writer.uint32(48).uint32(message.clusterVersion);
     }
     return writer;
   },
@@ -784,6 +792,14 @@ export const Topology: MessageFns<Topology> = {
             message.nodeId = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.clusterVersion = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -815,6 +831,11 @@ export const Topology: MessageFns<Topology> = {
         : isSet(object.node_id)
         ? globalThis.String(object.node_id)
         : "",
+      clusterVersion: isSet(object.clusterVersion)
+        ? globalThis.Number(object.clusterVersion)
+        : isSet(object.cluster_version)
+        ? globalThis.Number(object.cluster_version)
+        : 0,
     };
   },
 
@@ -835,6 +856,9 @@ export const Topology: MessageFns<Topology> = {
     if (message.nodeId !== "") {
       obj.nodeId = message.nodeId;
     }
+    if (message.clusterVersion !== 0) {
+      obj.clusterVersion = Math.round(message.clusterVersion);
+    }
     return obj;
   },
 
@@ -850,6 +874,7 @@ export const Topology: MessageFns<Topology> = {
     message.nodes = object.nodes?.map((e) => Node.fromPartial(e)) || [];
     message.shards = object.shards?.map((e) => Shard.fromPartial(e)) || [];
     message.nodeId = object.nodeId ?? "";
+    message.clusterVersion = object.clusterVersion ?? 0;
     return message;
   },
 };

@@ -1,5 +1,6 @@
 // Converts between the messages of JobService and the broker's types. The broker checks the values.
 
+import { timesOf } from '../../../base/job-options.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { NewJob } from '../../../broker/jobs/adding.ts'
 import type { QueueDescription } from '../../../broker/jobs/job-service.ts'
@@ -41,13 +42,13 @@ export function settingsOf(given: wire.QueueSettings | undefined): QueueSettings
   }
 }
 
-export function newJobOf({ when, timeout, ...job }: wire.NewJob): NewJob {
+export function newJobOf({ when, ...job }: wire.NewJob): NewJob {
   return {
     ...job,
+    ...timesOf(job, msOf),
     delayMs: when?.$case === 'delay' ? msOf(when.value) : undefined,
     at: when?.$case === 'at' ? msOf(when.value) : undefined,
     every: when?.$case === 'every' ? scheduleOf(when.value) : undefined,
-    timeoutMs: msOf(timeout),
   }
 }
 

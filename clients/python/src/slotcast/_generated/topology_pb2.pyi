@@ -64,15 +64,17 @@ class Shard(_message.Message):
     def __init__(self, shard_id: _Optional[int] = ..., ranges: _Optional[_Iterable[_Union[SlotRange, _Mapping]]] = ..., replica_node_ids: _Optional[_Iterable[str]] = ..., leader_node_id: _Optional[str] = ...) -> None: ...
 
 class Topology(_message.Message):
-    __slots__ = ("cluster_id", "config_epoch", "nodes", "shards", "node_id")
+    __slots__ = ("cluster_id", "config_epoch", "nodes", "shards", "node_id", "cluster_version")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     CONFIG_EPOCH_FIELD_NUMBER: _ClassVar[int]
     NODES_FIELD_NUMBER: _ClassVar[int]
     SHARDS_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_VERSION_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     config_epoch: int
     nodes: _containers.RepeatedCompositeFieldContainer[Node]
     shards: _containers.RepeatedCompositeFieldContainer[Shard]
     node_id: str
-    def __init__(self, cluster_id: _Optional[str] = ..., config_epoch: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[Node, _Mapping]]] = ..., shards: _Optional[_Iterable[_Union[Shard, _Mapping]]] = ..., node_id: _Optional[str] = ...) -> None: ...
+    cluster_version: int
+    def __init__(self, cluster_id: _Optional[str] = ..., config_epoch: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[Node, _Mapping]]] = ..., shards: _Optional[_Iterable[_Union[Shard, _Mapping]]] = ..., node_id: _Optional[str] = ..., cluster_version: _Optional[int] = ...) -> None: ...
