@@ -267,7 +267,19 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   spop: words(set, maybe(fc.constantFrom('0', '1', '3', '50'))),
   srem: words(set, some(member)),
   unlink: some(any, 2),
-  xack: words(stream, group, ids),
+  xack: words(
+    stream,
+    group,
+    fc.constantFrom<ArgvBuilder>(
+      [],
+      [],
+      [],
+      ['OWNER', 'ann'],
+      ['OWNER', 'bob', 'DELIVERY', '1'],
+      ['DELIVERY', '2'],
+    ),
+    ids,
+  ),
   xackdel: words(stream, group, policy, 'IDS', counted1),
   xadd: words(
     stream,

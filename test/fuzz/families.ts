@@ -80,6 +80,7 @@ const STREAMS: Family = {
     d => `XGROUP DELCONSUMER s ${d.group} ${d.consumer}`,
     d => `XREADGROUP GROUP ${d.group} ${d.consumer} COUNT 2 STREAMS s ${d.of(['>', '0'])}`,
     d => `XACK s ${d.group} ${d.id} ${d.id} ${d.id}`,
+    d => `XACK s ${d.group} OWNER ${d.consumer} DELIVERY ${d.of(['0', '1', '2'])} ${d.id} ${d.id}`,
     d => `XNACK s ${d.group} ${d.of(['SILENT', 'FATAL'])} IDS 2 ${d.id} ${d.id} FORCE`,
     d => `XCLAIM s ${d.group} ${d.consumer} 0 ${d.id} ${d.id} FORCE`,
     d => `XAUTOCLAIM s ${d.group} ${d.consumer} 2 0 COUNT 3`,

@@ -157,6 +157,7 @@ function storeReplies(log: ReleasedLog): void {
     'XADD q JOB x * id a',
     'XADD q SKIP * id a',
     'XACK q workers RESULTS 1-0 VALUE 1',
+    'XACK q workers OWNER w DELIVERY 1 SERIES 1-0 1',
     'XNACK q workers FAIL IDS 1 1-0 DELIVERY 1',
     'XCLAIM q workers w RENEW 1-0 1 2',
     'XREADGROUP GROUP workers w PEEK COUNT x STREAMS q >',

@@ -103,11 +103,13 @@ function ackOf(random: Prng, group: string, pending: string[]): string {
   const ids = pending
     .slice(from, from + random.pick([6, 90, 900]))
     .filter((_, i) => i === 0 || !random.chance(gaps))
-  if (random.chance(0.3)) return `XACK q ${group} ${ids.join(' ')} ${ids.slice(0, 5).join(' ')}`
+  const fence = random.pick(['', '', 'OWNER a DELIVERY 1', 'DELIVERY 2', 'OWNER b'])
+  if (random.chance(0.3))
+    return `XACK q ${group} ${fence} ${ids.join(' ')} ${ids.slice(0, 5).join(' ')}`
   const folded = new FoldedIds()
   for (const id of ids) folded.add(id)
   const pairs = folded.ids.map((id, i) => `${id} ${folded.counts[i] + random.pick([0, 0, 7])}`)
-  return `XACK q ${group} SERIES ${(random.chance(0.2) ? pairs.reverse() : pairs).join(' ')}`
+  return `XACK q ${group} ${fence} SERIES ${(random.chance(0.2) ? pairs.reverse() : pairs).join(' ')}`
 }
 
 function commandOf(random: Prng, step: number, group: string, pending: string[]): string {

@@ -6,6 +6,7 @@ import type { Database } from '../../base/database.ts'
 import { clientErrorOf, type ErrorCode } from '../../base/errors.ts'
 import type { Faults } from '../../base/faults.ts'
 import {
+  FENCE_LEVEL,
   JOBS_LEVEL,
   PARTITIONS_LEVEL,
   SERIES_LEVEL,
@@ -130,6 +131,10 @@ export class JobCommands {
 
   get knowsSeries(): boolean {
     return this.ports.directory.map().level >= SERIES_LEVEL
+  }
+
+  get knowsFence(): boolean {
+    return this.ports.directory.map().level >= FENCE_LEVEL
   }
 
   argvOf(words: readonly Word[]): Argv {

@@ -1,12 +1,17 @@
 // Estimates of a command's work from UNDO_LEVEL on. Some in work.ts assume the worst, and would stop a quick script.
 
 import type { Argv } from '../../base/argv.ts'
-import { SERIES_LEVEL } from '../../base/level.ts'
+import { FENCE_LEVEL, SERIES_LEVEL } from '../../base/level.ts'
 import type { CommandSpec } from '../command.ts'
 import type { Estimate } from '../cost/work.ts'
 import { parseInteger } from '../integers.ts'
 import { encoded } from '../list/element.ts'
-import { hasSeries, parseSeries } from '../stream/commands/ack-series.ts'
+import {
+  afterFence,
+  FIRST_ACK_WORD,
+  hasSeries,
+  parseSeries,
+} from '../stream/commands/ack-series.ts'
 
 /** A shorter list counts as searched whole. */
 const SEARCHED_WHOLE_MAX = 1024
@@ -25,7 +30,8 @@ const ACK = 1
 
 /** The words of an XACK show its work, unless they name series. */
 const seriesWork: Estimate = ({ shared }, argv) => {
-  const all = shared.level >= SERIES_LEVEL && hasSeries(argv) ? parseSeries(argv) : null
+  const from = shared.level >= FENCE_LEVEL ? afterFence(argv) : FIRST_ACK_WORD
+  const all = shared.level >= SERIES_LEVEL && hasSeries(argv, from) ? parseSeries(argv, from) : null
   return Array.isArray(all) ? all.reduce((sum, { count }) => sum + count * ACK, 0) : 0
 }
 

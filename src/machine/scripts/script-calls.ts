@@ -8,6 +8,7 @@ import {
   BACKLOG_LEVEL,
   DELIVERY_LEVEL,
   FAILURES_LEVEL,
+  FENCE_LEVEL,
   JOBS_LEVEL,
   REDIS_8_LEVEL,
   SERVER_ALIAS_LEVEL,
@@ -233,7 +234,9 @@ export class ScriptCalls implements ScriptHost {
     const needed = command.level?.(argv) ?? 0
     // Earlier builds do not know the options of these levels, and the command itself must answer as they do.
     const isAsBefore =
-      needed === JOBS_LEVEL || (needed === SHARED_QUEUES_LEVEL && this.#at.level >= DELIVERY_LEVEL)
+      needed === JOBS_LEVEL ||
+      needed === FENCE_LEVEL ||
+      (needed === SHARED_QUEUES_LEVEL && this.#at.level >= DELIVERY_LEVEL)
     if (needed > this.#at.level && !isAsBefore) return notUpgraded
     // As in Redis, a script that has written goes on: half of it would be worse than some more data.
     const grows = full !== null && this.writes === 0 && command.addsData

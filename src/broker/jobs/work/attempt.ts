@@ -65,6 +65,8 @@ export class Attempt {
   renewedAt: Ms = Number.NEGATIVE_INFINITY
   /** False: the lease has ended or is being ended, so there is nothing to renew or to fail. */
   isLeased = true
+  /** Its lease is known to have ended, so a lease with the same delivery count belongs to another attempt. */
+  isLost = false
   /** `at` is monotonic. */
   cancelled: { readonly reason: CancelReason; readonly at: Ms } | null = null
   /** Null: its time limit is not running. */
@@ -98,5 +100,12 @@ export class Attempt {
     this.delivery = delivery
     this.deadline = deadline
     this.limitMs = deadline === 0 ? 0 : Number.parseInt(LIMIT.exec(mark)?.[1] ?? '0', 36)
+  }
+
+  /** The lease has ended, so the attempt stores no more progress. */
+  noteLoss(): void {
+    this.isLeased = false
+    this.isLost = true
+    this.progress = null
   }
 }

@@ -138,12 +138,12 @@ export class HeldJobs {
   }
 
   /** @returns false: the jobs have to be delivered one by one */
-  deliverSeries({ location, link }: WorkedStream, read: ReadSlice): boolean {
+  deliverSeries({ location, link, sender }: WorkedStream, read: ReadSlice): boolean {
     const { slice } = read
     if (!this.#takesSeries || !this.#commands.knowsSeries || this.#series.size >= SERIES_MAX)
       return false
     if (read.timeoutMs > 0 || read.runsAlone || !hasPlainJobs(slice)) return false
-    if (link.attempts.size + this.#inSeries === 0) link.newestHeld = MIN_ID
+    if (this.count + sender.count === 0) link.newestHeld = MIN_ID
     // After a seek, the worker may still have earlier attempts of these jobs.
     if (compareIds(idIn(slice, 0), link.newestHeld) <= 0) return false
     link.newestHeld = idIn(slice, slice.count - 1)
@@ -198,6 +198,7 @@ export class HeldJobs {
         if (series.location === location && series.ms === id.ms) this.#detach(series, id.seq)
     const earlier = attempts.get(attempt.entry)
     if (earlier?.isLeased === true) this.cancel(earlier, 'lost')
+    else if (earlier !== undefined) earlier.noteLoss()
     attempts.set(attempt.entry, attempt)
   }
 
@@ -238,8 +239,7 @@ export class HeldJobs {
     const { token, entry } = attempt
     const { attempts } = this.#streamOf(attempt).link
     if (reason === 'lost') {
-      attempt.isLeased = false
-      attempt.progress = null
+      attempt.noteLoss()
       if (attempts.get(entry) === attempt) attempts.delete(entry)
     }
     if (attempt.cancelled !== null || !this.byToken.has(token)) return
@@ -274,7 +274,7 @@ export class HeldJobs {
     if (attempt === undefined) return false
     const confirm = (): void => void this.#out().confirmed.push(token)
     const reason = attempt.cancelled?.reason
-    // Work that was done counts even after its lease, as any late ack does.
+    // Work that was done counts even after its lease, unless the job runs again (delivery/fence.ts).
     const counts = attempt.isLeased || (reason === 'lost' && isAck(given))
     this.byToken.delete(token)
     if (attempt.isAdopted) this.adoptedCount -= 1

@@ -20,6 +20,8 @@ import { BULK_JOBS, type QueueLink } from './link.ts'
 const COMMANDS_MAX = 32
 const ACKS_MAX = 1_000
 const ACK_BYTES_SOFT_MAX = 256 * 1024
+/** No lease has this delivery count, so an ack with it counts only while the job waits for its retry. */
+const NO_DELIVERY = '0'
 
 type Item = {
   readonly attempt: Attempt
@@ -48,6 +50,11 @@ function entryOf({ attempt: { entry } }: Item, i: number): string {
   return i === 0 ? entry : formatId(idIn(seriesOfOne(entry) as IdSeries, i))
 }
 
+/** A seek lets the deliveries of a job count from 1 again, so a lost attempt does not name its own. */
+function deliveryOf({ attempt }: Item): string {
+  return attempt.isLost ? NO_DELIVERY : attempt.delivery
+}
+
 function failureOf(outcome: Outcome): Uint8Array | undefined {
   return outcome.kind === 'failed' || outcome.kind === 'rejected' ? outcome.failure : undefined
 }
@@ -57,7 +64,7 @@ export class OutcomeSender {
   count = 0
   bytes = 0
   readonly #link: QueueLink
-  readonly #acks: Item[] = []
+  #acks: Item[] = []
   readonly #nacks: Item[] = []
   /** An outcome ends the lease, after which no progress is stored. So these wait for their last progress. */
   #behindProgress: Item[] = []
@@ -111,7 +118,17 @@ export class OutcomeSender {
     return this.#acks.splice(0, count).sort((a, b) => a.attempt.serial - b.attempt.serial)
   }
 
-  #send(items: readonly Item[], isBulk = false): void {
+  /** One XACK names one delivery. The acks of other deliveries than the first item's wait for the next command. */
+  #ofOneDelivery(items: readonly Item[]): readonly Item[] {
+    const delivery = deliveryOf(items[0] as Item)
+    const fits = (item: Item): boolean => deliveryOf(item) === delivery
+    if (items.every(fits) || !this.#link.host.commands.knowsFence) return items
+    this.#acks = items.filter(item => !fits(item)).concat(this.#acks)
+    return items.filter(fits)
+  }
+
+  #send(taken: readonly Item[], isBulk = false): void {
+    const items = this.#ofOneDelivery(taken)
     const link = this.#link
     const { commands } = link.host
     const { attempt, outcome } = items[0] as Item
@@ -184,6 +201,8 @@ export class OutcomeSender {
   #ackWords(items: readonly Item[]): Word[] {
     const { key, host } = this.#link
     const words: Word[] = ['XACK', key, host.open.group]
+    if (host.commands.knowsFence)
+      words.push('OWNER', host.open.worker, 'DELIVERY', deliveryOf(items[0] as Item))
     // The level that this node knows may be old. Libraries add jobs that keep a result only from JOBS_LEVEL on.
     const hasResults = items.some(({ attempt }) => attempt.keepsResult)
     if (!hasResults && host.commands.knowsSeries && jobsIn(items) >= SERIES_MIN) {

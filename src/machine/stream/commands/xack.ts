@@ -1,20 +1,31 @@
 // XACK: removes entries from the pending ones. With RESULTS each ID is followed by the result of its job, and with
-// SERIES by the number of consecutive entries that begin with it.
+// SERIES by the number of consecutive entries that begin with it. OWNER and DELIVERY name the attempt that has ended
+// (delivery/fence.ts).
 
 import type { Argv } from '../../../base/argv.ts'
 import { type IdSeries, SERIES_MIN } from '../../../base/id-series.ts'
-import { FIRST_LEVEL, JOBS_LEVEL, SERIES_LEVEL } from '../../../base/level.ts'
+import {
+  FENCE_LEVEL,
+  FIRST_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+  SERIES_LEVEL,
+} from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
+import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {
+  type ErrorReply,
   fail,
   integer,
   invalidStreamId,
+  notInteger,
   type Reply,
   syntaxError,
   ZERO,
 } from '../../replies/reply.ts'
+import { type Fence, fenceOf } from '../delivery/fence.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { SeriesAcks } from '../delivery/series-acks.ts'
 import { acknowledge } from '../delivery/settle.ts'
@@ -24,10 +35,11 @@ import { forecastAck } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId, parseIds } from '../id-text.ts'
 import { RESULT_BYTES_MAX } from '../jobs/format.ts'
-import type { StreamId } from '../stream-id.ts'
-import { hasSeries, parseFolded, parseSeries } from './ack-series.ts'
+import type { Half, StreamId } from '../stream-id.ts'
+import { afterFence, FIRST_ACK_WORD, hasSeries, parseFolded, parseSeries } from './ack-series.ts'
 
 const resultTooLarge = fail(`ERR the result of a job has at most ${RESULT_BYTES_MAX} bytes`)
+const noIds = fail('ERR syntax error, OWNER and DELIVERY need a value each, and then IDs')
 
 /**
  * The IDs are parsed here, because a missing key or group comes before a malformed ID. One malformed
@@ -39,14 +51,17 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (isError(stream)) return stream
   const group = stream?.groups.get(argv.key(2))
   if (stream === null || group === undefined) return ZERO
-  if (at.level >= JOBS_LEVEL && hasResults(argv))
-    return ackWithResults(stepOn(state, argv.key(1), stream, at), group, argv)
-  const isSeries = at.level >= SERIES_LEVEL && hasSeries(argv)
-  if (!isSeries && stream.isPlain && argv.count - 3 < SERIES_MIN)
+  const from = at.level >= FENCE_LEVEL ? afterFence(argv) : FIRST_ACK_WORD
+  const fence = from === FIRST_ACK_WORD ? null : parseFence(group, argv, from)
+  if (isError(fence)) return fence
+  if (at.level >= JOBS_LEVEL && argv.is(from, 'RESULTS'))
+    return ackWithResults(stepOn(state, argv.key(1), stream, at), group, fence, argv, from + 1)
+  const isSeries = at.level >= SERIES_LEVEL && hasSeries(argv, from)
+  if (!isSeries && fence === null && stream.isPlain && argv.count - from < SERIES_MIN)
     return ackFew(state, group, argv, at)
-  const all = isSeries ? parseSeries(argv) : parseFolded(argv)
+  const all = isSeries ? parseSeries(argv, from) : parseFolded(argv, from)
   if (isError(all)) return all
-  const acks = new SeriesAcks(stepOn(state, argv.key(1), stream, at), group)
+  const acks = new SeriesAcks(stepOn(state, argv.key(1), stream, at), group, fence)
   for (const ids of all) {
     if (ids.count === 1) acks.addOne({ ms: ids.ms, seq: ids.seq })
     else acks.add(ids as IdSeries)
@@ -54,6 +69,20 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     if (isSeries) state.shared.strain += ids.count * ROW_WORK
   }
   return integer(acks.end())
+}
+
+/** @param end the word after the options */
+function parseFence(group: Group, argv: Argv, end: number): Fence | ErrorReply {
+  if (end >= argv.count) return noIds
+  let owner: string | null = null
+  let delivery: Half | null = null
+  for (let i = FIRST_ACK_WORD; i < end; i += 2)
+    if (argv.is(i, 'OWNER')) owner = argv.latin1(i + 1)
+    else {
+      delivery = parseInteger(argv, i + 1)
+      if (delivery === null) return notInteger
+    }
+  return fenceOf(group, owner, delivery)
 }
 
 /** The usual ack of a Redis client needs none of the objects for a series. */
@@ -77,32 +106,40 @@ export function isLastAck(state: Keyspace, argv: Argv): boolean {
   return group.ownerHere()?.pendingCount === argv.count - 3
 }
 
-function hasResults(argv: Argv): boolean {
-  return argv.is(3, 'RESULTS')
-}
-
-/** `id VALUE result` or `id ERROR why`, repeated. */
-function ackWithResults(step: DeliveryStep, group: Group, argv: Argv): Reply {
-  if (argv.count === 4 || (argv.count - 4) % 3 !== 0) return syntaxError
-  for (let i = 4; i < argv.count; i += 3) {
+/** `id VALUE result` or `id ERROR why`, repeated from the word `first` on. */
+function ackWithResults(
+  step: DeliveryStep,
+  group: Group,
+  fence: Fence | null,
+  argv: Argv,
+  first: number,
+): Reply {
+  if (argv.count === first || (argv.count - first) % 3 !== 0) return syntaxError
+  for (let i = first; i < argv.count; i += 3) {
     if (parseId(argv, i) === null) return invalidStreamId
     if (!argv.is(i + 1, 'VALUE') && !argv.is(i + 1, 'ERROR')) return syntaxError
     if (argv.length(i + 2) > RESULT_BYTES_MAX) return resultTooLarge
   }
   const pass = new EntryPass(step.stream)
   let count = 0
-  for (let i = 4; i < argv.count; i += 3) {
+  for (let i = first; i < argv.count; i += 3) {
     const text = argv.latin1(i + 2)
     const sent = argv.is(i + 1, 'VALUE') ? { result: text, error: '' } : { result: '', error: text }
-    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent, pass)) count += 1
+    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent, pass, fence)) count += 1
   }
   pass.end()
   return integer(count)
 }
 
+function levelOf(argv: Argv): Level {
+  if (afterFence(argv) > FIRST_ACK_WORD) return FENCE_LEVEL
+  if (hasSeries(argv, FIRST_ACK_WORD)) return SERIES_LEVEL
+  return argv.is(FIRST_ACK_WORD, 'RESULTS') ? JOBS_LEVEL : FIRST_LEVEL
+}
+
 export const xack = command('xack', {
   parse: asIs,
-  level: argv => (hasSeries(argv) ? SERIES_LEVEL : hasResults(argv) ? JOBS_LEVEL : FIRST_LEVEL),
+  level: levelOf,
   forecast: forecastAck,
   apply: applyXack,
 })

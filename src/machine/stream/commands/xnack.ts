@@ -38,13 +38,14 @@ import {
   managedOf,
 } from '../delivery/failing.ts'
 import { storedFailure } from '../delivery/failure.ts'
+import { type Fence, fenceOf, isOwnAttempt } from '../delivery/fence.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { lacksMemory } from '../delivery/target.ts'
 import { forecastIds } from '../extents/forecasts.ts'
-import type { Consumer, Group } from '../groups/group.ts'
+import type { Group } from '../groups/group.ts'
 import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
 import { parseIds } from '../id-text.ts'
@@ -156,15 +157,15 @@ function countAfter(group: Group, mode: Mode): Half {
   return mode === 'FAIL' ? count : decrement(count)
 }
 
-/** The arguments for a managed group, with the consumer of OWNER. It is looked up once, because a name may be long. */
-type Nack = XnackArgs & { readonly owner: Consumer | 'any' | 'unknown' }
+/** The arguments for a managed group, with the attempt that OWNER and DELIVERY name. */
+type Nack = XnackArgs & Fence
 
 function nackOf(group: Group, args: XnackArgs): Nack {
-  const { owner } = args.more
+  const { owner, delivery } = args.more
   // With FORCE each repetition of an ID would make another dead letter.
   const repeats = args.force && args.mode !== 'SILENT' && args.ids.length <= FAILURES_MAX
   const ids = repeats ? [...new Map(args.ids.map(id => [formatId(id), id])).values()] : args.ids
-  return { ...args, ids, owner: owner === null ? 'any' : (group.consumer(owner) ?? 'unknown') }
+  return { ...args, ids, ...fenceOf(group, owner, delivery) }
 }
 
 /** The deliveries that count for an entry of a managed group; null: the command does not apply to it. */
@@ -176,10 +177,9 @@ function deliveriesOf(
 ): Half | null {
   if (!group.pending.seek(id))
     return args.force && args.owner === 'any' && stream.has(id) ? (args.retryCount ?? 0) : null
+  if (!isOwnAttempt(group, args)) return null
   const holder = group.ownerHere()
-  if (args.owner !== 'any' && holder !== args.owner) return null
   const count = group.pending.wide(PENDING_COUNT)
-  if (args.more.delivery !== null && args.more.delivery !== count) return null
   return args.retryCount ?? (args.mode === 'SILENT' && holder !== null ? decrement(count) : count)
 }
 

@@ -11,6 +11,7 @@ import { JOB_FIELDS } from '../jobs/format.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
 import { hasJobs } from '../jobs/tracking.ts'
 import type { StreamId } from '../stream-id.ts'
+import { type Fence, isFencedOff } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { countNamed } from './notes.ts'
 import { acknowledge, noteDuration } from './settle.ts'
@@ -21,23 +22,25 @@ import type { DeliveryStep } from './step.ts'
 export class SeriesAcks {
   readonly #step: DeliveryStep
   readonly #group: Group
+  readonly #fence: Fence | null
   readonly #pass: EntryPass
   #count = 0
 
-  constructor(step: DeliveryStep, group: Group) {
+  constructor(step: DeliveryStep, group: Group, fence: Fence | null) {
     this.#step = step
     this.#group = group
+    this.#fence = fence
     this.#pass = new EntryPass(step.stream)
   }
 
-  /** @returns how many entries were pending */
+  /** @returns how many entries were acknowledged */
   end(): number {
     this.#pass.end()
     return this.#count
   }
 
   addOne(id: StreamId): void {
-    if (acknowledge(this.#step, this.#group, id, null, this.#pass)) this.#count += 1
+    if (acknowledge(this.#step, this.#group, id, null, this.#pass, this.#fence)) this.#count += 1
   }
 
   add(series: IdSeries): void {
@@ -53,13 +56,15 @@ export class SeriesAcks {
       const seq = next.seq as number
       const count = group.ownerHere() === null ? 1 : pending.countAlike(end - seq)
       const alike = { ms, seq, count }
+      from = seq + count
+      // Rows that are alike have one owner and one delivery count.
+      if (isFencedOff(group, this.#fence)) continue
       if (count < SERIES_MIN || this.#keepsMoreOf(alike)) this.#addEach(alike)
       else if (hasJobs(this.#step, group)) this.#addJobs(alike)
       else {
         this.#settle(alike)
         this.#remove(alike, [])
       }
-      from = seq + count
     }
   }
 

@@ -11,6 +11,7 @@ import { PENDING_COUNT } from '../groups/pending.ts'
 import { hasJobs, type JobResult, noteDone } from '../jobs/tracking.ts'
 import type { StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf } from './attempts.ts'
+import { type Fence, isFencedOff } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
@@ -45,15 +46,16 @@ export function settle(
   if (wakes) step.state.wake(step.key)
 }
 
-/** @returns false: the entry is not pending, and nothing changes */
+/** @returns false: the entry is not pending or is fenced off, and nothing changes */
 export function acknowledge(
   step: DeliveryStep,
   group: Group,
   id: StreamId,
   result: JobResult | null = null,
   entries: Entries = step.stream,
+  fence: Fence | null = null,
 ): boolean {
-  if (!group.pending.seek(id)) return false
+  if (!group.pending.seek(id) || isFencedOff(group, fence)) return false
   if (hasJobs(step, group)) {
     noteDuration(step, group, id)
     noteDone(step, group, id, entries.get(id), result)

@@ -9,7 +9,7 @@ import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Forecasting } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { hasSeries, parseSeries } from '../commands/ack-series.ts'
+import { afterFence, hasSeries, parseSeries } from '../commands/ack-series.ts'
 import type { ReadArgs } from '../commands/read-options.ts'
 import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import type { Arrival } from '../delivery/due-entries.ts'
@@ -95,7 +95,7 @@ export function foreseeCancel(state: Keyspace, key: string, id: StreamId, at: Fo
 /** Where a command's list of IDs begins. */
 function firstIdWord(argv: Argv): number {
   if (argv.is(0, 'XDEL')) return 2
-  if (argv.is(0, 'XACK')) return 3
+  if (argv.is(0, 'XACK')) return afterFence(argv)
   if (argv.is(0, 'XCLAIM')) return 5
   let i = 2
   while (i < argv.count && !argv.is(i, 'IDS')) i += 1
