@@ -66,8 +66,8 @@ export function jobOptions(): string {
   const wireName = ({ key }: Row): string => key.replace(/Ms$/, '')
   return `// Made from \`NewJob\` in job.proto by \`npm run docs\`. Do not edit.
 //
-// These are the options that a job's entry stores as fields. The broker and the TypeScript library use this table, and the
-// other libraries generate theirs from it. Each row is a line of JSON, so that a generator in any language can read it.
+// These are the options that a job's entry stores as fields. The broker and the TypeScript library use this table,
+// and the other libraries generate theirs from it. Each row is a line of JSON, which any generator can read.
 
 export type EntryOptions = {
 ${lines(rows, ({ key, kind, comment }) => `  /** ${comment} */\n  readonly ${key}?: ${TYPES[kind]}`)}
@@ -78,7 +78,7 @@ export type JobOption = {
   readonly name: string
   /** Its name in TypeScript and in JSON. */
   readonly key: keyof EntryOptions
-  /** The field of the entry, which is left out unless the option is given. The fields follow \`data\` in the order of the rows. */
+  /** The entry has this field only if the option is given. The fields follow \`data\` in the order of the rows. */
   readonly field: string
   /** A text is not empty, a duration is stored as at least 1 whole millisecond, and a flag that is set as \`1\`. */
   readonly kind: 'text' | 'duration' | 'flag'

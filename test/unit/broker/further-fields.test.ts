@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../src/base/argv.ts'
-import { FURTHER_FIELDS_MAX, fieldsIn } from '../../../src/broker/jobs/replies.ts'
+import { FURTHER_FIELDS_MAX } from '../../../src/base/job-options.ts'
+import { fieldsIn } from '../../../src/broker/jobs/replies.ts'
 
 test('the order of a job does not take the place of its last further field', () => {
   const names = Array.from({ length: FURTHER_FIELDS_MAX + 1 }, (_, i) => `f${i}`)
