@@ -85,8 +85,8 @@ export const queueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/stream/delivery/seeking.ts',
-        from: 'const state = at.level < SHARED_QUEUES_LEVEL ? null',
-        to: 'const state = at.level > 0 ? null',
+        from: 'const lanes = at.level < SHARED_QUEUES_LEVEL ? null',
+        to: 'const lanes = at.level > 0 ? null',
       },
       {
         file: 'src/machine/stream/delivery/seeking.ts',

@@ -124,8 +124,8 @@ function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: Appl
   const id = argv.is(4, '$') ? found.stream.lastId : parseOpenId(argv, 4)
   if (id === null) return invalidStreamId
   const step = stepOn(state, argv.latin1(2), found.stream, at)
-  seek(step, found.group, id)
   forgetSkips(found.stream, argv.latin1(3))
+  seek(step, found.group, id)
   found.group.entriesRead = capped(entriesRead, found.stream)
   groupsChanged(step)
   state.notify(EVENT.STREAM, 'xgroup-setid', argv.latin1(2))

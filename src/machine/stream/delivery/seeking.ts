@@ -5,18 +5,32 @@
 //   held, ready or in a backoff   The entry is forgotten at once.
 //   leased                        The attempt keeps its key until it ends, in whichever way. The entry then waits for
 //                                 its turn like the others.
+//
+// From FENCE_LEVEL on a failed entry without a key is forgotten too, or it would run both as a retry and in the replay.
 
-import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { FENCE_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Consumer, Group } from '../groups/group.ts'
+import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { settle } from './settle.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
 
 /** Whether the pending entry `id` will be delivered anew, whatever becomes of this delivery. */
-export function isSuperseded({ at }: DeliveryStep, group: Group, id: StreamId): boolean {
-  const state = at.level < SHARED_QUEUES_LEVEL ? null : group.management?.lanes?.stateOf(id)
-  return state === 'repeated' || (state === 'taken' && compareIds(id, group.lastId) > 0)
+export function isSuperseded({ stream, at }: DeliveryStep, group: Group, id: StreamId): boolean {
+  const lanes = at.level < SHARED_QUEUES_LEVEL ? null : (group.management?.lanes ?? null)
+  if (lanes === null) return false
+  const state = lanes.stateOf(id)
+  if (state === 'repeated') return true
+  if (compareIds(id, group.lastId) <= 0) return false
+  if (at.level < FENCE_LEVEL) return state === 'taken'
+  return (state === 'taken' || state === null) && !willSkip(stream, group, id)
+}
+
+/** A restore sets a group back too, but the group then passes over what it had read. */
+function willSkip({ groups, lineage }: Stream, group: Group, id: StreamId): boolean {
+  const name = [...lineage.skips.keys()].find(each => groups.is(each, group))
+  return name !== undefined && isSkipped(lineage, name, id)
 }
 
 /** Prepares a stream from a backup for a cluster of an earlier level. Its running entries then count as replayed. */
