@@ -41,7 +41,7 @@ import { medianOf, ratios } from './statistics.ts'
 
 type KafkaLoad = 'produce' | 'share'
 type KafkaState = { readonly leader: number; readonly backlog: number }
-type Race = {
+export type Race = {
   readonly what: string
   readonly peer: KafkaLoad
   /** The least ratio of the rates. */
@@ -54,7 +54,7 @@ function appends({ cluster, client }: Site): Promise<Contender> {
   return appendsContender(cluster, KEY, time => appendBy(client, KEY, APPENDS_IN_FLIGHT, time))
 }
 
-const RACES: Readonly<Record<string, Race>> = {
+export const RACES: Readonly<Record<string, Race>> = {
   typescript: {
     what: 'appends from TypeScript',
     peer: 'produce',
@@ -129,7 +129,7 @@ export async function kafkaPhase(context: Context): Promise<void> {
   }
 }
 
-function whenCalm(side: Contender, pids: readonly number[]): Contender {
+export function whenCalm(side: Contender, pids: readonly number[]): Contender {
   return {
     ...side,
     prepare: async seconds => {

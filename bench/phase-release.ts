@@ -11,15 +11,9 @@ import { type Context, xaddContender } from './bench-context.ts'
 import { AS_STARTED, Cluster } from './cluster.ts'
 import { type Contender, compete, cpuOf, cpuOfNodes, perSecond, type Round } from './contender.ts'
 import { failoverMs } from './failover.ts'
-import {
-  APPENDS_IN_FLIGHT,
-  appendBy,
-  appendsCommand,
-  appendsContender,
-  LANGUAGES,
-  startAppends,
-} from './libraries/appends.ts'
+import { appendBy, appendsContender, LANGUAGES, startAppends } from './libraries/appends.ts'
 import { flowsPhase } from './phase-flows.ts'
+import { RACES, type Race, whenCalm } from './phase-kafka.ts'
 import { hasRedis } from './redis.ts'
 import { least, makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
@@ -33,7 +27,6 @@ const SHAPES = [
 ] as const
 /** A smaller difference is within the swings of a machine. */
 const SLOWER_MAX = 1.15
-const PYTHON_RATIO_MIN = 3
 /** The difference is small beside the swings of a machine, so the rounds are cut into short ones. */
 const PARTS = 3
 /** This row warms up so many times as long, because V8 compiles slowly at a few hundred appends a second. */
@@ -43,9 +36,14 @@ const ROOT = join(import.meta.dirname, '..')
 
 /** A build, by the directory that has its `src`, and its nodes. */
 type Side = { readonly root: string; readonly cluster: Cluster }
+type Comparison = (context: Context, sides: readonly Side[]) => Promise<void>
 
 /** These rows share their clusters. */
-const PAIRS = { xadd, append, python }
+const PAIRS: Readonly<Record<string, Comparison>> = {
+  xadd,
+  append,
+  ...Object.fromEntries(Object.entries(RACES).map(([name, race]) => [name, asBesideKafka(race)])),
+}
 export const RELEASE_ROWS = [...Object.keys(PAIRS), 'failover', 'flows']
 
 export async function releasePhase(context: Context): Promise<void> {
@@ -123,20 +121,28 @@ async function append(context: Context, sides: readonly Side[]): Promise<void> {
   reportRates(context, 'one append at a time from TypeScript', rounds, 1 / SLOWER_MAX)
 }
 
-async function python(context: Context, sides: readonly Side[]): Promise<void> {
-  const missing = LANGUAGES.python.missing()
-  if (missing) return context.skip(missing)
-  appendsCommand('python')
-  using drivers = new DisposableStack()
-  const contenders: Contender[] = []
-  for (const { root, cluster } of sides) {
-    const PYTHONPATH = join(root, 'clients/python/src')
-    const env = { ...process.env, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' }
-    const driver = drivers.use(startAppends('python', cluster, env))
-    contenders.push(await appendsContender(cluster, KEY, driver))
+/** The load of a row of the phase `kafka`. */
+function asBesideKafka({ what, ours }: Race): Comparison {
+  return async (context, sides) => {
+    const missing = typeof ours === 'string' && LANGUAGES[ours].missing()
+    if (missing) return context.skip(missing)
+    context.say(what)
+    await using programs = new AsyncDisposableStack()
+    const pids = sides.flatMap(({ cluster }) => cluster.pids())
+    const contenders: Contender[] = []
+    for (const { root, cluster } of sides) {
+      if (typeof ours === 'string') {
+        const driver = programs.use(startAppends(ours, cluster, root === ROOT ? undefined : root))
+        contenders.push(await appendsContender(cluster, KEY, driver))
+        continue
+      }
+      const client = await clientOf(root, cluster.grpcAddress(1))
+      programs.defer(() => client.close())
+      contenders.push(await ours({ cluster, client }))
+    }
+    const calm = contenders.map(each => whenCalm(each, pids))
+    reportRates(context, what, await compete(calm, context.plan), 1 / SLOWER_MAX)
   }
-  const what = `appends from Python, ${APPENDS_IN_FLIGHT} at a time`
-  reportRates(context, what, await compete(contenders, context.plan), PYTHON_RATIO_MIN)
 }
 
 function reportRates(context: Context, what: string, rounds: Round[][], ratioMin: number): void {

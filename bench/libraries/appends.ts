@@ -5,9 +5,10 @@
 
 import { join } from 'node:path'
 import type { Client } from '../../src/client/index.ts'
-import { buildGo, go } from '../../test/compat/grpc-clients/languages/go.ts'
+import { buildGo, go, runIn } from '../../test/compat/grpc-clients/languages/go.ts'
 import { java, javaClassPath } from '../../test/compat/grpc-clients/languages/java.ts'
 import { CLIENT_PYTHON, python } from '../../test/compat/grpc-clients/languages/python.ts'
+import { buildMaven } from '../../test/support/maven.ts'
 import { ourContender, VALUE_BYTES } from '../bench-context.ts'
 import type { Cluster } from '../cluster.ts'
 import { type Contender, type Driven, expectCount, keepInFlight } from '../contender.ts'
@@ -19,24 +20,38 @@ export const LANGUAGES = { go, java, python }
 export type Language = keyof typeof LANGUAGES
 
 const source = (name: string): string => join(import.meta.dirname, name)
-const COMMANDS: Readonly<Record<Language, () => string[]>> = {
-  go: () => [buildGo(source('appends.go'))],
-  // The JVM has its default flags, as the one that loads Kafka has.
-  java: () => ['java', '-cp', javaClassPath(), source('Appends.java')],
-  python: () => {
+/** Each takes the directory of an earlier build, whose library then comes before that of this build. */
+const COMMANDS: Readonly<Record<Language, (earlier?: string) => string[]>> = {
+  go: earlier => {
+    if (earlier === undefined) return [buildGo(source('appends.go'))]
+    const executable = join(earlier, '.tmp/programs/appends')
+    runIn(join(earlier, 'examples/go'), ['go', 'build', '-o', executable, source('appends.go')])
+    return [executable]
+  },
+  java: earlier => {
+    const path = [javaClassPath()]
+    if (earlier !== undefined) {
+      buildMaven(join(earlier, 'clients/java'))
+      path.unshift(join(earlier, 'clients/java/client/target/classes'))
+    }
+    // The JVM has its default flags, as the one that loads Kafka has.
+    return ['java', '-cp', path.join(':'), source('Appends.java')]
+  },
+  python: earlier => {
     python.build()
-    return [CLIENT_PYTHON, source('appends.py')]
+    const path = earlier === undefined ? [] : [`PYTHONPATH=${join(earlier, 'clients/python/src')}`]
+    return ['env', ...path, CLIENT_PYTHON, source('appends.py')]
   },
 }
 
 /** Builds the program, unless an earlier run has done so. */
-export function appendsCommand(language: Language): string[] {
-  return COMMANDS[language]()
+export function appendsCommand(language: Language, earlier?: string): string[] {
+  return COMMANDS[language](earlier)
 }
 
-export function startAppends(language: Language, cluster: Cluster, env = process.env): Driver {
+export function startAppends(language: Language, cluster: Cluster, earlier?: string): Driver {
   const args = [cluster.grpcAddress(1), String(APPENDS_IN_FLIGHT), String(VALUE_BYTES)]
-  return new Driver(`the load in ${language}`, [...appendsCommand(language), ...args], env)
+  return new Driver(`the load in ${language}`, [...appendsCommand(language, earlier), ...args])
 }
 
 export function appendBy(
