@@ -121,7 +121,7 @@ export function configure(
       // The command that writes the list tells better what has taken the name.
       if (isError(found) && !isWrongType(found)) return done(found)
       const before = found instanceof Layout ? found : new Layout(name)
-      const all = merged(before.settings, settings)
+      const all = merged(before.settings, settings, commands.ports.directory.map().level)
       const wanted = new Layout(name, partitions ?? before.partitions)
       const fault =
         partitionedFault(settings) ??

@@ -129,17 +129,20 @@ function optionIn(queue: QueueHistory, group: string, name: Option, span: Span):
   ])
 }
 
-/** A `keepFinished` that was given changes only when it is given again, or a retention replaces it. */
+/** A `keepFinished` that was given changes only when it is given again. A retention lifts only one of 0. */
 function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
   const retentions = queue
     .callsOf('configure')
     .filter(({ settings }) => settings?.retentionMs && settings.keepFinished === undefined)
-  const values = valuesIn(span, null, [
+  const writes = [
     ...configured(queue, 'keepFinished'),
-    ...retentions.map(call => writeOf(call, BY_AGE)),
     ...deleted(queue, WORKERS, null),
     ...given(queue, queue.workers, 'keepFinished'),
-  ])
+  ]
+  const own = valuesIn(span, null, writes)
+  const lifted = valuesIn(span, null, [...writes, ...retentions.map(call => writeOf(call, BY_AGE))])
+  const mayBeNone = own.some(value => !value)
+  const values = [...own.filter(Boolean), ...lifted.filter(value => value !== BY_AGE || mayBeNone)]
   // It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
   const isWorked = workersOf(queue, WORKERS).some(({ join }) => queue.outlasts(join, span))
   return values.flatMap(value => (value !== null ? [value] : isWorked ? [0] : [0, -1]))

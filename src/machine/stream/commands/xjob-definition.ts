@@ -151,7 +151,7 @@ function define(state: Keyspace, definition: Definition, at: ApplyContext): Repl
   if (partitions > 0)
     return at.level < SHARED_QUEUES_LEVEL
       ? notUpgraded
-      : storeList(state, key, partitions, settings)
+      : storeList(state, key, partitions, settings, at.level)
   const step = stepAt(state, key, at)
   if (isError(step)) return step
   if (isPartition && isComplete(step.stream)) return ZERO

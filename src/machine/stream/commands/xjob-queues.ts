@@ -106,6 +106,7 @@ export function storeList(
   key: string,
   count: number,
   change: QueueSettings | string,
+  level: Level,
 ): Reply {
   const value = state.peek(key)
   const stored = state.text(settingsKeyOf(key))
@@ -121,10 +122,11 @@ export function storeList(
   if (has > 0 && !isOwn) return otherCount(has, count)
   const fault = has === 0 ? conversionFault(state, key, stream) : null
   if (fault !== null) return fault
-  const former = has > 0 ? storedSettingsIn(utf8Of(before)) : lastingSettingsOf(stream)
+  const former = has > 0 ? storedSettingsIn(utf8Of(before)) : lastingSettingsOf(stream, level)
   const settings = merged(
     former,
     typeof change === 'string' ? storedSettingsIn(utf8Of(change)) : change,
+    level,
   )
   const invalid = settingsFault(settings)
   const takesOver = has === 0 && stream !== null
@@ -141,7 +143,7 @@ export function storeList(
 
 function create(state: Keyspace, { key, count, settings }: Creation, at: ApplyContext): Reply {
   if (at.level < PARTITIONS_LEVEL) return notUpgraded
-  if (at.level >= SHARED_QUEUES_LEVEL) return storeList(state, key, count, settings)
+  if (at.level >= SHARED_QUEUES_LEVEL) return storeList(state, key, count, settings, at.level)
   const value = state.value(key)
   const stored = state.text(settingsKeyOf(key))
   if (isError(stored)) return stored

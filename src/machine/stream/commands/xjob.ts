@@ -26,7 +26,7 @@ import {
 import { laterKeyOf } from '../delivery/companions.ts'
 import { scheduleIn } from '../delivery/delaying.ts'
 import { type Story, storyBytes } from '../delivery/story.ts'
-import { NO_LIMIT } from '../delivery/stream-delivery.ts'
+import { NO_RETENTION } from '../delivery/stream-delivery.ts'
 import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { removeJob, retryJob } from '../jobs/actions.ts'
@@ -40,6 +40,7 @@ import {
   type JobSelector,
   locationText,
 } from '../jobs/job-queue.ts'
+import { keepFinishedOf } from '../jobs/keeping.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
 import {
   CURSOR_BYTES_MAX,
@@ -216,6 +217,7 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   const stream = queue.streamAt('queue')
   const management = queue.group?.management
   const settings = management?.settings
+  const retention = stream?.delivery?.retention ?? NO_RETENTION
   const figures = {
     ...countsOf(queue),
     managed: Number(settings !== undefined),
@@ -227,8 +229,8 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
     'rate-count': settings?.rateCount,
     'rate-ms': settings?.rateMs,
     timeout: stream?.queue?.timeoutOf(WORKERS),
-    maxlen: stream?.delivery?.retention.maxLength ?? NO_LIMIT,
-    maxage: stream?.delivery?.retention.maxAge ?? NO_LIMIT,
+    maxlen: keepFinishedOf(retention, at.clusterLevel ?? at.level),
+    maxage: retention.maxAge,
   }
   const groups = (stream?.groups.managed ?? [])
     .flatMap(([name]) => (name === WORKERS ? [] : name))

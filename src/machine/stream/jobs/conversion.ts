@@ -1,6 +1,7 @@
 // Lets a plain queue that holds no job give its name to a partitioned one, which takes over its groups and settings.
 
 import { isUtf8 } from 'node:buffer'
+import type { Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -12,6 +13,7 @@ import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import { isConfigured, optionIn, QUEUE_GROUP } from './definition.ts'
 import { GROUPS_MAX, WORKERS } from './format.ts'
+import { givenKeepFinished } from './keeping.ts'
 import { hasEntries, staysPlain } from './partition-list.ts'
 import { GROUP_OPTIONS, groupFault, type QueueSettings, utf8Of } from './queue-settings.ts'
 
@@ -74,13 +76,13 @@ export function conversionFault(
 }
 
 /** The settings that outlast workers. Running workers give their own options again when they join the partitions. */
-export function lastingSettingsOf(stream: Stream | null): QueueSettings {
+export function lastingSettingsOf(stream: Stream | null, level: Level): QueueSettings {
   if (stream === null) return {}
   const { queue, groups } = stream
   const management = groups.get(WORKERS)?.management
-  const { maxLength, maxAge } = stream.delivery?.retention ?? NO_RETENTION
+  const { maxAge } = stream.delivery?.retention ?? NO_RETENTION
   const settings: QueueSettings = {
-    keepFinished: queue?.isPinned('maxLength') ? maxLength : undefined,
+    keepFinished: queue?.isPinned('maxLength') ? givenKeepFinished(stream, level) : undefined,
     retentionMs: maxAge > 0 ? maxAge : undefined,
     timeoutMs: queue?.timeout || undefined,
     paused: management?.pausedUntil === FOR_EVER || undefined,

@@ -3,6 +3,7 @@
 // Both work out a whole change first, and `applyChange` makes all of it or nothing. So no entry is deleted while a
 // group is still missing.
 
+import type { Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -26,6 +27,7 @@ import { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { JOB_FIELDS, OPTION_BITS, WORKERS } from './format.ts'
+import { keepFinishedOf, limitsFor, maxLengthFor } from './keeping.ts'
 import {
   CONSUMER_TTL_MS,
   GROUP_OPTIONS,
@@ -47,6 +49,8 @@ const FIELDS = {
 
 /** A node renews the leases of its workers' jobs at least this often (broker/jobs/work/work-session.ts). */
 const RENEWAL_MS_MAX: Ms = 3_500
+
+const KEEPS_NONE: Partial<Retention> = { maxLength: 0, policy: 'acked' }
 
 export const undecided = fail(
   'TRYAGAIN it is not known yet whether the worker that gave an option is still running',
@@ -177,22 +181,18 @@ export function configureQueue(
   isPartition: boolean,
 ): number | ErrorReply {
   const { stream } = step
-  const { keepFinished, retentionMs, timeoutMs, paused } = settings
+  const { timeoutMs, paused } = settings
   const given = fieldsOf(settings)
   const groups = [...new Set(settings.groups?.map(latin1Of))]
     .filter(name => name !== WORKERS && settingsOf(stream, name) === undefined)
     .map(name => groupChange(stream, name, QUEUE_GROUP))
   const workers = { ...(settingsOf(stream, WORKERS) ?? QUEUE_GROUP), ...given }
   groups.push(groupChange(stream, WORKERS, workers, paused))
-  const keeps = (keepFinished ?? retentionMs) !== undefined
-  const retention: Mutable<Partial<Retention>> =
-    keeps || isPartition
-      ? { maxLength: keepFinished ?? (retentionMs ? NO_LIMIT : 0), policy: 'acked' }
-      : {}
-  if (retentionMs !== undefined) retention.maxAge = retentionMs || NO_LIMIT
+  const kept = limitsFor(stream, settings, step.at.level)
+  const retention = kept ?? (isPartition ? KEEPS_NONE : {})
   const deleted = applyChange(step, { groups, retention })
   if (isError(deleted)) return deleted
-  for (const field of [...Object.keys(given), ...(keeps ? ['maxLength'] : [])])
+  for (const field of [...Object.keys(given), ...(kept === null ? [] : ['maxLength'])])
     queueStateOf(stream).pin(field)
   if (timeoutMs !== undefined) queueStateOf(stream).storeTimeout(timeoutMs)
   return deleted
@@ -203,7 +203,7 @@ export function joinQueue(step: DeliveryStep, join: Join): Joined | ErrorReply {
   const { stream } = step
   const joining = new Joining(stream, join)
   const settings = joining.groupSettings()
-  const retention = joining.retention()
+  const retention = joining.retention(step.at.level)
   const timeout = joining.timeout()
   if (joining.isUndecided) return undecided
   const paused = joining.starts ? join.settings.paused : undefined
@@ -289,20 +289,22 @@ class Joining {
   }
 
   /** All groups share the stream's entries, so a `keepFinished` that was given stays until it is given again. */
-  retention(): Partial<Retention> {
+  retention(level: Level): Partial<Retention> {
     const { queue, delivery } = this.#stream
     const { settings, held, doubtful } = this.#join
     const { keepFinished } = settings
     const bit = OPTION_BITS.keepFinished
     const isPinned = queue?.isPinned('maxLength') === true
     /** Null: nobody has told the stream to delete finished entries. */
-    const kept = delivery?.retention.policy === 'acked' ? delivery.retention.maxLength : null
+    const kept =
+      delivery?.retention.policy === 'acked' ? keepFinishedOf(delivery.retention, level) : null
     if (keepFinished !== undefined) {
       const isUnrecorded = !isPinned && (kept === 0 || kept === keepFinished)
       if (!this.starts && !isUnrecorded) return {}
       if (isPinned && kept !== null && kept !== keepFinished) this.replaced.keepFinished = kept
       this.given |= bit
-      return { maxLength: keepFinished, policy: 'acked' }
+      const maxAge = delivery?.retention.maxAge ?? NO_LIMIT
+      return { maxLength: maxLengthFor(keepFinished, maxAge, level), policy: 'acked' }
     }
     if (!this.starts) return {}
     if (isPinned || (kept !== null && (held & bit) !== 0)) {
@@ -311,7 +313,7 @@ class Joining {
       return {}
     }
     this.isUndecided ||= Boolean(kept) && (doubtful & bit) !== 0
-    return { maxLength: 0, policy: 'acked' }
+    return KEEPS_NONE
   }
 
   /** The group's own time limit. Omitting it has never reset it. */

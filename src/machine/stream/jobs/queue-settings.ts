@@ -1,6 +1,7 @@
 // The settings of a queue as callers give them, and their checks. Commands and the stored settings of a partitioned
 // queue have them as JSON, so the checks change only with a level.
 
+import { FENCE_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -96,10 +97,15 @@ export function workerFault({ retentionMs, groups }: QueueSettings): ErrorReply 
 }
 
 /** The stored settings after a change. */
-export function merged(stored: QueueSettings, change: QueueSettings): QueueSettings {
+export function merged(stored: QueueSettings, change: QueueSettings, level: Level): QueueSettings {
   const given = Object.entries(change).filter(([, value]) => value !== undefined)
   const groups = [...new Set([...(stored.groups ?? []), ...(change.groups ?? [])])]
-  const replaced = change.retentionMs === undefined ? {} : { keepFinished: undefined }
+  // A retention lifts a `keepFinished` of 0 (keeping.ts). Earlier levels replace any.
+  const lifts =
+    level < FENCE_LEVEL
+      ? change.retentionMs !== undefined
+      : Boolean(change.retentionMs) && stored.keepFinished === 0
+  const replaced = lifts ? { keepFinished: undefined } : {}
   return { ...stored, ...replaced, ...Object.fromEntries(given), groups }
 }
 
