@@ -33,6 +33,7 @@ import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
 import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
+import { removeNamesakes } from './schedules.ts'
 import { levelFault } from './settings.ts'
 
 /** A shard remembers twice as many replies of a producer. */
@@ -224,18 +225,55 @@ class Adding {
     const first = producer
       ? layout.indexOf(producer.id) + (producer.sequence % length)
       : this.#commands.ports.random.below(length)
-    const shares = Map.groupBy(jobs, ({ job: { order, id, every }, index }) => {
+    const partitionOf = ({ job: { order, id, every }, index }: Valid): number => {
       const word = order || id || every?.name
       return word === undefined ? (first + index) % length : layout.indexOf(word)
-    })
+    }
+    const shares = Map.groupBy(jobs, partitionOf)
     inEach<null>(
       layout,
       (_, end, partition) => this.#sendTo(partition, shares.get(partition) ?? [], () => end(null)),
       () => {
         const outcomes = jobs.map(({ index }) => this.#added[index])
-        done(outcomes.every(isWrongType) ? (outcomes[0] ?? null) : null)
+        if (outcomes.every(isWrongType)) done(outcomes[0] ?? null)
+        else this.#removeNamesakes(this.#schedulesAmong(jobs), partitionOf, () => done(null))
       },
     )
+  }
+
+  /** The schedules that were stored and may have namesakes. Of several with one name, the last counts. */
+  #schedulesAmong(jobs: readonly Valid[]): Valid[] {
+    if (this.#layout.partitions <= 1 || !this.#commands.hasUniqueSchedules) return []
+    const byName = new Map<string, Valid>()
+    for (const each of jobs)
+      if (each.job.every && !isError(this.#added[each.index]))
+        byName.set(Buffer.from(each.job.every.name).latin1Slice(), each)
+    return [...byName.values()]
+  }
+
+  /** Takes one schedule at a time, because each asks all partitions. */
+  #removeNamesakes(rest: Valid[], partitionOf: (job: Valid) => number, done: () => void): void {
+    const next = rest.pop()
+    if (!next?.job.every) {
+      done()
+      return
+    }
+    const partition = partitionOf(next)
+    const schedule = { name: next.job.every.name, partition, words: next.words }
+    removeNamesakes(this.#commands, this.#layout, schedule, reply => {
+      if (reply !== null) this.#note(next, partition, reply)
+      // The others would take as long to fail.
+      if (isError(reply)) for (const each of rest.splice(0)) this.#note(each, partition, reply)
+      this.#removeNamesakes(rest, partitionOf, done)
+    })
+  }
+
+  /** @param reply of the job's XADD */
+  #note({ job, index }: Valid, partition: number, reply: Reply): void {
+    const added = addedBy(reply, job)
+    this.#added[index] = isError(added)
+      ? added
+      : { ...added, entry: this.#layout.qualify(partition, added.entry) }
   }
 
   #sendTo(partition: number, jobs: readonly Valid[], done: () => void, isRecreated = false): void {
@@ -243,12 +281,7 @@ class Adding {
     const key = layout.keys[partition] as string
     this.#append(key, jobs, replies => {
       const missed = jobs.filter((_, i) => replies[i]?.kind === 'null')
-      for (const [i, { job, index }] of jobs.entries()) {
-        const added = addedBy(replies[i] as Reply, job)
-        this.#added[index] = isError(added)
-          ? added
-          : { ...added, entry: layout.qualify(partition, added.entry) }
-      }
+      for (const [i, job] of jobs.entries()) this.#note(job, partition, replies[i] as Reply)
       if (missed.length === 0 || isRecreated) return done()
       this.#recreate(key, now => {
         if (!(now instanceof Layout))

@@ -137,6 +137,10 @@ export class JobCommands {
     return this.ports.directory.map().level >= FENCE_LEVEL
   }
 
+  get hasUniqueSchedules(): boolean {
+    return this.ports.directory.map().level >= FENCE_LEVEL
+  }
+
   argvOf(words: readonly Word[]): Argv {
     const argv = Argv.from(words)
     argv.database = this.caller.database

@@ -6,7 +6,7 @@ import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { splitEntry } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import { fail, type Reply } from '../../machine/replies/reply.ts'
+import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
@@ -87,17 +87,33 @@ export class Lookups {
 
   /** Deletes a job that has not arrived, and leaves its `id` taken. */
   cancel(job: JobName, done: Done<boolean>): void {
-    const take = onSuccess<Found | null>(done, found => {
-      const id = /^later:([^@]+)/.exec(found?.job.entry ?? '')?.[1]
-      if (found === null || id === undefined) done(false)
-      else
-        this.#commands.run(
-          ['XDEL', laterKeyOf(this.#layout.keys[found.index] as string) as string, id],
-          onSuccess(done, reply => done(numberIn(reply) === 1)),
-        )
-    })
+    if (this.#mayHaveNamesakes(job))
+      inAll<boolean>(
+        this.#layout,
+        (_, end, index) => this.#ask(index, job, found => this.#cancelFound(found, end)),
+        onSuccess(done, all => done(all.includes(true))),
+      )
     // Wherever a job has gone from its entry, it has arrived.
-    this.#find(job, found => take(needsId(found) ? null : found))
+    else this.#find(job, found => this.#cancelFound(needsId(found) ? null : found, done))
+  }
+
+  #cancelFound(found: Found | null | ErrorReply, done: Done<boolean>): void {
+    if (isError(found)) {
+      done(found)
+      return
+    }
+    const id = /^later:([^@]+)/.exec(found?.job.entry ?? '')?.[1]
+    if (found === null || id === undefined) done(false)
+    else
+      this.#commands.run(
+        ['XDEL', laterKeyOf(this.#layout.keys[found.index] as string) as string, id],
+        onSuccess(done, reply => done(numberIn(reply) === 1)),
+      )
+  }
+
+  /** Earlier libraries may have added a schedule to several partitions (schedules.ts). */
+  #mayHaveNamesakes({ by }: JobName): boolean {
+    return by === 'schedule' && this.#layout.partitions > 1 && this.#commands.hasUniqueSchedules
   }
 
   /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
@@ -118,6 +134,7 @@ export class Lookups {
     if (this.#isEntry(job))
       this.#atEntry(job, done, (index, own) => this.#changeIn(index, action, own, done))
     else if (layout.partitions === 0) this.#changeIn(0, action, job, orAsEntry)
+    else if (action === 'REMOVE' && this.#mayHaveNamesakes(job)) everywhere()
     else
       this.#search(
         job,
