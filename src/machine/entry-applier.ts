@@ -12,6 +12,7 @@ import {
   DELIVERY_LEVEL,
   FIRST_LEVEL,
   OOM_RETRY_LEVEL,
+  RECLAIM_LEVEL,
   REDIS_8_LEVEL,
   UNDO_LEVEL,
 } from '../base/level.ts'
@@ -48,6 +49,7 @@ import type { Observer } from './observer.ts'
 import { PausedCommand } from './paused-command.ts'
 import { blockingPop, scriptPop } from './pops.ts'
 import { Prng } from './prng.ts'
+import { applyRetireStep } from './producers/retire-step.ts'
 import {
   isKnown,
   outOfOrder,
@@ -445,6 +447,12 @@ export class EntryApplier implements TransactionSteps {
     return reply
   }
 
+  /** Retires producers, if `#argv` has that step. @returns null: it has not */
+  #applyRetireStep(): Reply | null {
+    const { level, now } = this.#at
+    return level >= RECLAIM_LEVEL ? applyRetireStep(this.#ownership, this.#argv, now) : null
+  }
+
   /** Applies the step of a move in `#argv`. @returns null: it is none */
   #applyStep(): Reply | null {
     const step = readMoveStep(this.#argv)
@@ -480,7 +488,10 @@ export class EntryApplier implements TransactionSteps {
   #execute(at: ApplyContext): Outcome {
     const spec = machineTable.find(this.#argv)
     if (isError(spec))
-      return this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
+      return (
+        this.#applyRetireStep() ??
+        this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
+      )
     if (spec.apply === undefined) return this.#executeScript(spec, at)
     if (spec === closeBlocks) return this.#whenWritten(() => this.#write(spec, at))
     const held = spec === xaddmany && at.kept ? this.#heldBack() : null

@@ -7,7 +7,7 @@ import { type Database, qualifiedKey } from '../base/database.ts'
 import type { ExtentKeeper, PendingFetch } from '../base/extent.ts'
 import { type Faults, fatal } from '../base/faults.ts'
 import type { Grants } from '../base/grant.ts'
-import type { Level } from '../base/level.ts'
+import { type Level, RECLAIM_LEVEL } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -35,6 +35,7 @@ import { Exporter } from './moves/exporter.ts'
 import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
 import { estimate, type SlotSize, slotChecksum } from './moves/slot-measures.ts'
 import type { Observer } from './observer.ts'
+import { dueRetireStep } from './producers/retire-step.ts'
 import { Queries } from './queries.ts'
 import { fail, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
@@ -76,6 +77,8 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
+  /** The bytes that the shard's nodes can spare for its producers. A leader logs them as the budget. */
+  producerShare: () => number = () => Infinity
   /** For reads outside the log. An idle shard has no entry of the newest level, so a node asks its map instead. */
   clusterLevel: () => Level = () => this.#keyspace.shared.level
   /** Database 0. Never reassigned: blocked queries keep a reference to it. */
@@ -146,14 +149,15 @@ export class Machine implements MachineEnv, AlarmEnv {
     return this.#ownership.sessionsOf(slot).isRepeat(mark)
   }
 
-  /** Number of producer sessions, those in ledgers included, and the bytes of their replies. */
-  get producers(): { readonly size: number; readonly bytes: number } {
-    let { size, bytes } = this.#ownership.sessions
-    for (const { sessions } of this.#ownership.ledgers.all) {
-      size += sessions.size
-      bytes += sessions.bytes
+  /** Number of producer sessions, those in ledgers included, the bytes of their replies, and all their memory. */
+  get producers(): Readonly<Record<'size' | 'bytes' | 'memoryBytes', number>> {
+    const sums = { size: 0, bytes: 0, memoryBytes: 0 }
+    for (const { size, bytes, memoryBytes } of this.#ownership.allSessions) {
+      sums.size += size
+      sums.bytes += bytes
+      sums.memoryBytes += memoryBytes
     }
-    return { size, bytes }
+    return sums
   }
 
   /**
@@ -395,11 +399,15 @@ export class Machine implements MachineEnv, AlarmEnv {
   }
 
   /**
-   * The command that a leader should propose now: it removes expired keys, or what a move left. Valid until the next
-   * call; null: none.
+   * The command that a leader should propose now: it removes silent producers, expired keys, or what a move left. Valid
+   * until the next call; null: none.
    */
   leaderTask(now: Ms): Argv | null {
     if (this.#applier.isApplying || this.#keyspace.shared.stopsTime) return null
+    if (this.clusterLevel() >= RECLAIM_LEVEL) {
+      const step = dueRetireStep(this.#ownership, this.producerShare, Math.floor(now))
+      if (step !== null) return step
+    }
     if (this.#ownership.hasLeftovers || this.#ownership.ledgers.due(now) !== null) return SWEEP
     return this.activeExpire ? this.#expiry.next(Math.floor(now)) : null
   }

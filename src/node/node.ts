@@ -13,6 +13,7 @@ import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
 import { OomReplies } from '../broker/memory/oom-replies.ts'
+import { producerShare } from '../broker/memory/producer-share.ts'
 import { SmallNodes } from '../broker/memory/small-nodes.ts'
 import { tooManyStreams } from '../broker/memory/stream-limit.ts'
 import { YoungCollection } from '../broker/memory/young-collection.ts'
@@ -306,6 +307,10 @@ export class Node {
   #makeReplicas(): NodeReplicas {
     const { logger, exit, tracer } = this.#ports
     const counters = deliveryMetrics(this.#ports.metrics)
+    const shareOf = producerShare({
+      map: () => this.map(),
+      limitOf: node => this.#members.reports.lastStatusOf(node)?.memoryBytesMax,
+    })
     return new NodeReplicas({
       storage: this.storage,
       turn: () => this.turn,
@@ -325,6 +330,7 @@ export class Node {
         machine.observer = this.broker.makeObserver()
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.clusterLevel = () => this.map().level
+        machine.producerShare = () => shareOf(shard)
         machine.faults = this.broker.faults
         this.extents.prepare(machine, shard)
       },

@@ -50,7 +50,7 @@ export function memoryParts(
     const clients =
       metrics.read('clients_received_bytes') +
       metrics.read('clients_unread_bytes') +
-      metrics.read('producer_reply_bytes')
+      metrics.read('producer_memory_bytes')
     const cache = metrics.read('extent_cache_bytes')
     // An old or extrapolated count may be more than there is.
     const scale = Math.min(1, Math.max(0, used - clients - cache) / Math.max(1, datasetBytes(data)))

@@ -16,7 +16,7 @@ export function exposeMetrics(context: MetricsContext, clients: Sessions, gate: 
   const { ports, tally, sessions } = context
   const gauge = (name: string, help: string, read: () => number): void =>
     ports.metrics.gauge({ name, help, read })
-  const sumProducers = (of: 'size' | 'bytes') => (): number =>
+  const sumProducers = (of: 'size' | 'bytes' | 'memoryBytes') => (): number =>
     context.shards().reduce((sum, { machine }) => sum + machine.producers[of], 0)
   gauge(
     'clients_received_bytes',
@@ -33,6 +33,11 @@ export function exposeMetrics(context: MetricsContext, clients: Sessions, gate: 
     'producer_reply_bytes',
     'Bytes of replies that are remembered for producers',
     sumProducers('bytes'),
+  )
+  gauge(
+    'producer_memory_bytes',
+    'Memory of producer sessions, their replies, and the tombstones of retired ones',
+    sumProducers('memoryBytes'),
   )
   gauge(
     'broker_commands_total',

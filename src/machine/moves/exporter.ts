@@ -18,7 +18,7 @@ import type { ApplyContext, CommandSpec } from '../command.ts'
 import { allFrames, type Frames, framesOf } from '../encoding/frames.ts'
 import { activeExpireCommand, expireDueKeys } from '../keys/commands/active-expire.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
-import { ProducersCut } from '../producers/producers-cut.ts'
+import { cutBudget, ProducersCut } from '../producers/producers-cut.ts'
 import {
   PRODUCER_KEPT_MS,
   type ProducerSessions,
@@ -110,10 +110,14 @@ export class Exporter implements SlotExport {
     return [...groups].flatMap(([sessions, slots]) => {
       const head = new Writer()
       writeRanges(head, rangesOfSlots(slots))
-      const producers = sessions.producers().filter(mayRepeat)
+      // With a budget even the silent ones move, since the target must give them their tombstones.
+      const producers =
+        sessions.budget > 0 ? sessions.producers() : sessions.producers().filter(mayRepeat)
       return [
         framesOf(FRAME.LEDGER, [head.take()]),
         new ProducersCut(FRAME.PRODUCER, sessions, slots, producers),
+        cutBudget(FRAME.BUDGET, sessions),
+        sessions.tombstones.cut(FRAME.TOMBSTONES, slots),
       ]
     })
   }

@@ -6,6 +6,8 @@
 //   BEGIN     varint index of the source's entry as of which the keys are cut
 //   LEDGER    ranges
 //   PRODUCER  a session of the last ledger
+//   BUDGET    varint bytes that its sessions may take, from level 16 on
+//   TOMBSTONES  rows of its retired producers (producers/tombstones.ts), from level 16 on
 //   KEY       key, u8 type, varint expiry
 //   PART      a part of the last key's value (machine/encoding/part.ts)
 //   KEY_END   empty
@@ -29,6 +31,8 @@ export const FRAME = {
   WRITE: 7,
   OUTCOME: 8,
   EXTENT: 9,
+  BUDGET: 10,
+  TOMBSTONES: 11,
 } as const
 
 export const CHECKSUM_BYTES = 4

@@ -88,6 +88,8 @@ export class Importer implements Importing {
       else if (type === FRAME.LEDGER) this.ledgers.add(new Ledger(slotsIn(readRanges(reader))))
       else if (type === FRAME.PRODUCER)
         this.ledgers.all.at(-1)?.sessions.adopt(readProducer(reader, true, true, true))
+      else if (type === FRAME.BUDGET) this.ledgers.all.at(-1)?.sessions.setBudget(reader.count())
+      else if (type === FRAME.TOMBSTONES) this.ledgers.all.at(-1)?.sessions.tombstones.read(reader)
       else assert(type === FRAME.BEGIN, `frame ${type} of a fill is unknown`)
     })
   }

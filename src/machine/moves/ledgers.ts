@@ -12,7 +12,7 @@ import { ALL_REPLY_BYTES_MAX, PRODUCER_KEPT_MS, ProducerSessions } from '../prod
 export const LEDGERS_MAX = 64
 /** A client may have its commands in flight at the source and at the target. */
 const WINDOWS = 2
-/** Approximate memory of a producer without replies. */
+/** What a producer without replies counts for, until the leader has set a budget. */
 const PRODUCER_BYTES = 512
 
 export class Ledger {
@@ -59,9 +59,11 @@ export class Ledgers {
     const [oldest] = this.all
     if (oldest === undefined) return null
     if (now - oldest.takenAt >= PRODUCER_KEPT_MS || this.all.length > LEDGERS_MAX) return oldest
+    const { budget } = oldest.sessions
     let bytes = 0
-    for (const { sessions } of this.all) bytes += sessions.bytes + sessions.size * PRODUCER_BYTES
+    for (const { sessions } of this.all)
+      bytes += budget > 0 ? sessions.memoryBytes : sessions.bytes + sessions.size * PRODUCER_BYTES
     // A single ledger has the limits of its sessions.
-    return bytes > ALL_REPLY_BYTES_MAX && this.all.length > 1 ? oldest : null
+    return bytes > (budget || ALL_REPLY_BYTES_MAX) && this.all.length > 1 ? oldest : null
   }
 }

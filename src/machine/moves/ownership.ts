@@ -84,6 +84,11 @@ export class Ownership implements SlotOwnership, ExportSource {
     return state === 'fenced' || state === 'importing' ? slotHeld : slotMoved
   }
 
+  /** The shard's own sessions, and those of its ledgers. */
+  get allSessions(): readonly ProducerSessions[] {
+    return [this.sessions, ...this.ledgers.all.map(({ sessions }) => sessions)]
+  }
+
   sessionsOf(slot: Slot): ProducerSessions {
     return this.ledgers.of(slot)?.sessions ?? this.sessions
   }

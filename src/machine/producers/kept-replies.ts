@@ -64,6 +64,11 @@ export class KeptReplies {
     return this.#sequences.length - this.#first
   }
 
+  /** The highest number that it has had; -1: none. */
+  get highest(): number {
+    return this.#highest
+  }
+
   has(sequence: number): boolean {
     return sequence <= this.#highest && this.#sequences.lastIndexOf(sequence) >= this.#first
   }

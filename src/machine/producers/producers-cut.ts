@@ -1,7 +1,7 @@
 // Producer sessions as of one entry, a frame for each. A session that is about to change is written early.
 
 import { Writer } from '../../base/bytes.ts'
-import { beginFrame, endFrame, type Frames } from '../encoding/frames.ts'
+import { beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
 import type { SlotFilter } from './kept-replies.ts'
 import {
   type ProducerGuard,
@@ -9,6 +9,13 @@ import {
   type ProducerState,
   writeProducer,
 } from './sessions.ts'
+
+/** The frame with the budget of `sessions`, if they have one. */
+export function cutBudget(type: number, { budget }: ProducerSessions): Frames {
+  const writer = new Writer()
+  writer.varint(budget)
+  return framesOf(type, budget === 0 ? [] : [writer.take()])
+}
 
 export class ProducersCut implements Frames, ProducerGuard {
   readonly #type: number

@@ -21,8 +21,15 @@
 //   replies per producer, and their bytes   drops the producer's oldest replies, but always keeps the last one
 //   bytes of all replies and waits          shortens first the producers above REPLY_BYTES_MAX, then those above
 //                                           an equal share; each time the one silent for the longest first
-//   number of producers                     drops the one silent for the longest, unless it may still repeat a
-//                                           command: then a new producer is refused
+//   number of producers                     retires the one silent for the longest
+//   number of tombstones                    drops the oldest, unless their producers may still repeat a command: then
+//                                           a new producer is refused
+//
+// A producer is also retired when it has been silent for PRODUCER_KEPT_MS (retire-step.ts). Its session becomes a
+// tombstone, whose floor is its highest number. So a late retry is in doubt, and a new number revives the session.
+//
+// These limits follow from the budget (budget.ts). Until the leader has set one, which it does from RECLAIM_LEVEL on,
+// they are fixed, and a producer is dropped without a tombstone, only when its place is needed.
 //
 // One user cannot take the places of all others: it gets a new producer only while it has fewer than
 // PLACES_SHARE times as many as there are places left.
@@ -31,12 +38,15 @@
 // time, replies that count without their overhead, and no limit on their sum.
 
 import type { Reader, Writer } from '../../base/bytes.ts'
+import { limits } from '../../base/limits.ts'
 import { ownerOf, type ProducerMark } from '../../base/producer-mark.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
 import { fail, type Reply } from '../replies/reply.ts'
 import { readReply } from '../replies/reply-codec.ts'
+import { type Bounds, boundsOf, SESSION_BYTES } from './budget.ts'
 import { KeptReplies, type SlotFilter } from './kept-replies.ts'
+import { TOMBSTONE_BYTES, type Tombstone, Tombstones, tombstoneKey } from './tombstones.ts'
 
 /** Replies remembered per producer: more than it has commands in flight. */
 const REPLIES_MAX = 1024
@@ -44,18 +54,30 @@ const REPLIES_MAX = 1024
 const REPLY_BYTES_MAX = 256 * 1024
 /** Waiting commands remembered per producer. */
 const WAITING_MAX = 256
-/** Bytes of the replies and waits remembered of all producers. */
+/** Bytes of the replies and waits remembered of all producers, without a budget. */
 export const ALL_REPLY_BYTES_MAX = 64 * 1024 * 1024
 /** Share of the limit that is left after shortening, so that this work is rare. */
 const RELIEVED_SHARE = 7 / 8
-/** Producers remembered per shard, if they belong to one user. */
+/** Producers remembered per shard without a budget, if they belong to one user. */
 export const PRODUCERS_MAX = 65_536
 const FIRST_RELEASE_PRODUCERS_MAX = 4096
 const PLACES_SHARE = 8
-/** Producers remembered per shard, for all users together. */
-const PLACES = PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE
+const WITHOUT_BUDGET: Bounds = {
+  replyBytes: ALL_REPLY_BYTES_MAX,
+  places: PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE,
+  tombstones: 0,
+}
 /** How long a producer is remembered after its last command: within this time it may repeat one. */
 export const PRODUCER_KEPT_MS: Ms = 10 * 60_000
+/** The leader waits so much longer, so that one log entry retires many producers. */
+const RETIRE_DELAY_MS: Ms = 2_000
+/**
+ * A tombstone is dropped when a producer retires that wrote so much later. Time alone drops none, so they outlast an
+ * outage and a jump of the clock.
+ */
+export const TOMBSTONE_KEPT_MS: Ms = 5 * 24 * 60 * 60_000
+/** Dropping tombstones takes a scan of all, so it is done for this much time at once. */
+const TOMBSTONE_STEP_MS: Ms = 60 * 60_000
 /** Memory per waiting command, as measured. */
 const WAIT_BYTES = 24
 
@@ -91,6 +113,19 @@ export class ProducerState {
     this.epoch = epoch
   }
 
+  static revived(id: string, { epoch, floor, waiting }: Tombstone): ProducerState {
+    const producer = new ProducerState(id, epoch)
+    producer.floor = floor
+    for (const [sequence, slot] of waiting) producer.waiting.set(sequence, slot)
+    producer.bytes = waiting.size * WAIT_BYTES
+    return producer
+  }
+
+  get tombstone(): Tombstone {
+    const { epoch, floor, replies, lastSeenAt, waiting } = this
+    return { epoch, floor: Math.max(floor, replies.highest), lastSeenAt, waiting }
+  }
+
   /** Whether the command with this number can no longer be applied: it has its reply, or is below the floor. */
   isPast(sequence: number): boolean {
     return (sequence <= this.floor && !this.waiting.has(sequence)) || this.replies.has(sequence)
@@ -107,7 +142,11 @@ export class ProducerSessions {
   readonly #producers = new Map<string, ProducerState>()
   /** How many of them each user has. */
   readonly #counts = new Map<string, number>()
+  /** No producer has both a session and a tombstone. */
+  readonly tombstones = new Tombstones()
   readonly #guards: ProducerGuard[] = []
+  #budget = 0
+  #bounds = WITHOUT_BUDGET
   /** Bytes of all remembered replies and waits. */
   bytes = 0
   /** Index of the entry with the current command, if the first release's limits hold for it; otherwise 0. */
@@ -123,6 +162,21 @@ export class ProducerSessions {
 
   get size(): number {
     return this.#producers.size
+  }
+
+  /** Approximate memory of the sessions, their replies, and the tombstones. */
+  get memoryBytes(): number {
+    return this.bytes + this.size * SESSION_BYTES + this.tombstones.size * TOMBSTONE_BYTES
+  }
+
+  /** The bytes that the leader has allowed; 0: it has set no budget. */
+  get budget(): number {
+    return this.#budget
+  }
+
+  setBudget(bytes: number): void {
+    this.#budget = bytes
+    this.#bounds = boundsOf(bytes)
   }
 
   /** Producers, the one silent for the longest first. */
@@ -143,7 +197,7 @@ export class ProducerSessions {
    */
   begin(id: string, epoch: number, sequence: number, now: Ms): Reply | ProducerState {
     let producer = this.#producers.get(id)
-    if (producer !== undefined && epoch < producer.epoch) return staleEpoch
+    if (epoch < (producer?.epoch ?? this.#retiredEpoch(id))) return staleEpoch
     if (this.firstReleaseEntry > 0) producer = this.#enterAsFirstRelease(id, epoch)
     else if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
     else if (producer?.epoch !== epoch || producer.lastSeenAt !== now)
@@ -154,14 +208,21 @@ export class ProducerSessions {
     return isForgotten ? forgotten : producer
   }
 
+  /** The epoch of the producer's tombstone; 0: it has none. */
+  #retiredEpoch(id: string): number {
+    return this.tombstones.size === 0 ? 0 : (this.tombstones.get(tombstoneKey(id))?.epoch ?? 0)
+  }
+
   /** The session for a command that was accepted, here or by the source of a move. */
   enter(id: string, epoch: number, now: Ms): ProducerState {
     let producer = this.#producers.get(id)
     if (producer?.epoch !== epoch) {
       if (producer !== undefined) this.#forget(producer)
-      producer = new ProducerState(id, epoch)
+      const retired = this.tombstones.size === 0 ? null : this.tombstones.take(tombstoneKey(id))
+      producer =
+        retired?.epoch === epoch ? ProducerState.revived(id, retired) : new ProducerState(id, epoch)
       producer.lastSeenAt = now
-      this.#add(producer)
+      this.adopt(producer)
     } else if (producer.lastSeenAt !== now) {
       this.#beforeChange(producer)
       producer.lastSeenAt = now
@@ -192,7 +253,7 @@ export class ProducerSessions {
     waiting.set(sequence, slot)
     this.#count(producer, WAIT_BYTES)
     if (waiting.size > WAITING_MAX) this.#dropWait(producer)
-    if (this.bytes > ALL_REPLY_BYTES_MAX) this.#relieve()
+    if (this.bytes > this.#bounds.replyBytes) this.#relieve()
   }
 
   /** Keeps the first reply to a command. */
@@ -209,7 +270,7 @@ export class ProducerSessions {
       if (producer.replies.size <= this.#repliesMax && this.#fits(producer)) break
       this.#dropReply(producer)
     }
-    if (this.bytes > ALL_REPLY_BYTES_MAX) this.#relieve()
+    if (this.bytes > this.#bounds.replyBytes) this.#relieve()
   }
 
   #fits({ bytes, replies }: ProducerState): boolean {
@@ -220,13 +281,15 @@ export class ProducerSessions {
   /** Adds the sessions of a ledger, which had all commands for `slots`. The higher epoch and the higher floor hold. */
   merge(ledger: ProducerSessions, slots: SlotFilter, now: Ms): void {
     this.firstReleaseEntry = 0
+    if (this.#budget === 0 && ledger.#budget > 0) this.setBudget(ledger.#budget)
+    this.#mergeTombstones(ledger.tombstones, slots)
     for (const theirs of ledger.#producers.values()) {
       const ours = this.#producers.get(theirs.id)
-      if (ours === undefined) {
-        // A producer that may repeat a command is kept even if there is no room.
+      if ((ours?.epoch ?? this.#retiredEpoch(theirs.id)) > theirs.epoch) continue
+      // A producer that may repeat a command is kept even if there is no room. With a budget, `retire` makes room later.
+      if (ours === undefined && this.#budget === 0)
         if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.lastSeenAt >= PRODUCER_KEPT_MS)
           continue
-      } else if (ours.epoch > theirs.epoch) continue
       const both = this.enter(
         theirs.id,
         theirs.epoch,
@@ -234,6 +297,23 @@ export class ProducerSessions {
       )
       this.#mergeInto(both, theirs, slots)
     }
+  }
+
+  #mergeTombstones(tombstones: Tombstones, slots: SlotFilter): void {
+    if (tombstones.size === 0) return
+    const living = new Tombstones()
+    for (const ours of this.producers()) {
+      const key = tombstoneKey(ours.id)
+      const theirs = tombstones.get(key)
+      if (theirs === null) continue
+      living.add(key, theirs)
+      if (ours.epoch > theirs.epoch) continue
+      const both = this.enter(ours.id, theirs.epoch, ours.lastSeenAt)
+      this.#mergeInto(both, ProducerState.revived(ours.id, theirs), slots)
+    }
+    for (const [key, theirs] of tombstones.all())
+      if (living.get(key) === null)
+        this.tombstones.add(key, mergedTombstone(this.tombstones.take(key), theirs, slots))
   }
 
   #mergeInto(ours: ProducerState, theirs: ProducerState, slots: SlotFilter): void {
@@ -247,10 +327,7 @@ export class ProducerSessions {
       replyBytes = ours.replies.addBoth(theirs.replies, replies)
     }
     ours.floor = Math.max(ours.floor, theirs.floor)
-    // A wait from before its slot left may have been served elsewhere, and must not pass the floor again.
-    for (const [sequence, slot] of waiting)
-      if (slot === NO_SLOT || slots.has(slot)) waiting.delete(sequence)
-    for (const [sequence, slot] of theirs.waiting) if (slots.has(slot)) waiting.set(sequence, slot)
+    mergeWaits(waiting, theirs.waiting, slots)
     this.#count(ours, replyBytes + waiting.size * WAIT_BYTES - ours.bytes)
     while (waiting.size > WAITING_MAX) this.#dropWait(ours)
     this.#shorten(ours)
@@ -259,8 +336,10 @@ export class ProducerSessions {
   /** Drops replies and waits until the total is back at RELIEVED_SHARE of its limit. */
   #relieve(): void {
     if (this.firstReleaseEntry > 0) return
-    const relieved = ALL_REPLY_BYTES_MAX * RELIEVED_SHARE
-    for (const most of [REPLY_BYTES_MAX, relieved / this.#producers.size])
+    const relieved = this.#bounds.replyBytes * RELIEVED_SHARE
+    // With a budget, equal shares fill only half, so the producers that are active keep all their replies.
+    const shared = this.#budget === 0 ? relieved : relieved / 2
+    for (const most of [this.#budget === 0 ? REPLY_BYTES_MAX : shared, shared / this.size])
       for (const producer of this.#producers.values()) {
         if (this.bytes <= relieved) return
         if (producer.bytes <= most) continue
@@ -291,23 +370,82 @@ export class ProducerSessions {
     this.bytes += bytes
   }
 
-  /** Makes room for one more producer of a user, if necessary by dropping those that can no longer repeat a command. */
+  /** Whether `retire` has something to do that is worth a log entry. */
+  hasToRetire(now: Ms): boolean {
+    const [oldest] = this.#producers.values()
+    if (oldest !== undefined && oldest.lastSeenAt > now + limits.futureMsMax) return true
+    const isDue = oldest !== undefined && this.#mustRetire(oldest, now - RETIRE_DELAY_MS)
+    const room = this.#bounds.tombstones - this.tombstones.size
+    if (room > 0 || (room === 0 && !isDue)) return isDue
+    // Without room, a step helps only if it may drop a tombstone.
+    return this.tombstones.hasUntil(now - PRODUCER_KEPT_MS - RETIRE_DELAY_MS)
+  }
+
+  /**
+   * Retires the producers that have been silent for too long, and brings all else within the budget.
+   *
+   * @param most about how many tombstone rows it may make
+   * @returns how many it has made
+   */
+  retire(now: Ms, most: number): number {
+    this.firstReleaseEntry = 0
+    this.tombstones.restamp(now)
+    if (this.tombstones.size > this.#bounds.tombstones) this.#hasTombstoneRoom(now)
+    let made = 0
+    for (const producer of this.#producers.values()) {
+      const { id, epoch, lastSeenAt, waiting } = producer
+      if (made >= most) break
+      made += 1 + waiting.size
+      // A producer that a wrong clock has stamped would keep all later ones from being retired.
+      if (lastSeenAt > now + limits.futureMsMax) this.enter(id, epoch, now)
+      else if (!this.#mustRetire(producer, now) || !this.#retire(producer, now)) break
+    }
+    if (this.bytes > this.#bounds.replyBytes) this.#relieve()
+    return made
+  }
+
+  #mustRetire({ lastSeenAt }: ProducerState, now: Ms): boolean {
+    return now - lastSeenAt >= PRODUCER_KEPT_MS || this.size > this.#bounds.places
+  }
+
+  /** Turns a session into a tombstone. @returns false: there is no room for one */
+  #retire(producer: ProducerState, now: Ms): boolean {
+    const { id, lastSeenAt } = producer
+    if (now - lastSeenAt >= PRODUCER_KEPT_MS)
+      this.tombstones.dropUntil(lastSeenAt - (lastSeenAt % TOMBSTONE_STEP_MS) - TOMBSTONE_KEPT_MS)
+    if (!this.#hasTombstoneRoom(now)) return false
+    this.#forget(producer)
+    this.tombstones.add(tombstoneKey(id), producer.tombstone)
+    return true
+  }
+
+  /** Makes room for a tombstone, if necessary by dropping those whose producers can no longer repeat a command. */
+  #hasTombstoneRoom(now: Ms): boolean {
+    const { tombstones } = this
+    const most = this.#bounds.tombstones
+    if (tombstones.size < most) return true
+    tombstones.restamp(now)
+    tombstones.shrink(Math.floor(most * RELIEVED_SHARE), now - PRODUCER_KEPT_MS)
+    return tombstones.size < most
+  }
+
+  /** Makes room for one more producer of a user, at the cost of those that have been silent for the longest. */
   #hasRoom(owner: string, now: Ms): boolean {
     while (this.#isFullFor(owner)) {
       const [oldest] = this.#producers.values()
-      if (oldest === undefined || now - oldest.lastSeenAt < PRODUCER_KEPT_MS) return false
-      this.#forget(oldest)
+      if (oldest === undefined) return false
+      if (this.#budget > 0) {
+        if (!this.#retire(oldest, now)) return false
+        // After the budget has shrunk, the rest is left to `retire`, which bounds its work.
+        if (this.size >= this.#bounds.places) return true
+      } else if (now - oldest.lastSeenAt >= PRODUCER_KEPT_MS) this.#forget(oldest)
+      else return false
     }
     return true
   }
 
   #isFullFor(owner: string): boolean {
-    return (this.#counts.get(owner) ?? 0) >= PLACES_SHARE * (PLACES - this.#producers.size)
-  }
-
-  #add(producer: ProducerState): void {
-    this.#producers.set(producer.id, producer)
-    this.#countFor(producer, 1)
+    return (this.#counts.get(owner) ?? 0) >= PLACES_SHARE * (this.#bounds.places - this.size)
   }
 
   #forget(producer: ProducerState): void {
@@ -327,9 +465,10 @@ export class ProducerSessions {
     for (const guard of this.#guards) guard.beforeProducer(producer)
   }
 
-  /** Adds a producer from a snapshot. Call it in the snapshot's order. */
+  /** Adds a producer as the one that was seen last. */
   adopt(producer: ProducerState): void {
-    this.#add(producer)
+    this.#producers.set(producer.id, producer)
+    this.#countFor(producer, 1)
     this.bytes += producer.bytes
   }
 
@@ -340,6 +479,32 @@ export class ProducerSessions {
   unguard(guard: ProducerGuard): void {
     const i = this.#guards.indexOf(guard)
     if (i >= 0) this.#guards.splice(i, 1)
+  }
+}
+
+/** Replaces our waits for `slots` with theirs. */
+function mergeWaits(
+  ours: Map<number, Slot>,
+  theirs: Tombstone['waiting'],
+  slots: SlotFilter,
+): void {
+  // A wait from before its slot left may have been served elsewhere, and must not pass the floor again.
+  for (const [sequence, slot] of ours)
+    if (slot === NO_SLOT || slots.has(slot)) ours.delete(sequence)
+  for (const [sequence, slot] of theirs) if (slots.has(slot)) ours.set(sequence, slot)
+}
+
+/** The rules of `merge`, for a producer that both sides have retired. */
+function mergedTombstone(ours: Tombstone | null, theirs: Tombstone, slots: SlotFilter): Tombstone {
+  if (ours !== null && ours.epoch > theirs.epoch) return ours
+  const same = ours?.epoch === theirs.epoch ? ours : null
+  const waiting = new Map(same?.waiting)
+  mergeWaits(waiting, theirs.waiting, slots)
+  return {
+    epoch: theirs.epoch,
+    floor: Math.max(same?.floor ?? -1, theirs.floor),
+    lastSeenAt: Math.max(same?.lastSeenAt ?? 0, theirs.lastSeenAt),
+    waiting: new Map([...waiting].slice(-WAITING_MAX)),
   }
 }
 

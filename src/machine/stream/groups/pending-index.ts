@@ -11,10 +11,16 @@ import { ID_WORDS, Rows } from '../rows.ts'
 import type { Half, StreamId } from '../stream-id.ts'
 import { DeliveryOrder } from './delivery-order.ts'
 
+/** Emptied lists that are kept for reuse, so that consumers which are often empty allocate nothing. */
+const SPARES_MAX = 16
+/** The IDs of every consumer that has none. */
+const NO_IDS = new Rows(ID_WORDS)
+
 export class PendingIndex {
   readonly order: DeliveryOrder
   /** IDs of each consumer's entries, by its number; null: it has none. */
   readonly #ids: (Rows | null)[]
+  readonly #spares: Rows[] = []
 
   constructor(order = new DeliveryOrder(), ids: (Rows | null)[] = []) {
     this.order = order
@@ -29,10 +35,14 @@ export class PendingIndex {
     )
   }
 
-  /** IDs of the entries of consumer `number`. Only this class changes them. */
+  /** IDs of the entries of consumer `number`, until it has none. Only this class changes them. */
   idsOf(number: number): Rows {
+    return this.#ids[number] ?? NO_IDS
+  }
+
+  #idsToAdd(number: number): Rows {
     while (this.#ids.length <= number) this.#ids.push(null)
-    const ids = this.#ids[number] ?? new Rows(ID_WORDS)
+    const ids = this.#ids[number] ?? this.#spares.pop() ?? new Rows(ID_WORDS)
     this.#ids[number] = ids
     return ids
   }
@@ -44,7 +54,7 @@ export class PendingIndex {
    * @param time  of its delivery; of a released entry: its place in the order of release
    */
   add(id: StreamId, owner: number, time: Half): void {
-    if (owner !== 0) this.idsOf(owner).place(id)
+    if (owner !== 0) this.#idsToAdd(owner).place(id)
     this.order.add(id, owner !== 0, time)
   }
 
@@ -56,11 +66,12 @@ export class PendingIndex {
     const found = ids.seek(id)
     assert(found, 'an owner has what is pending for it')
     ids.remove()
+    if (ids.size === 0) this.#release(owner, ids)
   }
 
   /** Adds entries that come after all others of their consumer. */
   addSeries(series: IdSeries, owner: number, time: Half): void {
-    const ids = this.idsOf(owner)
+    const ids = this.#idsToAdd(owner)
     ids.place(idIn(series, 0))
     ids.extend(series.count - 1)
     this.order.addSeries(series, time)
@@ -73,6 +84,13 @@ export class PendingIndex {
     const found = ids.seek(idIn(series, 0))
     assert(found, 'an owner has what is pending for it')
     ids.removeMany(series.count)
+    if (ids.size === 0) this.#release(owner, ids)
+  }
+
+  /** A consumer without entries holds no buffer, because it may belong to a worker that has closed. */
+  #release(number: number, ids: Rows): void {
+    this.#ids[number] = null
+    if (this.#spares.length < SPARES_MAX) this.#spares.push(ids)
   }
 
   /** An entry stays with its consumer, but was delivered again. */

@@ -9,6 +9,7 @@ import { type Consumer, Group } from '../../../../../src/machine/stream/groups/g
 import { GroupBuilder } from '../../../../../src/machine/stream/groups/group-builder.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../../../../src/machine/stream/groups/pending.ts'
 import { formatId, MAX_ID, MIN_ID } from '../../../../../src/machine/stream/stream-id.ts'
+import { collect } from '../../../../support/collect.ts'
 import { built as builtFrom } from '../../built.ts'
 
 function parts(cut: Cut, bytesMax: number): Buffer[] {
@@ -240,4 +241,28 @@ test('entries that are gone from the stream are skipped once, and visited again 
   assert.equal(group.oldestDelivery(), 13)
   assert.deepEqual(visited(0), [4, 5, 6, 2])
   assert.deepEqual(visited(1), [3, 4, 5, 6, 2])
+})
+
+test('a consumer without pending entries holds no buffer, and takes about what is counted for it', () => {
+  const used = (): number => {
+    collect()
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return heapUsed + arrayBuffers
+  }
+  const group = new Group(MIN_ID, 0)
+  const before = used()
+  for (let i = 0; i < 20_000; i += 1) {
+    const now = 1_700_000_000_000 + i
+    const consumer = group.seen(`host-${now}`, now)
+    const ids = [1, 2, 3, 4, 5].map(seq => ({ ms: now, seq }))
+    for (const id of ids) group.deliver(id, consumer, now)
+    assert.equal(group.idsOf(consumer).size, 5)
+    for (const id of ids) group.settle(id, now)
+    assert.equal(group.idsOf(consumer).size, 0)
+  }
+  const taken = used() - before
+  assert.ok(
+    taken < 1.5 * group.memoryBytes(),
+    `${taken} bytes, of which ${group.memoryBytes()} are counted`,
+  )
 })
