@@ -38,6 +38,7 @@ import { machineTable } from './commands/table.ts'
 import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
 import { NO_SLOT } from './keys/key-record.ts'
 import type { Keyspace } from './keys/keyspace.ts'
+import { applyFoldStep } from './keys/removal-folding.ts'
 import { Put } from './load/put.ts'
 import { LoadState, ShardLoad } from './load/shard-load.ts'
 import { readLoadStep } from './load/steps.ts'
@@ -447,10 +448,13 @@ export class EntryApplier implements TransactionSteps {
     return reply
   }
 
-  /** Retires producers, if `#argv` has that step. @returns null: it has not */
-  #applyRetireStep(): Reply | null {
+  /** Applies the step in `#argv` that retires producers or folds removals. @returns null: it is neither */
+  #applyReclaimStep(): Reply | null {
     const { level, now } = this.#at
-    return level >= RECLAIM_LEVEL ? applyRetireStep(this.#ownership, this.#argv, now) : null
+    if (level < RECLAIM_LEVEL) return null
+    return (
+      applyRetireStep(this.#ownership, this.#argv, now) ?? applyFoldStep(this.#keyspace, this.#argv)
+    )
   }
 
   /** Applies the step of a move in `#argv`. @returns null: it is none */
@@ -489,7 +493,7 @@ export class EntryApplier implements TransactionSteps {
     const spec = machineTable.find(this.#argv)
     if (isError(spec))
       return (
-        this.#applyRetireStep() ??
+        this.#applyReclaimStep() ??
         this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
       )
     if (spec.apply === undefined) return this.#executeScript(spec, at)

@@ -29,6 +29,7 @@ import { ShardCut } from './export/shard-cut.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
 import { isDeadAt } from './keys/key-record.ts'
 import { Keyspace } from './keys/keyspace.ts'
+import { RemovalFolding } from './keys/removal-folding.ts'
 import type { ShardLoad } from './load/shard-load.ts'
 import type { MachineEnv } from './machine-env.ts'
 import { Exporter } from './moves/exporter.ts'
@@ -108,6 +109,7 @@ export class Machine implements MachineEnv, AlarmEnv {
   #fetch: Fetch | null = null
   readonly #room = new ReplyRoom()
   readonly #expiry = new ActiveExpiry(this.#keyspace)
+  readonly #folding = new RemovalFolding(this.#keyspace)
 
   /** Number of keys in all databases. */
   get size(): number {
@@ -405,7 +407,9 @@ export class Machine implements MachineEnv, AlarmEnv {
   leaderTask(now: Ms): Argv | null {
     if (this.#applier.isApplying || this.#keyspace.shared.stopsTime) return null
     if (this.clusterLevel() >= RECLAIM_LEVEL) {
-      const step = dueRetireStep(this.#ownership, this.producerShare, Math.floor(now))
+      const step =
+        dueRetireStep(this.#ownership, this.producerShare, Math.floor(now)) ??
+        this.#folding.next(this.#applier.index, now)
       if (step !== null) return step
     }
     if (this.#ownership.hasLeftovers || this.#ownership.ledgers.due(now) !== null) return SWEEP

@@ -3,7 +3,8 @@
 // Redis aborts such a transaction if the key was created and removed again in between. Remembering every removed key
 // would grow without bound. So only the latest 8,192 to 16,384 keys are kept singly, by a fingerprint of 53 bits. Older
 // ones share 4,096 buckets, each with the index of its latest removal. A transaction may be aborted needlessly for 1 in
-// 4,096 of these. No removal is missed.
+// 4,096 of these. No removal is missed. After an hour or two, only the index of the latest removal is kept
+// (removal-folding.ts).
 //
 // It is part of the replicated state, because the result of a transaction must not depend on which
 // replica has restarted.
@@ -53,6 +54,8 @@ export class Removals {
   #buckets: Float64Array | null = null
   #young: Generation = new Map()
   #old: Generation = new Map()
+  /** The latest of the removals that were folded; 0: none was. */
+  #folded: Index = 0
   /** Null: there is no savepoint. */
   #saved: Saved | null = null
 
@@ -108,10 +111,34 @@ export class Removals {
     this.#buckets[bucket] = Math.max(index, this.#buckets[bucket] as Index)
   }
 
+  /** Whether `fold` would free anything. */
+  hasUntil(index: Index): boolean {
+    const isOld = (at: Index): boolean => at > 0 && at <= index
+    return [this.#buckets ?? [], this.#old.values(), this.#young.values()].some(all =>
+      [...all].some(isOld),
+    )
+  }
+
+  /** Forgets which keys were removed up to entry `index`. There must be no savepoint. */
+  fold(index: Index): void {
+    for (const generation of [this.#old, this.#young])
+      for (const [fingerprint, at] of generation) {
+        if (at > index) continue
+        this.#folded = Math.max(this.#folded, at)
+        generation.delete(fingerprint)
+      }
+    const buckets = this.#buckets
+    this.#buckets = null
+    for (const [bucket, at] of buckets?.entries() ?? [])
+      if (at > index) this.#noteInBucket(bucket, at)
+      else this.#folded = Math.max(this.#folded, at)
+  }
+
   /** Whether `key` may have been removed by an entry after `index`. False is certain. */
   mayHave(key: string, index: Index): boolean {
     const fingerprint = fingerprintOf(key)
     const latest = Math.max(
+      this.#folded,
       this.#young.get(fingerprint) ?? 0,
       this.#old.get(fingerprint) ?? 0,
       this.#buckets?.[bucketOf(fingerprint)] ?? 0,
@@ -141,10 +168,13 @@ export class Removals {
   }
 
   get hasRecent(): boolean {
-    return this.#young.size + this.#old.size > 0
+    return this.#young.size + this.#old.size > 0 || this.#folded > 0
   }
 
-  /** For the old generation, then the young one: varint count, and for each key f64 fingerprint, varint index. */
+  /**
+   * For the old generation, then the young one: varint count, and for each key f64 fingerprint, varint index.
+   * Then a varint with the latest removal that was folded, if one was.
+   */
   writeRecent(writer: Writer): void {
     for (const generation of [this.#old, this.#young]) {
       writer.varint(generation.size)
@@ -153,11 +183,13 @@ export class Removals {
         writer.varint(index)
       }
     }
+    if (this.#folded > 0) writer.varint(this.#folded)
   }
 
   readRecent(reader: Reader): void {
     for (const generation of [this.#old, this.#young])
       for (let left = reader.count(); left > 0; left -= 1)
         generation.set(reader.f64(), reader.count())
+    if (reader.left > 0) this.#folded = reader.count()
   }
 }
