@@ -3,12 +3,15 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"slotcast/internal/pb"
 )
 
 // Jobs wait in another stream, whose IDs may equal those of the queue.
@@ -18,19 +21,6 @@ const useRemove = "use Remove for a job that has arrived or runs, or to name a j
 
 // AddMany has at most two steps of jobs under way, so that other calls for its queue get a turn.
 const addManyStep = 2048
-
-// AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
-type AddOptions struct {
-	ID    string        // a job with an ID that the queue remembers is not added again
-	Order string        // jobs with the same value run one at a time, in the order of their arrival
-	Delay time.Duration // the job arrives after this time
-	At    time.Time     // the job arrives at this time
-	Every Schedule      // the job recurs; not with an ID
-
-	SkipIfWaiting bool          // with Every: an arrival is left out while the last one waits
-	Timeout       time.Duration // an attempt fails after this time; the queue's limit by default
-	KeepResult    bool          // with an ID: the handler's result is stored, for Get and Wait
-}
 
 // Schedule makes a job recur. It needs a name, and either Interval or Cron.
 type Schedule struct {
@@ -54,7 +44,12 @@ type Added struct {
 
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
 // changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
-func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
+func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (_ string, err error) {
+	wave, err := q.beginAdds(1)
+	if err != nil {
+		return "", err
+	}
+	defer func() { wave.end(1, err) }()
 	o := orZero(options)
 	if q.wrapsAdds() {
 		w := q.wrap(&pending{ctx: ctx}, data, o)
@@ -64,23 +59,36 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 		w.run()
 		return w.added.EntryID, w.added.Err
 	}
-	p := borrowPending(ctx)
+	p := q.client.borrowPending(ctx)
 	if err := q.prepare(p, data, o); err != nil {
 		return "", err
 	}
 	return q.client.await(q.name, p)
 }
 
+func (q *Queue[T]) beginAdds(count int) (*wave, error) {
+	if q.err != nil {
+		return nil, q.err
+	}
+	return q.client.writes.begin(count)
+}
+
 // AddAsync starts a [Queue.Add], and returns without its outcome. The jobs that one goroutine starts for one queue or
 // partition are stored in that order. It uses its context, and blocks, as [Client.AppendAsync] does.
 func (q *Queue[T]) AddAsync(ctx context.Context, data T, options *AddOptions) *PendingAdd {
 	p, o := &PendingAdd{call: pending{ctx: ctx}}, orZero(options)
-	if err := q.prepare(&p.call, data, o); err != nil || !q.wrapsAdds() {
-		q.client.start(q.name, &p.call, err)
+	wave, err := q.beginAdds(1)
+	defer func() { wave.end(1, err) }() // Validate may panic
+	if err == nil {
+		err = q.prepare(&p.call, data, o)
+	}
+	if err != nil || !q.wrapsAdds() {
+		q.client.start(q.name, &p.call, wave, err)
+		wave = nil
 		return p
 	}
 	p.wrapped = q.wrap(&p.call, data, o)
-	p.wrapped.isAsync = true
+	p.wrapped.isAsync, p.wrapped.wave, wave = true, wave, nil
 	p.wrapped.start()
 	return p
 }
@@ -108,25 +116,30 @@ func (p *PendingAdd) Done() <-chan struct{} {
 	return p.wrapped.done
 }
 
-// AddMany stores any number of jobs, each exactly once. It sends none if one is invalid, and stops soon after a
-// failure. Even then it returns an outcome for each job.
+// AddMany stores any number of jobs, each exactly once. If one is invalid, it sends all jobs before that one and none
+// after it. It stops soon after any other failure. Even with an error it returns an outcome for each job.
 //
 // The jobs of a queue or partition keep their order. Without a deadline, it gives up after 10 seconds without progress.
-func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, error) {
-	all, added := make([]*pending, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
-	err, failed := q.err, new(atomic.Bool)
+func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) (_ []Added, err error) {
+	all, added := make([]*pending, 0, len(jobs)), slices.Repeat([]Added{{Err: ErrNotSent}}, len(jobs))
+	wave, err := q.beginAdds(len(jobs))
+	started, failed := 0, new(atomic.Bool)
+	defer func() { wave.end(len(jobs)-started, err) }()
 	for i, job := range jobs {
-		all[i] = &pending{ctx: ctx}
-		if err = q.prepare(all[i], job.Data, job.Options); err != nil {
-			added[i].Err = err
-			return added, fmt.Errorf("jobs[%d]: %w", i, err)
+		p := &pending{ctx: ctx}
+		if err == nil {
+			err = q.prepare(p, job.Data, job.Options)
 		}
-		all[i].job.failed = failed
+		if err != nil {
+			added[i].Err = err
+			break
+		}
+		p.job.failed, all = failed, append(all, p)
 	}
 	if q.wrapsAdds() {
-		q.addManyWrapped(jobs, all, added)
+		started = q.addManyWrapped(jobs, all, added, wave)
 	} else {
-		q.submitMany(all, added, failed)
+		started = q.submitMany(all, added, wave)
 	}
 	first := slices.IndexFunc(added, func(each Added) bool { return each.Err != nil && !wraps(each.Err, ErrNotSent) })
 	if first < 0 {
@@ -138,10 +151,14 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) ([]Added, erro
 	return added, err
 }
 
-func (q *Queue[T]) submitMany(all []*pending, added []Added, failed *atomic.Bool) {
-	for started, ended := 0, 0; ended < len(all); ended++ {
-		if started < len(all) && started-ended <= addManyStep && !failed.Load() {
+// submitMany returns how many jobs it has started, each of which ends its place in the wave.
+func (q *Queue[T]) submitMany(all []*pending, added []Added, wave *wave) (started int) {
+	for ended := 0; ended < len(all); ended++ {
+		if started < len(all) && started-ended <= addManyStep && !all[started].isCalledOff() {
 			step := all[started:min(started+addManyStep, len(all))]
+			for _, p := range step {
+				p.wave = wave
+			}
 			q.client.submit(q.name, step...)
 			started += len(step)
 		}
@@ -151,6 +168,7 @@ func (q *Queue[T]) submitMany(all []*pending, added []Added, failed *atomic.Bool
 		id, failure := all[ended].wait()
 		added[ended], all[ended] = Added{id, all[ended].job.isDuplicate, failure}, nil
 	}
+	return started
 }
 
 // Cancel removes a delayed job that has not arrived, or ends a recurring one, by what Add has returned. It returns
@@ -166,33 +184,39 @@ func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
 }
 
 func (q *Queue[T]) cancel(ctx context.Context, added string) (bool, error) {
-	added, waits := strings.CutPrefix(added, laterPrefix)
-	entryID, index, err := splitEntry(added)
+	entry, waits := strings.CutPrefix(added, laterPrefix)
+	entryID, index, err := splitEntry(entry)
 	if err != nil {
 		return false, cmp.Or(q.err, fmt.Errorf("%w: Cancel takes what Add has returned for a delayed job; %s", err, useRemove))
 	}
 	if err := q.declare(ctx); err != nil || !waits {
 		return false, err
 	}
-	cancelIn := func(keys []string, index int) (bool, error) {
-		if index >= len(keys) {
-			return false, nil
+	ctx, stop := withDefaultTimeout(ctx)
+	defer stop()
+	var response pb.JobServiceRemoveResponse
+	refusal := q.ask(ctx, "Remove", &pb.JobServiceRemoveRequest{Queue: q.name, Job: byEntry(added), BeforeArrival: true}, &response)
+	if refusal == nil || ctx.Err() != nil {
+		return response.Removed, refusal
+	}
+	// XDEL needs fewer rights and no JobService, and is safe after a call in doubt, since no other job gets this entry.
+	var doubt error
+	if errors.Is(refusal, ErrInDoubt) {
+		doubt = refusal
+	}
+	key := q.name
+	if index >= 0 {
+		found, err := q.locate(ctx, question{})
+		if err != nil || index >= len(found.keys) {
+			return false, cmp.Or(doubt, err)
 		}
-		count, err := q.client.write(ctx, "XDEL", companion(keys[index], "later"), entryID)
-		return as[int64](count) > 0, err
+		key = found.keys[index]
 	}
-	if index < 0 {
-		return cancelIn([]string{q.name}, 0)
+	count, err := q.client.write(ctx, "XDEL", companion(key, "later"), entryID)
+	if as[int64](count) == 0 {
+		return false, cmp.Or(doubt, err)
 	}
-	known := q.client.directory.known(q.name)
-	if cancelled, err := cancelIn(known.keys, index); cancelled || err != nil {
-		return cancelled, err
-	}
-	found, err := q.locate(ctx, question{})
-	if err != nil || slices.Equal(found.keys, known.keys) {
-		return false, err
-	}
-	return cancelIn(found.keys, index)
+	return true, nil
 }
 
 // arrival returns the options of XADD.
@@ -202,6 +226,8 @@ func (o AddOptions) arrival() ([]any, error) {
 	switch {
 	case delayed && timed || (delayed || timed) && recurs:
 		return nil, invalid("only one of Delay, At and Every may be set")
+	case o.SkipIfWaiting && !recurs:
+		return nil, invalid("SkipIfWaiting needs Every")
 	case o.Delay < 0:
 		return nil, invalid("Delay is negative")
 	case delayed:
@@ -220,16 +246,4 @@ func (o AddOptions) arrival() ([]any, error) {
 		return nil, invalid("the Interval of Every is below 100 ms")
 	}
 	return []any{"EVERY", every.Name, milliseconds(every.Interval)}, nil
-}
-
-func (o AddOptions) check() error {
-	switch {
-	case o.Timeout != 0 && o.Timeout < time.Millisecond:
-		return invalid("Timeout is %v, which is below 1 ms", o.Timeout)
-	case o.KeepResult && o.ID == "":
-		return invalid("KeepResult needs an ID")
-	case o.SkipIfWaiting && o.Every == Schedule{}:
-		return invalid("SkipIfWaiting needs Every")
-	}
-	return nil
 }

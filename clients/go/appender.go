@@ -6,6 +6,7 @@
 package slotcast
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -53,7 +54,7 @@ func (c *Client) submit(name string, calls ...*pending) {
 	defer a.unlock()
 	for _, p := range calls {
 		a.serial++
-		p.appender, p.serial, p.since = a, a.serial, now
+		p.appender, p.serial, p.since = a, a.serial, cmp.Or(p.since, now)
 		l := a.laneOf(p)
 		if l.waiting = append(l.waiting, p); len(calls) == 1 {
 			l.joined(now)
@@ -163,6 +164,8 @@ func (a *appender) finish(p *pending, id string, err error) {
 	a.freed += p.share
 	if p.end(id, err); p.done != nil {
 		a.awaited = append(a.awaited, p)
+	} else {
+		p.wave.end(1, err)
 	}
 }
 

@@ -22,7 +22,8 @@ type attempt struct {
 	cancel context.CancelCauseFunc
 	done   atomic.Pointer[pb.JobOutcome] // the outcome with its result, if there is one
 
-	handling *Handling // nil without middleware
+	handling *Handling       // nil without middleware
+	inner    context.Context // the one that the handler has got, with the values of the middleware
 
 	// These need the worker's lock.
 	progress           []byte
@@ -41,6 +42,7 @@ func (a *attempt) id() string {
 
 // run ends in deferred calls, because the user's functions may end the goroutine.
 func (a *attempt) run() {
+	a.inner = a.ctx
 	var handler func(context.Context) error
 	var outcome *pb.JobOutcome
 	err, isUnreadable := errExited, true
@@ -68,19 +70,22 @@ func (a *attempt) run() {
 		handler, err = a.worker.bind(a)
 		return err
 	})
+	if _, hasPanicked := unreadable.(*PanicError); hasPanicked {
+		unreadable = dataError{unreadable}
+	}
 	if isUnreadable = unreadable != nil; isUnreadable {
 		handler = func(context.Context) error { return Unrecoverable(unreadable) }
 	}
 	err = catch(func() error {
-		ctx := a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields))
+		a.inner = a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields))
 		if a.Timeout != nil {
 			a.start()
 			defer a.stop()
 		}
 		if wrap != nil {
-			return a.handleWithin(ctx, wrap, handler)
+			return a.handleWithin(wrap, handler)
 		}
-		return handler(ctx)
+		return handler(a.inner)
 	})
 }
 
@@ -98,9 +103,10 @@ func (a *attempt) describe() *Handling {
 }
 
 // handleWithin shows the middleware that a cancelled attempt is no success, even if its handler returns nil.
-func (a *attempt) handleWithin(ctx context.Context, wrap wrapper[Handling], handler func(context.Context) error) error {
+func (a *attempt) handleWithin(wrap wrapper[Handling], handler func(context.Context) error) error {
 	var cause error
-	err := around(ctx, wrap, a.handling, func(ctx context.Context) error {
+	err := around(a.inner, wrap, a.handling, func(ctx context.Context) error {
+		a.inner = ctx
 		if err := handler(ctx); err != nil {
 			return err
 		}
@@ -118,12 +124,12 @@ func (a *attempt) report(err error, isUnreadable bool) {
 	switch onFailure := a.worker.options.OnFailure; {
 	case IsRetryLater(err):
 	case onFailure != nil && !isUnreadable:
-		a.log("slotcast: OnFailure has failed", catch(func() error {
+		a.log(a.inner, "slotcast: OnFailure has failed", catch(func() error {
 			onFailure(err, a.id(), int(a.Delivery))
 			return nil
 		}))
 	case a.ctx.Err() == nil || !wraps(err, context.Canceled) && !wraps(err, ErrLeaseLost):
-		a.log("slotcast: a job has failed", err)
+		a.log(a.inner, "slotcast: a job has failed", err)
 	}
 }
 
@@ -149,7 +155,7 @@ func (a *attempt) stop() {
 func (a *attempt) elapsed() time.Duration { return cmp.Or(a.endedAt, time.Now()).Sub(a.startedAt) }
 
 // log ignores nil.
-func (a *attempt) log(message string, err error) {
+func (a *attempt) log(ctx context.Context, message string, err error) {
 	if err == nil {
 		return
 	}
@@ -157,7 +163,7 @@ func (a *attempt) log(message string, err error) {
 	if _, isCause := err.(*leaseEnd); !isCause && err != ErrLeaseLost {
 		facts = append(facts, "stack", FailureOf(err).String())
 	}
-	slog.Error(message, facts...)
+	slog.ErrorContext(ctx, message, facts...)
 }
 
 func (a *attempt) setResult(result any) {
@@ -174,7 +180,7 @@ func (a *attempt) setResult(result any) {
 	})
 	outcome := &pb.JobOutcome{Outcome: &pb.JobOutcome_Done{Done: text}}
 	if err != nil {
-		a.log("slotcast: the result of a job is dropped", err)
+		a.log(a.inner, "slotcast: the result of a job is dropped", err)
 		outcome.Outcome = &pb.JobOutcome_DoneWithoutResult{DoneWithoutResult: reasonOf(err)}
 	}
 	a.done.Store(outcome)

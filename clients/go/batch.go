@@ -34,8 +34,9 @@ type batch struct {
 	retries
 	lane      *lane
 	calls     []*pending
-	weight    int  // in the window of its producer
-	isChained bool // the cluster keeps it behind its predecessor; otherwise it is one plain XADD
+	weight    int    // in the window of its producer
+	isChained bool   // the cluster keeps it behind its predecessor; otherwise it is one plain XADD
+	order     string // that it keeps busy in its lane, if any
 
 	producer *producer
 	mark     *pb.Producer

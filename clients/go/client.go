@@ -9,6 +9,7 @@ package slotcast
 import (
 	"context"
 	"crypto/tls"
+	"log/slog"
 	"sync"
 	"time"
 )
@@ -35,6 +36,8 @@ type Client struct {
 	middleware Middleware
 	appenders  *appenders
 	backlog    backlog
+	writes     *writes
+	pendings   sync.Pool     // is not global, since a channel from one bubble of testing/synctest is fatal in another
 	waits      chan struct{} // has an element for each call of JobService.Wait
 	cancelHint sync.Once
 
@@ -42,6 +45,9 @@ type Client struct {
 	closing   context.Context
 	stop      context.CancelFunc
 	consumers sync.WaitGroup
+	serving   context.Context // ends with ErrClosed after the consumers, and with it all calls but adds and appends
+	refuse    context.CancelCauseFunc
+	closed    sync.Once
 }
 
 // Connect waits until a node answers. The target is a list of gRPC addresses such as "a:7101,b:7101", or a URL such as
@@ -54,7 +60,8 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 	}
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
 	c.directory, c.appenders, c.waits = newDirectory(), newAppenders(), make(chan struct{}, waitsMax)
-	c.middleware = orZero(orZero(options).Middleware)
+	c.middleware, c.writes = orZero(orZero(options).Middleware), newWrites()
+	c.serving, c.refuse = context.WithCancelCause(context.Background())
 	c.closing, c.stop = context.WithCancel(context.Background())
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
@@ -65,15 +72,38 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 	return c, nil
 }
 
-// Close shuts the workers and consumers down, waits for them, and disconnects. So a handler must not call it.
-// Commands and asynchronous calls that still wait fail with [ErrClosed].
+// Close shuts the workers and consumers down and waits for them, so a handler must not call it. From then on, calls
+// fail with [ErrClosed], and so do the commands and waits that are under way. Adds and appends that have begun get up to
+// 10 seconds to finish. Close logs how many of them were not confirmed, and disconnects.
 func (c *Client) Close() error {
-	c.mu.Lock()
-	c.stop()
-	c.mu.Unlock()
-	c.consumers.Wait()
-	c.cluster.close(ErrClosed)
+	c.closed.Do(func() {
+		c.mu.Lock()
+		c.stop()
+		c.mu.Unlock()
+		c.consumers.Wait()
+		c.writes.isClosed.Store(true)
+		c.refuse(ErrClosed)
+		select {
+		case <-c.writes.flush():
+		case <-time.After(defaultTimeout):
+		}
+		if count := c.writes.unconfirmed(); count > 0 {
+			slog.Warn("slotcast: Close has given up adds or appends that no node has confirmed", "count", count)
+		}
+		c.cluster.close(ErrClosed)
+	})
 	return nil
+}
+
+// Flush waits until each add and append that began before it is stored or has failed. Each of those reports its own
+// failure, so the only error of Flush is that of the context.
+func (c *Client) Flush(ctx context.Context) error {
+	select {
+	case <-c.writes.flush():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Redirects counts how often a node has named another one as the leader.

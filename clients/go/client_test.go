@@ -39,7 +39,7 @@ func TestWrongArgumentsAreNamedBeforeAnythingIsSent(t *testing.T) {
 		"needs an ID":       add(AddOptions{KeepResult: true}),
 		"needs Every":       add(AddOptions{SkipIfWaiting: true}),
 		"Timeout":           add(AddOptions{Timeout: 60_000}),
-		"jobs[1]":           second(q.AddMany(ctx, []NewJob[any]{{Data: 1}, {Data: "\xff"}})),
+		"jobs[0]":           second(q.AddMany(ctx, []NewJob[any]{{Data: "\xff"}, {Data: 1}})),
 		"points to nothing": q.Run(ctx, 1, "", nil),
 		"job is not UTF-8":  second(q.Get(ctx, "\xff")),
 		"limit is 1024":     Job[int]{}.Progress(huge[:1023]),

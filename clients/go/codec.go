@@ -1,59 +1,37 @@
-// Encodes the frames of a session.
-//
-// The codec of gRPC clears a buffer of 1 MiB for each message above 32 KiB, which takes longer than encoding a batch.
-
 package slotcast
 
 import (
-	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	protocodec "google.golang.org/grpc/encoding/proto"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
-
-	"slotcast/internal/pb"
 )
 
-var (
-	frameBuffers   = &framePool{}
-	withFrameCodec = grpc.ForceCodecV2(frameCodec{encoding.GetCodecV2(protocodec.Name)})
-)
+// withOwnCodec keeps all calls away from gRPC's registry, in which a program may have replaced the codec for protobuf.
+// The option is deprecated, but gRPC supports it throughout version 1, whereas its successors are experimental.
+var withOwnCodec = grpc.WithCodec(codec{})
 
-// frameCodec leaves all but large requests to the codec of gRPC.
-type frameCodec struct{ encoding.CodecV2 }
+type codec struct{}
 
-// Name is empty, so that the content type stays application/grpc.
-func (frameCodec) Name() string { return "" }
+// frameBuffers spares a busy session from making garbage of the size of all that it sends.
+var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-func (c frameCodec) Marshal(message any) (mem.BufferSlice, error) {
-	frame := message.(*pb.SessionRequest)
-	size := proto.Size(frame)
-	if mem.IsBelowBufferPoolingThreshold(size) {
-		return c.CodecV2.Marshal(frame)
-	}
-	buffer := frameBuffers.Get(size)
-	_, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend((*buffer)[:0], frame)
-	return mem.BufferSlice{mem.NewBuffer(buffer, frameBuffers)}, err
+// bufferedFrame is encoded into the buffer that comes with it.
+type bufferedFrame struct {
+	message proto.Message
+	buffer  *[]byte
 }
 
-// framePool does not clear its buffers, since a frame overwrites every byte that is sent.
-type framePool struct{ spares sync.Pool }
-
-func (p *framePool) Get(length int) *[]byte {
-	buffer, _ := p.spares.Get().(*[]byte)
-	if buffer == nil {
-		buffer = new([]byte)
+func (codec) Marshal(message any) (_ []byte, err error) {
+	if frame, ok := message.(bufferedFrame); ok {
+		*frame.buffer, err = proto.MarshalOptions{}.MarshalAppend((*frame.buffer)[:0], frame.message)
+		return *frame.buffer, err
 	}
-	*buffer = slices.Grow((*buffer)[:0], length)[:length]
-	return buffer
+	return proto.Marshal(message.(proto.Message))
 }
 
-// Put drops the buffer of a large command, which a busy session would otherwise keep for good.
-func (p *framePool) Put(buffer *[]byte) {
-	if cap(*buffer) <= 2*frameBytes {
-		p.spares.Put(buffer)
-	}
+func (codec) Unmarshal(data []byte, message any) error {
+	return proto.Unmarshal(data, message.(proto.Message))
 }
+
+func (codec) String() string { return "proto" }

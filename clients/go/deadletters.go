@@ -4,20 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"slotcast/internal/pb"
 )
 
-const (
-	redriveCount, redriveCallCount = 100, 1000
-	// One redrive searches at least this many dead letters of 16 KiB.
-	redriveSearched = 1000
-)
+// A read that has met the letters of other groups grows up to this many.
+const lettersPageMax = 1000
 
 // DeadLetter is a job that has failed for good.
 type DeadLetter struct {
@@ -92,7 +86,7 @@ func (q *Queue[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions)
 
 // DeadLetters is [Queue.DeadLetters] for this group.
 func (g *Group[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions) ([]DeadLetter, error) {
-	q, o, from, first := g.queue, orZero(options), "-", 0
+	o, from, first := orZero(options), "-", 0
 	if o.Count < 0 {
 		return nil, invalid("Count is negative")
 	}
@@ -103,140 +97,84 @@ func (g *Group[T]) DeadLetters(ctx context.Context, options *DeadLettersOptions)
 		}
 		from, first = "("+entryID, index
 	}
-	count := cmp.Or(o.Count, 100)
-	stream, partitions, err := g.findDeadLetters(ctx)
-	switch {
-	case err != nil:
+	parts, err := g.parts(ctx)
+	if err != nil {
 		return nil, err
-	case o.After != "" && (first >= len(partitions) || first < 0 && partitions != nil):
+	}
+	if o.After != "" && (first >= len(parts) || (first < 0) != (parts[0].suffix == "")) {
 		return nil, invalid("%q is not the ID of a dead letter of this queue", o.After)
-	case partitions == nil:
-		return q.client.readDeadLetters(ctx, stream, from, count, "")
 	}
 	var letters []DeadLetter
-	for i := first; i < len(partitions) && len(letters) < count; i, from = i+1, "-" {
-		if stream, err = q.client.deadLetterKey(ctx, partitions[i], g.name); err != nil {
-			return nil, err
-		}
-		more, err := q.client.readDeadLetters(ctx, stream, from, count-len(letters), entrySuffix(i))
+	for _, part := range parts[max(first, 0):] {
+		more, err := g.readDeadLetters(ctx, part, from, cmp.Or(o.Count, 100)-len(letters))
 		if err != nil {
 			return nil, err
 		}
-		letters = append(letters, more...)
+		letters, from = append(letters, more...), "-"
 	}
 	return letters, nil
 }
 
-func (c *Client) readDeadLetters(ctx context.Context, stream, from string, count int, suffix string) ([]DeadLetter, error) {
-	reply, err := c.Do(ctx, "XRANGE", stream, from, "+", "COUNT", count)
-	var letters []DeadLetter
-	for _, row := range as[[]any](reply) {
-		if row := as[[]any](row); len(row) == 2 {
-			letters = append(letters, deadLetterOf(as[string](row[0]), as[[]any](row[1]), suffix))
+// readDeadLetters passes over the letters of other queues and groups, which may share the stream.
+func (g *Group[T]) readDeadLetters(ctx context.Context, part part, from string, count int) (letters []DeadLetter, _ error) {
+	if count == 0 {
+		return nil, nil
+	}
+	stream, err := g.deadLetterKey(ctx, part.key)
+	for page := count; err == nil && len(letters) < count; page = max(page, min(2*page, lettersPageMax)) {
+		var reply any
+		reply, err = g.queue.client.Do(ctx, "XRANGE", stream, from, "+", "COUNT", page)
+		for hasReason(err, "REPLY_TOO_LARGE") && page > 1 {
+			page = max(page/8, 1)
+			reply, err = g.queue.client.Do(ctx, "XRANGE", stream, from, "+", "COUNT", page)
+		}
+		rows := as[[]any](reply)
+		for _, row := range rows {
+			if row := as[[]any](row); len(row) == 2 {
+				letter, key, group := deadLetterOf(as[string](row[0]), as[[]any](row[1]), part.suffix)
+				if from = "(" + as[string](row[0]); key == part.key && group == g.name && len(letters) < count {
+					letters = append(letters, letter)
+				}
+			}
+		}
+		if len(rows) < page {
+			break
 		}
 	}
 	return letters, err
 }
 
-// Redrive returns the dead letters to the queue, and tells how many. It leaves those that fail again meanwhile.
-func (q *Queue[T]) Redrive(ctx context.Context) (int, error) { return q.RedriveN(ctx, math.MaxInt) }
+// part is the stream of a plain queue, or of a partition.
+type part struct{ key, suffix string }
 
-// RedriveN is Redrive for at most n dead letters.
-func (q *Queue[T]) RedriveN(ctx context.Context, n int) (int, error) {
-	return q.workers().RedriveN(ctx, n)
-}
-
-// Redrive is [Queue.Redrive] for this group.
-func (g *Group[T]) Redrive(ctx context.Context) (int, error) { return g.RedriveN(ctx, math.MaxInt) }
-
-// RedriveN is Redrive for at most n dead letters.
-func (g *Group[T]) RedriveN(ctx context.Context, n int) (int, error) {
-	q := g.queue
-	if n < 0 {
-		return 0, invalid("the number of dead letters is negative")
-	}
-	stream, partitions, err := g.findDeadLetters(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if partitions == nil {
-		length, err := q.client.Do(ctx, "XLEN", stream)
-		if err != nil {
-			return 0, err
-		}
-		return redrive(n, int(as[int64](length)), func(most int) (int, error) {
-			count, err := q.client.write(ctx, "XGROUP", "REDRIVE", q.name, g.name, "COUNT", min(most, redriveCount))
-			return int(as[int64](count)), err
-		})
-	}
-	dead, err := g.countDead(ctx, partitions)
-	if err != nil {
-		return 0, err
-	}
-	return redrive(n, dead, func(most int) (int, error) {
-		var response pb.JobServiceRedriveResponse
-		request := &pb.JobServiceRedriveRequest{Queue: q.name, Group: g.name, Count: uint32(min(most, redriveCallCount))}
-		err := q.call(ctx, "Redrive", request, &response)
-		return int(response.Count), err
-	})
-}
-
-// countDead asks each partition for a further group, since nodes of release 0.4 do not describe those.
-func (g *Group[T]) countDead(ctx context.Context, partitions []string) (dead int, _ error) {
-	if g.name == workersGroup {
-		info, err := g.queue.Describe(ctx)
-		return info.Dead, err
-	}
-	for _, partition := range partitions {
-		stream, err := g.queue.client.deadLetterKey(ctx, partition, g.name)
-		if err != nil {
-			return 0, err
-		}
-		length, err := g.queue.client.Do(ctx, "XLEN", stream)
-		if err != nil {
-			return 0, err
-		}
-		dead += int(as[int64](length))
-	}
-	return dead, nil
-}
-
-func redrive(wanted, dead int, move func(most int) (int, error)) (done int, err error) {
-	wanted = min(wanted, dead)
-	// A command also returns 0 if its part of a shared stream has only the dead letters of other groups.
-	for searches := dead/redriveSearched + 1; err == nil && done < wanted && searches > 0; {
-		var count int
-		count, err = move(wanted - done)
-		if done += count; count == 0 {
-			searches--
-		}
-	}
-	return done, err
-}
-
-// findDeadLetters returns their stream, or else the keys of the partitions. Reads would not notice stale keys.
-func (g *Group[T]) findDeadLetters(ctx context.Context) (stream string, partitions []string, err error) {
+// parts asks a node each time, since reads would not notice stale keys.
+func (g *Group[T]) parts(ctx context.Context) (parts []part, _ error) {
 	q := g.queue
 	if err := q.declare(ctx); err != nil {
-		return "", nil, err
+		return nil, err
 	}
-	if stream, err = q.client.deadLetterKey(ctx, q.name, g.name); !hasCode(err, "WRONGTYPE") {
-		return stream, nil, err
+	_, err := g.deadLetterKey(ctx, q.name)
+	if !hasCode(err, "WRONGTYPE") {
+		return []part{{key: q.name}}, err
 	}
 	found, err := q.locateAfter(ctx, err)
-	return "", found.keys, err
+	for i, key := range found.keys {
+		parts = append(parts, part{key, entrySuffix(i)})
+	}
+	return parts, err
 }
 
-func (c *Client) deadLetterKey(ctx context.Context, stream, group string) (string, error) {
-	settings, err := c.Do(ctx, "XINFO", "SETTINGS", stream, group)
-	if err != nil && (group != workersGroup || !isMissing(err)) { // Another group may be misspelt.
+func (g *Group[T]) deadLetterKey(ctx context.Context, stream string) (string, error) {
+	settings, err := g.queue.client.Do(ctx, "XINFO", "SETTINGS", stream, g.name)
+	if err != nil && (g.name != workersGroup || !isMissing(err)) { // Another group may be misspelt.
 		return "", err
 	}
 	key := as[string](as[map[string]any](settings)["deadletter"])
-	return cmp.Or(key, companion(stream, "dead:"+group)), nil
+	return cmp.Or(key, companion(stream, "dead:"+g.name)), nil
 }
 
-func deadLetterOf(id string, values []any, suffix string) DeadLetter {
+// deadLetterOf also returns the stream and the group in which the job has died.
+func deadLetterOf(id string, values []any, suffix string) (_ DeadLetter, key, group string) {
 	fields := make([]string, len(values))
 	for i, value := range values {
 		fields[i] = as[string](value)
@@ -267,5 +205,5 @@ func deadLetterOf(id string, values []any, suffix string) DeadLetter {
 		History:    get(notes, "@history"),
 		failure:    get(notes, "@failure"),
 		times:      get(notes, "@times"),
-	}
+	}, get(notes, "@key"), get(notes, "@group")
 }

@@ -55,22 +55,33 @@ func (c *Client) run(ctx context.Context, cmd command) (reply any, err error) {
 		}
 		defer p.end(mark)
 	}
-	err = c.repeat(ctx, cmd, func(n *node) (inDoubt bool, err error) {
-		reply, inDoubt, err = n.execute(ctx, cmd, mark)
+	err = c.repeat(ctx, cmd, func(n *node, r *retries) (inDoubt bool, err error) {
+		reply, inDoubt, err = n.execute(ctx, c.lifeOf(cmd), cmd, mark, r.doubtSince)
 		return inDoubt, err
 	})
 	return reply, err
 }
 
+// lifeOf returns the context with which Close ends a command.
+func (c *Client) lifeOf(cmd command) context.Context {
+	if cmd.servesAdds {
+		return c.cluster.ctx
+	}
+	return c.serving
+}
+
 // repeat makes attempts at the leader of a command's slot, for as long as that is safe and may help.
-func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDoubt bool, err error)) error {
-	r := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}
+func (c *Client) repeat(ctx context.Context, cmd command, try func(*node, *retries) (inDoubt bool, err error)) error {
+	r, life := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}, c.lifeOf(cmd)
 	for {
-		n, err := r.node()
-		if err != nil {
-			return r.giveUp(err)
+		if life.Err() != nil {
+			return r.giveUp(ErrClosed)
 		}
-		inDoubt, err := try(n)
+		n, err := r.begin(time.Now())
+		if err != nil {
+			return err
+		}
+		inDoubt, err := try(n, &r)
 		if err == nil || isOutcome(err) {
 			return err
 		}
@@ -78,7 +89,12 @@ func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDou
 		if err != nil {
 			return err
 		}
-		if !sleep(ctx, wait) {
+		select {
+		case <-time.After(wait):
+		case <-life.Done():
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
 			return r.giveUp(ctx.Err())
 		}
 	}
@@ -88,14 +104,27 @@ func (c *Client) repeat(ctx context.Context, cmd command, try func(*node) (inDou
 type retries struct {
 	route
 	marked     bool
-	doubtSince time.Time // of the first attempt that may have written
+	beganAt    time.Time // of the latest attempt
+	doubtSince time.Time // when the first attempt that may have written began, since its failure may show much later
 	last       error
+}
+
+// begin returns the node for the next attempt, or the error of the operation.
+func (r *retries) begin(now time.Time) (*node, error) {
+	if r.isUnsafe() {
+		return nil, r.giveUp(r.last)
+	}
+	n, err := r.node()
+	if r.beganAt = now; err != nil {
+		return nil, r.giveUp(err)
+	}
+	return n, nil
 }
 
 // failed takes the error of an attempt. It returns the time until the next one, or the error of the operation.
 func (r *retries) failed(ctx context.Context, n *node, inDoubt bool, err error) (wait time.Duration, _ error) {
-	if inDoubt {
-		r.doubt()
+	if inDoubt && !r.isInDoubt() {
+		r.doubtSince = r.beganAt
 	}
 	err = r.cluster.explain(err)
 	wait, again := r.learn(n, err)
@@ -112,17 +141,17 @@ func (r *retries) failed(ctx context.Context, n *node, inDoubt bool, err error) 
 	return wait, nil
 }
 
-func (r *retries) doubt() {
-	if !r.isInDoubt() {
-		r.doubtSince = time.Now()
-	}
-}
-
 func (r *retries) isInDoubt() bool { return !r.doubtSince.IsZero() }
 
 // isUnsafe tells whether another attempt could write a second time.
 func (r *retries) isUnsafe() bool {
-	return r.isInDoubt() && (!r.marked || time.Since(r.doubtSince) > doubtTimeMax)
+	return r.isInDoubt() && (!r.marked || mayBeForgotten(r.doubtSince))
+}
+
+// mayBeForgotten tells whether a shard may no longer know a write that was sent at a time, which is zero for none. It
+// asks the wall clock too, since the monotonic one stands still while a machine is suspended.
+func mayBeForgotten(sentAt time.Time) bool {
+	return !sentAt.IsZero() && max(time.Since(sentAt), time.Since(sentAt.Round(0))) > doubtTimeMax
 }
 
 func (r *retries) giveUp(err error) error {

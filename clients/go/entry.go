@@ -44,8 +44,13 @@ func checkEntryID(id string) error {
 
 // Append adds an entry to a stream exactly once, and returns its ID. The fields are names and values in turn, of the
 // types that [Client.Do] takes. Concurrent appends to one stream share a command.
-func (c *Client) Append(ctx context.Context, stream string, fields ...any) (string, error) {
-	p := borrowPending(ctx)
+func (c *Client) Append(ctx context.Context, stream string, fields ...any) (_ string, err error) {
+	wave, err := c.writes.begin(1)
+	if err != nil {
+		return "", err
+	}
+	defer func() { wave.end(1, err) }()
+	p := c.borrowPending(ctx)
 	if err := c.prepareEntry(p, stream, fields); err != nil {
 		return "", err
 	}
@@ -58,7 +63,13 @@ func (c *Client) Append(ctx context.Context, stream string, fields ...any) (stri
 // It blocks while the client has 16,384 unfinished asynchronous calls, or 32 MiB of them.
 func (c *Client) AppendAsync(ctx context.Context, stream string, fields ...any) *PendingAppend {
 	p := &PendingAppend{pending{ctx: ctx}}
-	c.start(stream, &p.call, c.prepareEntry(&p.call, stream, fields))
+	wave, err := c.writes.begin(1)
+	defer func() { wave.end(1, err) }() // the propagator may panic
+	if err == nil {
+		err = c.prepareEntry(&p.call, stream, fields)
+	}
+	c.start(stream, &p.call, wave, err)
+	wave = nil
 	return p
 }
 

@@ -21,7 +21,7 @@ var (
 	ErrInDoubt = errors.New("slotcast: the outcome is unknown")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("slotcast: the client is closed")
-	// ErrInvalid means that an argument is wrong, and nothing was sent.
+	// ErrInvalid means that an argument is wrong, and that the command or job was not sent.
 	ErrInvalid = errors.New("slotcast: invalid argument")
 	// ErrLeaseLost is the [context.Cause] of a handler's context when another consumer may have its entry.
 	ErrLeaseLost = errors.New("slotcast: the lease is lost")
@@ -127,14 +127,14 @@ func newReplyError(code, text, reason string) *ReplyError {
 
 // statusError reads the status of a call that a node has ended with an error.
 func statusError(err error) *ReplyError {
-	ended, reason := status.Convert(err), ""
-	for _, detail := range ended.Details() {
-		if info, ok := detail.(*errdetails.ErrorInfo); ok {
-			reason = info.Reason
+	ended, info := status.Convert(err), &errdetails.ErrorInfo{}
+	for _, detail := range ended.Proto().GetDetails() {
+		if detail.MessageIs(info) {
+			_ = detail.UnmarshalTo(info) // a broken one leaves the code as the reason
 		}
 	}
 	code, _, _ := strings.Cut(ended.Message(), " ")
-	return newReplyError(code, ended.Message(), reason)
+	return newReplyError(code, ended.Message(), info.Reason)
 }
 
 func replyError(failure *pb.Error) *ReplyError {

@@ -2,6 +2,8 @@ package slotcast
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -59,28 +61,48 @@ func (c FailureCause) text() string {
 }
 
 // FailureOf describes an error as a worker reports it, and keeps nil. The causes are the errors that it wraps or joins.
+// If they are too many, those in the middle are left out, so that the root stays.
 func FailureOf(err error) *Failure {
 	if err == nil {
 		return nil
 	}
-	f := &Failure{}
-	var parts []FailureCause
-	for each := range within(err, causesOf) {
-		if _, isMark := each.(unrecoverable); isMark {
-			continue
-		}
-		if len(parts) > causesMax {
-			f.Truncated = true
-			break
-		}
-		part := describe(each)
-		parts = append(parts, FailureCause{f.fit(part.Type), f.fit(part.Message), f.fit(part.Stack)})
+	all := slices.DeleteFunc(slices.Collect(within(err, causesOf)), func(each error) bool {
+		return isDataError(each) || reflect.TypeOf(each).String() == "slotcast.unrecoverable"
+	})
+	f := &Failure{Truncated: len(all) > 1+causesMax}
+	if f.Truncated {
+		all = slices.Delete(all, 1+causesMax/2, len(all)-causesMax/2)
 	}
-	if len(parts) > 0 {
-		f.Type, f.Message, f.Stack = parts[0].Type, parts[0].Message, parts[0].Stack
-		f.Causes = append(f.Causes, parts[1:]...)
+	for i, each := range all {
+		part := describe(each)
+		if part = (FailureCause{f.fit(part.Type), f.fit(part.Message), f.fit(part.Stack)}); i > 0 {
+			f.Causes = append(f.Causes, part)
+		} else {
+			f.Type, f.Message, f.Stack = part.Type, part.Message, part.Stack
+		}
 	}
 	return f
+}
+
+// FailureWithoutData is [FailureOf] for spans and other places that must not hold the data of a job. If the error comes
+// from Validate or from a conversion to or from JSON, which may quote the data, it has only the type of that error.
+func FailureWithoutData(err error) *Failure {
+	if found := find(err, isDataError); found != nil {
+		return &Failure{Type: FailureOf(found).Type}
+	}
+	return FailureOf(err)
+}
+
+// dataError marks an error whose text may quote the data or the result of a job.
+type dataError struct{ error }
+
+func (e dataError) Error() string { return format("%v", e.error) }
+
+func (e dataError) Unwrap() error { return e.error }
+
+func isDataError(err error) bool {
+	_, ok := err.(dataError)
+	return ok
 }
 
 // causesOf also looks into a panic, whose value errors.Is and errors.As do not see.

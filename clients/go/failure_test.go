@@ -141,3 +141,61 @@ func TestCancelLeadsToRemove(t *testing.T) {
 	equal(t, strings.Contains(next(t, logged), "use Remove") && strings.Contains(err.Error(), "use Remove"), true)
 	equal(t, len(logged), 0)
 }
+
+func TestALongChainKeepsItsRoot(t *testing.T) {
+	err := errors.New("10")
+	for i := 9; i >= 0; i-- {
+		err = framed{text: fmt.Sprint(i), cause: err}
+	}
+	failure := FailureOf(err)
+	messages := failure.Message
+	for _, cause := range failure.Causes {
+		messages += " " + cause.Message
+	}
+	equal(t, []any{messages, failure.Truncated}, []any{"0 1 2 3 4 7 8 9 10", true})
+}
+
+type aggregate []error
+
+func (aggregate) Error() string     { return "aggregate" }
+func (a aggregate) Errors() []error { return a }
+
+type multi struct{ aggregate }
+
+func (m multi) Unwrap() error          { return m.aggregate[0] }
+func (m multi) WrappedErrors() []error { return m.aggregate }
+func (m multi) ErrorOrNil() error      { return m }
+
+func TestAJoinMeansWhatAllItsErrorsMean(t *testing.T) {
+	soon, late, final := RetryLater(time.Second), RetryLater(time.Minute), Unrecoverable(io.EOF)
+	// This stands for the type of another copy of the package.
+	type unrecoverable struct{ error }
+	for i, each := range []struct {
+		err  error
+		want string
+	}{
+		{fmt.Errorf("busy: %w", soon), "1s"}, {fmt.Errorf("%w: %w", io.EOF, soon), "1s"}, {RetryLater(0), "0s"},
+		{errors.Join(soon, fmt.Errorf("busy: %w", errors.Join(late))), "1m0s"}, {aggregate{soon, late}, "1m0s"},
+		{errors.Join(late, final), "rejected"}, {Unrecoverable(errors.Join(soon, io.EOF)), "rejected"},
+		{fmt.Errorf("%w: %w", final, io.EOF), "rejected"}, {unrecoverable{io.EOF}, "rejected"},
+		{errors.Join(soon, io.EOF), "failed"}, {errors.Join(final, io.EOF), "failed"}, {aggregate{}, "failed"},
+		{multi{aggregate{soon, io.EOF}}, "failed"}, {errors.Join(soon, fmt.Errorf("%w: %w", io.EOF, io.EOF)), "failed"},
+	} {
+		outcome, got := outcomeOf(each.err), "failed"
+		if outcome.GetReleased() != nil {
+			got = outcome.GetReleased().AsDuration().String()
+		} else if outcome.GetRejected() != "" {
+			got = "rejected"
+		}
+		equal(t, []any{i, got, IsUnrecoverable(each.err)}, []any{i, each.want, got == "rejected"})
+		equal(t, IsRetryLater(each.err), outcome.GetReleased() != nil)
+	}
+}
+
+type secretive struct{ Token string }
+
+func (*secretive) Error() string { return "status 503" }
+
+func TestAFailureHasNoFieldsOfItsError(t *testing.T) {
+	equal(t, FailureOf(&secretive{"secret"}).String(), "*slotcast.secretive: status 503")
+}

@@ -11,7 +11,7 @@ import (
 	"slotcast/internal/pb"
 )
 
-// Further groups and the order of their end are known to JobService from this cluster version on.
+// Further groups, the order of their end and the pages of a redrive are known to JobService from this cluster version on.
 const groupViewsVersion = 15
 
 // Group is one group's view of the jobs of a queue. Its methods are those of [Queue], which has the view of "workers".
@@ -82,7 +82,7 @@ func (g *Group[T]) list(ctx context.Context, state JobState, newestFirst bool) i
 		case state != JobDead && state != JobDone:
 			err = invalid("only dead and done jobs can be listed newest first, and not those that are %s", state)
 		default:
-			err = g.queue.needViews(ctx, "listing the newest jobs first")
+			err = g.queue.needVersion(ctx, groupViewsVersion, "listing the newest jobs first")
 		}
 		if err != nil {
 			yield(JobInfo[T]{}, err)
@@ -123,22 +123,21 @@ func (g *Group[T]) check(ctx context.Context) error {
 	if g.name == workersGroup {
 		return nil
 	}
-	return g.queue.needViews(ctx, fmt.Sprintf("finding the jobs of the group %q", g.name))
+	return g.queue.needVersion(ctx, groupViewsVersion, fmt.Sprintf("finding the jobs of the group %q", g.name))
 }
 
-// needViews keeps a request from nodes of release 0.4, which would ignore its group or order.
-func (q *Queue[T]) needViews(ctx context.Context, what string) error {
-	if q.err != nil || q.client.cluster.version.isAtLeast(groupViewsVersion) {
+// needVersion keeps a request from older nodes, which would ignore the parts of it that they do not know.
+func (q *Queue[T]) needVersion(ctx context.Context, version int64, what string) error {
+	if q.err != nil || q.client.cluster.version.isAtLeast(version) {
 		return q.err
 	}
 	// Any answer tells the version, even a refusal.
-	_, err := q.client.Do(ctx, "PING")
+	_, err := q.client.run(ctx, command{argv: [][]byte{[]byte("PING")}, slot: noSlot, repeatable: true, servesAdds: true})
 	switch {
-	case q.client.cluster.version.isAtLeast(groupViewsVersion):
+	case q.client.cluster.version.isAtLeast(version):
 		return nil
 	case err != nil && !hasCode(err, "NOPERM"):
 		return err
 	}
-	text := fmt.Sprintf("ERR %s needs cluster version %d (release 0.5): upgrade all nodes", what, groupViewsVersion)
-	return newReplyError("ERR", text, "NOT_UPGRADED")
+	return newReplyError("ERR", fmt.Sprintf("ERR %s needs cluster version %d: upgrade all nodes", what, version), "NOT_UPGRADED")
 }

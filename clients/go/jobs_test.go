@@ -192,3 +192,12 @@ func TestAnErrorHasTheReasonOfItsNode(t *testing.T) {
 		equal(t, hasReason(err, reason), true)
 	}
 }
+
+func TestACancelInDoubtIsSettledByXDELIfItCanBe(t *testing.T) {
+	f := newFake(t, replies(1), replies(0))
+	f.jobs = func(grpc.ServerStream) error { return status.Error(codes.Unavailable, "") }
+	q := NewQueue[int](f.connect(t), "q", nil)
+	cancelled, err := q.Cancel(t.Context(), "later:1-0")
+	equal(t, []any{cancelled, err}, []any{true, nil})
+	is(t, second(q.Cancel(t.Context(), "later:1-0")), ErrInDoubt)
+}

@@ -33,12 +33,9 @@ func (q *Queue[T]) ask(ctx context.Context, method string, request, response pro
 	defer cancel()
 	// By the time of a repetition the job may have died again, or a new one may have its ID.
 	cmd := command{slot: q.slot(), repeatable: method != "Retry" && method != "Remove" && method != "Redrive"}
-	return q.client.repeat(ctx, cmd, func(n *node) (bool, error) {
-		inDoubt, err := n.invoke(ctx, method, request, response)
-		if _, broken := err.(linkError); broken {
-			err = cmp.Or(ctx.Err(), err)
-		}
-		return inDoubt, err
+	cmd.servesAdds = method == "Locate"
+	return q.client.repeat(ctx, cmd, func(n *node, _ *retries) (bool, error) {
+		return n.invoke(ctx, q.client.lifeOf(cmd), method, request, response)
 	})
 }
 
@@ -51,12 +48,18 @@ func checkNames(request proto.Message) error {
 }
 
 // invoke uses a stream, which tells a call that has never begun from one that has broken.
-func (n *node) invoke(ctx context.Context, method string, request, response proto.Message) (inDoubt bool, _ error) {
+func (n *node) invoke(ctx, life context.Context, method string, request, response proto.Message) (inDoubt bool, err error) {
+	defer func() {
+		if _, broken := err.(linkError); broken {
+			err = cmp.Or(context.Cause(life), ctx.Err(), err)
+		}
+	}()
 	n.waiting.Add(1)
 	defer n.waiting.Add(-1)
 	calling, hangUp := context.WithCancel(n.ctx)
 	defer hangUp()
 	defer context.AfterFunc(ctx, hangUp)()
+	defer context.AfterFunc(life, hangUp)()
 	call, err := n.open(calling, jobService+method)
 	if err != nil {
 		return false, err

@@ -21,7 +21,7 @@ func marshal(value any) ([]byte, error) {
 	encoder := json.NewEncoder(&buffer)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(value); err != nil {
-		return nil, err
+		return nil, dataError{err}
 	}
 	text := bytes.TrimSuffix(buffer.Bytes(), []byte("\n"))
 	if !utf8.Valid(text) {
@@ -56,7 +56,7 @@ func findLoss(v reflect.Value, depth int) (err error) {
 	switch v.Kind() {
 	case reflect.String:
 		if !utf8.ValidString(v.String()) {
-			return fmt.Errorf("the string %.40q is not UTF-8: use []byte", v.String())
+			return errors.New("a string is not UTF-8: use []byte")
 		}
 	case reflect.Pointer, reflect.Interface:
 		return findLoss(v.Elem(), depth+1)
@@ -111,10 +111,10 @@ func unmarshal(text []byte, value any) error {
 	}
 	err := json.Unmarshal(text, value)
 	if errors.As(err, new(*json.SyntaxError)) {
-		return fmt.Errorf("not JSON: %w", err)
+		return fmt.Errorf("not JSON: %w", dataError{err})
 	}
 	if err != nil {
-		return fmt.Errorf("not valid: %w", err)
+		return fmt.Errorf("not valid: %w", dataError{err})
 	}
 	return nil
 }

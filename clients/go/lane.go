@@ -35,6 +35,9 @@ type lane struct {
 	waiting []*pending // in no batch, oldest first
 	batches []*batch   // without a final result, oldest first
 	limit   int        // only so many of the oldest batches may be sent
+	// An older cluster may refuse one job and take the next, so it gets one job of each Order at a time.
+	busyOrders map[string]bool
+	isCalling  bool // a schedule is on its way through JobService
 
 	cutAt         time.Time // of the newest batch
 	progressAt    time.Time // of the last reply; zero before the first
@@ -54,6 +57,8 @@ func (l *lane) joined(now time.Time) {
 			defer l.appender.unlock()
 			l.pump(time.Now())
 		}()
+	case len(l.busyOrders) > 0:
+		l.appender.wakeBy(now.Add(holdTime)) // it may pass the calls that wait for their Order
 	}
 }
 
@@ -68,11 +73,11 @@ func (l *lane) pump(now time.Time) {
 			break
 		} else if b.mark == nil && !l.number(b, i) {
 			break
-		} else if err := l.send(b, i); err != nil {
+		} else if err := l.send(b, i, now); err != nil {
 			l.fail(b, err)
 		}
 	}
-	if a := l.appender; len(l.batches) == 0 && len(l.waiting) == 0 && a.lanes[l.key] == l {
+	if a := l.appender; len(l.batches) == 0 && len(l.waiting) == 0 && !l.isCalling && a.lanes[l.key] == l {
 		delete(a.lanes, l.key)
 	}
 }
@@ -80,25 +85,28 @@ func (l *lane) pump(now time.Time) {
 // cut makes a batch of the oldest waiting calls, and returns false if none may be sent yet.
 func (l *lane) cut(now time.Time) bool {
 	a, isChained := l.appender, l.appender.client.cluster.version.isAtLeast(batchesVersion)
-	for len(l.waiting) > 0 && l.dropIfEnded(l.waiting[0], now) {
-		l.shift(1)
-	}
-	if len(l.waiting) == 0 || a.nextLayout != nil {
+	first := l.firstFree(now)
+	if first < 0 || a.nextLayout != nil {
 		return false
 	}
-	if a.needsKeys(l.waiting[0]) {
+	calls := l.waiting[first:]
+	if a.needsKeys(calls[0]) {
 		if len(l.batches) == 0 {
-			a.locate(l, l.waiting[0].job)
+			a.locate(l, calls[0].job)
 		}
 		return false
 	}
-	if !l.mayFollow(isChained) {
+	if l.key == schedulesKey {
+		l.sendSchedule()
 		return false
 	}
-	count, size, isClosed := 1, l.waiting[0].size, !isChained
-	for !isClosed && count < len(l.waiting) {
-		p := l.waiting[count]
-		isClosed = size+p.size > batchBytes || !haveSameHead(p, l.waiting[0]) || a.needsKeys(p)
+	if len(l.batches) > 0 && (!a.client.cluster.version.isKnown() || l.batches[0].isChained != isChained) {
+		return false
+	}
+	count, size, isClosed := 1, calls[0].size, !isChained
+	for !isClosed && count < len(calls) {
+		p := calls[count]
+		isClosed = size+p.size > batchBytes || !haveSameHead(p, calls[0]) || a.needsKeys(p)
 		if !isClosed {
 			count, size, isClosed = count+1, size+p.size, count+1 == batchEntries
 		}
@@ -107,41 +115,48 @@ func (l *lane) cut(now time.Time) bool {
 		a.wakeBy(due)
 		return false
 	}
-	b := newBatch(l, l.waiting[:count], size, isChained)
+	b := newBatch(l, calls[:count], size, isChained)
 	if !l.number(b, len(l.batches)) {
 		return false
 	}
-	b.calls = append(make([]*pending, 0, count), l.waiting[0])
-	for _, p := range l.waiting[1:count] {
+	b.calls = append(make([]*pending, 0, count), calls[0])
+	for _, p := range calls[1:count] {
 		if !l.dropIfEnded(p, now) {
 			b.calls = append(b.calls, p)
 		}
 	}
-	l.shift(count)
+	if order := calls[0].order(); order != "" && !isChained {
+		if l.busyOrders == nil {
+			l.busyOrders = map[string]bool{}
+		}
+		b.order, l.busyOrders[order] = order, true
+	}
+	l.takeOut(first, count)
 	l.batches, l.cutAt = append(l.batches, b), now
 	a.inFlight++
 	return true
 }
 
-func (l *lane) shift(count int) {
-	clear(l.waiting[:count])
-	l.waiting = l.waiting[count:]
+// firstFree returns the index of the oldest waiting call whose Order is not busy, or -1. It drops those that have ended.
+func (l *lane) firstFree(now time.Time) int {
+	for i, busy := 0, ""; i < len(l.waiting); {
+		p := l.waiting[i]
+		if order := p.order(); order != "" && (order == busy || l.busyOrders[order]) {
+			i, busy = i+1, order
+		} else if l.dropIfEnded(p, now) {
+			l.takeOut(i, 1)
+		} else {
+			return i
+		}
+	}
+	return -1
 }
 
-// mayFollow tells whether the oldest waiting call may be sent before the batches have their answers.
-func (l *lane) mayFollow(isChained bool) bool {
-	if len(l.batches) == 0 {
-		return true
-	}
-	if !l.appender.client.cluster.version.isKnown() || l.batches[0].isChained != isChained {
-		return false
-	}
-	if isChained {
-		return true
-	}
-	// An older cluster may refuse one job and take the next.
-	order := l.waiting[0].order()
-	return order == "" || !slices.ContainsFunc(l.batches, func(b *batch) bool { return b.calls[0].order() == order })
+// takeOut removes waiting calls. It moves the earlier ones, of which there are mostly none.
+func (l *lane) takeOut(first, count int) {
+	copy(l.waiting[count:], l.waiting[:first])
+	clear(l.waiting[:count])
+	l.waiting = l.waiting[count:]
 }
 
 // number gives a mark to the batch at an index, and returns false if the earlier ones have left no room.
@@ -157,20 +172,17 @@ func (l *lane) number(b *batch, index int) bool {
 }
 
 // send begins an attempt, or returns the final error of the batch.
-func (l *lane) send(b *batch, index int) error {
-	if b.isUnsafe() {
-		return b.giveUp(b.last)
-	}
-	n, err := b.node()
+func (l *lane) send(b *batch, index int, now time.Time) error {
+	n, err := b.begin(now)
 	if err != nil {
-		return b.giveUp(err)
+		return err
 	}
 	var after uint64
 	if index > 0 && b.isChained {
 		after = l.batches[index-1].mark.Sequence
 	}
 	b.attempts++
-	b.attempt = &exchange{ended: func(e *exchange) { l.answered(b, e, after != 0) }}
+	b.attempt = &exchange{doubtSince: b.doubtSince, ended: func(e *exchange) { l.answered(b, e, after != 0) }}
 	b.attempt.call.Argv, b.attempt.call.Producer = b.command(after), b.mark
 	n.sharedSession().submit(b.attempt)
 	return nil
@@ -193,7 +205,7 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 	}
 	if err == nil || isOutcome(err) {
 		if l.limit = min(l.limit+1, window); err == nil {
-			l.progressAt, l.awaitsQuota = now, false
+			l.progressed(now, false)
 		} else {
 			reply = refusal
 		}
@@ -222,12 +234,18 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 // delays the next one for as long as its calls would have taken one by one.
 func (l *lane) allowForQuota(b *batch) {
 	if hasReason(b.last, "QUOTA") && !l.progressAt.IsZero() && !l.awaitsQuota && b.retryAt.After(l.progressAt) {
-		l.progressAt, l.awaitsQuota = b.retryAt, true
+		l.progressed(b.retryAt, true)
 	}
+}
+
+func (l *lane) progressed(at time.Time, awaitsQuota bool) {
+	l.progressAt, l.awaitsQuota = at, awaitsQuota
+	l.appender.client.backlog.progressed(at)
 }
 
 func (l *lane) remove(b *batch) {
 	b.unmark()
+	delete(l.busyOrders, b.order)
 	index := slices.Index(l.batches, b)
 	l.batches = slices.Delete(l.batches, index, index+1)
 	l.appender.inFlight--

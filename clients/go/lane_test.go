@@ -62,6 +62,7 @@ func newScripted(t *testing.T, version uint32) *scripted {
 		}
 	}
 	s.Client = f.connect(t)
+	t.Cleanup(func() { s.cluster.close(ErrClosed) }) // Close would wait for the calls that the test has not answered
 	s.expectNothing()
 	return s
 }
@@ -318,7 +319,7 @@ func TestAsynchronousCallsBlockAtTheLimitAndEndWithTheClient(t *testing.T) {
 	s.expect("1 XADD s * n 0").reply("1-0")
 	last := next(t, admitted)
 	next(t, s.arrived)
-	s.Close()
+	s.cluster.close(ErrClosed)
 	_, err = calls[1].Wait()
 	is(t, err, ErrInDoubt)
 	_, err = last.Wait()
@@ -372,4 +373,20 @@ func unpacked(argv [][]byte) [][]byte {
 		}
 	}
 	return words
+}
+
+func TestAtAnOlderClusterAWaitingOrderHoldsUpNoOther(t *testing.T) {
+	s, ctx := newScripted(t, 14), t.Context()
+	q := NewQueue[int](s.Client, "q", nil)
+	for i, order := range []string{"a", "a", "a", "b", "b", ""} {
+		q.AddAsync(ctx, i, &AddOptions{Order: order})
+	}
+	a, b := s.expect("1 XADD q * data 0 order a"), s.expect("2 XADD q * data 3 order b")
+	s.expect("3 XADD q * data 5")
+	s.expectNothing()
+	b.reply("1-0")
+	s.expect("4 XADD q * data 4 order b")
+	a.reply("1-1")
+	s.expect("5 XADD q * data 1 order a").reply("1-2")
+	s.expect("6 XADD q * data 2 order a")
 }

@@ -34,7 +34,7 @@ type Adding struct {
 	Queue   string
 	Data    any // the T of the queue
 	Options AddOptions
-	// Fields takes at most 60 further fields of the entry, as UTF-8. A recurring job stores none.
+	// Fields takes at most 64 further fields of the entry, as UTF-8. A recurring job stores none.
 	Fields map[string]string
 
 	// These are set once next has succeeded.

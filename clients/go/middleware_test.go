@@ -101,7 +101,7 @@ func TestAddsWithMiddlewareDoNotWaitForEachOther(t *testing.T) {
 	for i := range 100 {
 		calls = append(calls, q.AddAsync(t.Context(), i, nil)) // the node answers none of them
 	}
-	s.Close()
+	s.cluster.close(ErrClosed)
 	for _, call := range calls {
 		is(t, second(call.Wait()), ErrClosed)
 	}
@@ -238,4 +238,49 @@ func TestWorkDoesNotOutlastItsMiddleware(t *testing.T) {
 		return nil
 	})
 	equal(t, steps, []string{"ended"})
+}
+
+func TestAJobHasAtMost64FurtherFields(t *testing.T) {
+	t.Parallel()
+	seen := make(chan int, 1)
+	c, name := live(t, &Options{Middleware: &Middleware{
+		Add: func(ctx context.Context, job *Adding, next proceed) error {
+			for i := range job.Data.(int) {
+				job.Fields[fmt.Sprint("field", i)] = "x"
+			}
+			return next(ctx)
+		},
+		Handle: func(ctx context.Context, job *Handling, next proceed) error {
+			seen <- len(job.Fields)
+			return next(ctx)
+		},
+	}})
+	q := NewQueue[int](c, name, nil)
+	is(t, second(q.Add(t.Context(), 65, nil)), ErrInvalid)
+	add(t, q, 64, &AddOptions{ID: "a", Order: "a", Timeout: time.Minute, KeepResult: true})
+	collect(t, q, nil)
+	equal(t, next(t, seen), 64)
+}
+
+func TestAFailureWithoutDataNamesOnlyTheTypeOfAValidatorsError(t *testing.T) {
+	t.Parallel()
+	seen := make(chan string, 9)
+	c, name := live(t, &Options{Middleware: &Middleware{Handle: func(ctx context.Context, _ *Handling, next proceed) error {
+		err := next(ctx)
+		seen <- FailureWithoutData(err).String()
+		return err
+	}}})
+	q := NewQueue(c, name, &QueueOptions[int8]{Validate: func(data int8) error {
+		if data == 43 {
+			panic(data)
+		}
+		return fmt.Errorf("%d is no card", data)
+	}})
+	collect(t, q, nil)
+	for data, want := range map[string]string{
+		"42": "*errors.errorString", "43": "panic", "4242": "*json.UnmarshalTypeError", "x": "*json.SyntaxError",
+	} {
+		check(t, second(c.Append(t.Context(), name, "data", data)))
+		equal(t, next(t, seen), want)
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"slotcast/internal/pb"
 )
 
 // rememberDefault is the value of XADD JOB that asks for one day from when the job is due.
@@ -29,9 +31,10 @@ type addition struct {
 	queue     locator
 	order     string
 	isDelayed bool
-	isTracked bool         // it has the option JOB, whose replies are longer
-	isRecent  bool         // it has an option that release 0.3 lacks
-	failed    *atomic.Bool // a job of the same AddMany has failed; nil for other calls
+	isTracked bool                     // it has the option JOB, whose replies are longer
+	isRecent  bool                     // it has an option that release 0.3 lacks
+	failed    *atomic.Bool             // a job of the same AddMany has failed; nil for other calls
+	schedule  *pb.JobServiceAddRequest // adds a recurring job if its queue has partitions
 
 	turn    uint32 // its partition, modulo their number
 	hasTurn bool
@@ -44,7 +47,7 @@ type addition struct {
 // prepare checks a job, and encodes it into a call.
 func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	arrival, err := o.arrival()
-	if err := cmp.Or(q.err, err, o.check()); err != nil {
+	if err := cmp.Or(err, o.checkFields()); err != nil {
 		return err
 	}
 	if err := q.validate(data); err != nil {
@@ -62,19 +65,7 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 		args = append(args, "SKIP")
 	}
 	headWords := len(args) + 1
-	args = append(args, "*", "data", payload)
-	if o.ID != "" {
-		args = append(args, "id", o.ID)
-	}
-	if o.Order != "" {
-		args = append(args, "order", o.Order)
-	}
-	if o.Timeout != 0 {
-		args = append(args, "timeout-ms", milliseconds(o.Timeout))
-	}
-	if o.KeepResult {
-		args = append(args, "keep-result", 1)
-	}
+	args = o.appendFields(append(args, "*", "data", payload))
 	// Each start has another trace, and other fields would replace the schedule. With middleware, addFields adds it.
 	if o.Every == (Schedule{}) && !q.wrapsAdds() {
 		args = append(args, q.client.traceFields(p.ctx, args[headWords:])...)
@@ -83,8 +74,13 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	if err != nil {
 		return err
 	}
+	if name, version := o.newest(); version > 0 {
+		if err := q.needVersion(p.ctx, version, "the option "+name); err != nil {
+			return err
+		}
+	}
 	p.job = &addition{queue: q, order: o.Order, isDelayed: arrival != nil, isTracked: o.ID != ""}
-	p.job.isRecent = o.ID != "" || o.SkipIfWaiting
+	p.job.isRecent, p.job.schedule = o.ID != "" || o.SkipIfWaiting, q.scheduleOf(payload, &o)
 	if key := cmp.Or(o.Order, o.ID, o.Every.Name); key != "" {
 		p.job.turn, p.job.hasTurn = crc32.ChecksumIEEE([]byte(key)), true
 	}

@@ -73,34 +73,25 @@ type stream struct {
 	node *node
 }
 
-// open starts a call. The context must derive from n.ctx.
-func (n *node) open(ctx context.Context, method string, options ...grpc.CallOption) (stream, error) {
-	if n.dialHangs(ctx) {
+// open starts a call. The context must derive from n.ctx. A dial that hangs goes on without the call, since the link
+// may only be slow.
+func (n *node) open(ctx context.Context, method string) (stream, error) {
+	calling := ctx
+	if n.conn.GetState() != connectivity.Ready {
+		var leave context.CancelFunc
+		calling, leave = context.WithCancel(ctx)
+		defer time.AfterFunc(dialPatience, leave).Stop()
+	}
+	call, err := n.conn.NewStream(calling, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+	switch {
+	case ctx.Err() != nil:
+	case calling.Err() != nil:
 		n.isLate.Store(true)
 		return stream{}, linkError{n.address, "there is no connection yet"}
-	}
-	call, err := n.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method, options...)
-	if err != nil && ctx.Err() == nil {
+	case err != nil:
 		n.giveUp(callError(n.address, err))
 	}
 	return stream{call, n}, n.explain(err)
-}
-
-// dialHangs waits for the outcome of a dial. One that hangs goes on, since the link may only be slow.
-func (n *node) dialHangs(ctx context.Context) bool {
-	state := n.conn.GetState()
-	if state == connectivity.Ready {
-		return false
-	}
-	waiting, cancel := context.WithTimeout(ctx, dialPatience)
-	defer cancel()
-	for ; state == connectivity.Idle || state == connectivity.Connecting; state = n.conn.GetState() {
-		n.conn.Connect()
-		if !n.conn.WaitForStateChange(waiting, state) {
-			return ctx.Err() == nil
-		}
-	}
-	return false
 }
 
 // send ignores errors, since they end the call and receive reports them.
@@ -138,6 +129,7 @@ func dialOptions(options Options) []grpc.DialOption {
 	}
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(transport),
+		withOwnCodec,
 		grpc.WithPerRPCCredentials(metadata),
 		// A frame of batches then takes one system call. An idle connection holds no buffer.
 		grpc.WithWriteBufferSize(batchBytes),

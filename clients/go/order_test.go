@@ -138,3 +138,26 @@ func TestDuplicatesAndABadIDAmongBatches(t *testing.T) {
 	}
 	equal(t, do(t, c, "XLEN", name), any(int64(303)))
 }
+
+func TestOrderedAddsFindThePartitionsOfTheirQueue(t *testing.T) {
+	admin, name := live(t, nil)
+	check(t, NewQueue(admin, name, &QueueOptions[int]{Partitions: 4}).Configure(t.Context(), QueueSettings{}))
+	c, _ := live(t, nil)
+	q := NewQueue[int](c, name, nil)
+	var calls []*PendingAdd
+	for i := range 600 {
+		calls = append(calls, q.AddAsync(t.Context(), i, &AddOptions{Order: strconv.Itoa(i / 3)}))
+	}
+	for _, call := range calls {
+		check(t, second(call.Wait()))
+	}
+	stored := map[int]int{}
+	for _, key := range c.directory.known(name).keys {
+		for _, fields := range entries(t, c, key) {
+			n, _ := strconv.Atoi(as[string](fields[1]))
+			equal(t, n%3, stored[n/3])
+			stored[n/3]++
+		}
+	}
+	equal(t, len(stored), 200)
+}

@@ -29,11 +29,9 @@ type unrecoverable struct{ error }
 
 func (e unrecoverable) Unwrap() error { return e.error }
 
-// IsUnrecoverable tells whether the error of a handler comes from [Unrecoverable].
-func IsUnrecoverable(err error) bool {
-	_, isFinal := find[unrecoverable](err)
-	return isFinal
-}
+// IsUnrecoverable tells whether the error of a handler comes from [Unrecoverable]. A join does if it has such an error,
+// and no others but those of [RetryLater].
+func IsUnrecoverable(err error) bool { return meaningOf(err).isFinal }
 
 // RetryLater is an error for a handler to return. The job runs again after the delay, and the attempt does not count.
 func RetryLater(delay time.Duration) error { return retryLater(min(max(delay, 0), delayMax)) }
@@ -42,10 +40,57 @@ type retryLater time.Duration
 
 func (e retryLater) Error() string { return fmt.Sprint("slotcast: retry in ", time.Duration(e)) }
 
-// IsRetryLater tells whether the error of a handler comes from [RetryLater], and so is no failure.
-func IsRetryLater(err error) bool {
-	_, isLater := find[retryLater](err)
-	return isLater && !IsUnrecoverable(err)
+// IsRetryLater tells whether the error of a handler comes from [RetryLater], and so is no failure. A join does if all its
+// errors do, and then means the longest delay.
+func IsRetryLater(err error) bool { return meaningOf(err).isLater }
+
+// meaning is what an error asks of the worker. It is zero for an ordinary failure.
+type meaning struct {
+	isFinal, isLater bool
+	delay            time.Duration
+}
+
+// markOf goes by the names of the types, so that it knows those of another copy of this package too.
+func markOf(err error) (_ meaning) {
+	defer func() { _ = recover() }()
+	var later retryLater
+	custom, hasAs := err.(interface{ As(any) bool })
+	switch kind := reflect.TypeOf(err).String(); {
+	case kind == "slotcast.unrecoverable" || hasAs && wrappedBy(err) == nil && custom.As(new(unrecoverable)):
+		return meaning{isFinal: true}
+	case kind == "slotcast.retryLater":
+		return meaning{isLater: true, delay: time.Duration(reflect.ValueOf(err).Int())}
+	case hasAs && wrappedBy(err) == nil && custom.As(&later):
+		return meaning{isLater: true, delay: time.Duration(later)}
+	}
+	return meaning{}
+}
+
+func isMark(err error) bool { return markOf(err) != meaning{} }
+
+func meaningOf(err error) (all meaning) {
+	for each := range within(err, decidingCauses) {
+		if mark := markOf(each); mark != (meaning{}) {
+			all = meaning{isFinal: all.isFinal || mark.isFinal, isLater: true, delay: max(all.delay, mark.delay)}
+		} else if !slices.ContainsFunc(decidingCauses(each), func(cause error) bool { return cause != nil }) {
+			return meaning{}
+		}
+	}
+	all.isLater = all.isLater && !all.isFinal
+	return all
+}
+
+var errorfOfSeveral = reflect.TypeOf(fmt.Errorf("%w%w", ErrInvalid, ErrInvalid))
+
+// decidingCauses ends at a mark. Errorf with several %w is no join: its other errors explain the one with the mark.
+func decidingCauses(err error) []error {
+	if isMark(err) {
+		return nil
+	}
+	if reflect.TypeOf(err) != errorfOfSeveral {
+		return wrappedBy(err)
+	}
+	return slices.DeleteFunc(slices.Clone(wrappedBy(err)), func(cause error) bool { return find(cause, isMark) == nil })
 }
 
 // PanicError is the failure of a handler or middleware that panicked.
@@ -91,40 +136,40 @@ func within(err error, below func(error) []error) iter.Seq[error] {
 	}
 }
 
+// multiError is the join of github.com/hashicorp/go-multierror, whose Unwrap makes it look like a chain.
+type multiError interface {
+	WrappedErrors() []error
+	ErrorOrNil() error
+}
+
 // wrappedBy survives an error that is a nil pointer, whose methods panic.
 func wrappedBy(err error) []error {
 	defer func() { _ = recover() }()
 	switch err := err.(type) {
-	case interface{ Unwrap() error }:
-		return []error{err.Unwrap()}
 	case interface{ Unwrap() []error }:
 		return err.Unwrap()
+	case multiError:
+		return err.WrappedErrors()
+	case interface{ Unwrap() error }:
+		return []error{err.Unwrap()}
+	case interface{ Errors() []error }: // such as an aggregate of Kubernetes
+		return err.Errors()
 	}
 	return nil
 }
 
-// find is errors.AsType for any error of a user.
-func find[E error](err error) (found E, ok bool) {
-	defer func() { _ = recover() }()
+// find returns the first match within any error of a user, or nil.
+func find(err error, matches func(error) bool) error {
 	for each := range within(err, wrappedBy) {
-		if match, ok := each.(E); ok {
-			return match, true
-		}
-		if custom, ok := each.(interface{ As(any) bool }); ok && custom.As(&found) {
-			return found, true
+		if matches(each) {
+			return each
 		}
 	}
-	return found, false
+	return nil
 }
 
-// wraps tells whether the target is within any error of a user.
 func wraps(err, target error) bool {
-	for each := range within(err, wrappedBy) {
-		if each == target {
-			return true
-		}
-	}
-	return false
+	return find(err, func(each error) bool { return each == target }) != nil
 }
 
 func released(delay time.Duration) *pb.JobOutcome {
@@ -133,11 +178,10 @@ func released(delay time.Duration) *pb.JobOutcome {
 
 // outcomeOf takes the error of a handler.
 func outcomeOf(err error) *pb.JobOutcome {
-	if IsUnrecoverable(err) {
+	if meant := meaningOf(err); meant.isFinal {
 		return &pb.JobOutcome{Outcome: &pb.JobOutcome_Rejected{Rejected: reasonOf(err)}, Failure: FailureOf(err).wire()}
-	}
-	if delay, ok := find[retryLater](err); ok {
-		return released(time.Duration(delay))
+	} else if meant.isLater {
+		return released(meant.delay)
 	}
 	return &pb.JobOutcome{Outcome: &pb.JobOutcome_Failed{Failed: reasonOf(err)}, Failure: FailureOf(err).wire()}
 }

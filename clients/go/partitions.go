@@ -141,6 +141,9 @@ func (q *Queue[T]) declare(ctx context.Context) error {
 	if q.err != nil || q.declared() == 0 || q.checked.Load() {
 		return q.err
 	}
+	if q.client.serving.Err() != nil {
+		return ErrClosed
+	}
 	_, err := q.locate(ctx, question{partitions: q.declared()})
 	return q.noteCheck(err)
 }

@@ -195,3 +195,33 @@ func TestStaleKeysHideNoJob(t *testing.T) {
 	equal(t, info.Settings.Groups, []string{"audit"})
 	check(t, q.Configure(ctx, *info.Settings))
 }
+
+func TestAScheduleDoesNotDoubleAmongPartitions(t *testing.T) {
+	t.Parallel()
+	admin, name := live(t, nil)
+	c, _ := live(t, nil)
+	declared, ctx := NewQueue(admin, name, &QueueOptions[int]{Partitions: 8}), t.Context()
+	nightly := Schedule{Name: "nightly", Cron: "0 3 * * *"}
+	add(t, declared, 0, &AddOptions{Every: nightly})
+	// This client learns of the partitions while its calls wait, and closes before they have ended.
+	q := NewQueue[int](c, name, nil)
+	var last *PendingAdd
+	for i, order := range []string{"a", "b", "c", "d"} {
+		last = q.AddAsync(ctx, i+1, &AddOptions{Every: nightly, Order: order, Timeout: time.Minute, SkipIfWaiting: true})
+	}
+	c.Close()
+	id, err := last.Wait()
+	check(t, err)
+	var all []any
+	for job, err := range declared.Schedules(ctx) {
+		check(t, err)
+		all = append(all, job.EntryID, job.Data, job.Order, job.Every)
+	}
+	equal(t, all, []any{id, 4, "d", nightly})
+	_, err = declared.Add(ctx, 0, &AddOptions{Every: Schedule{Name: "wrong", Cron: "never"}})
+	equal(t, hasCode(err, "ERR"), true)
+	cancelled, cancelErr := declared.Cancel(ctx, add(t, declared, 0, &AddOptions{Every: Schedule{Name: "a", Interval: time.Hour}}))
+	removed, removeErr := declared.RemoveSchedule(ctx, "nightly")
+	again, againErr := declared.RemoveSchedule(ctx, "nightly")
+	equal(t, []any{cancelled, cancelErr, removed, removeErr, again, againErr}, []any{true, nil, true, nil, false, nil})
+}

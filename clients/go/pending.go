@@ -19,10 +19,7 @@ const (
 )
 
 // Appends reuse their memory, since each collection of garbage scans the stacks of all the goroutines that wait.
-var (
-	scratches = sync.Pool{New: func() any { return new(scratch) }}
-	pendings  = sync.Pool{New: func() any { return &pending{done: make(chan struct{}, 1)} }}
-)
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 var closedChannel = func() chan struct{} {
 	closed := make(chan struct{})
@@ -40,6 +37,7 @@ type pending struct {
 	size    int       // of the fields
 	job     *addition // nil for a plain entry
 	share   int       // of the backlog
+	wave    *wave     // nil if its caller or its middleware ends the write
 
 	appender *appender
 	serial   uint64 // its place among the calls of its appender
@@ -52,8 +50,11 @@ type pending struct {
 	err     error
 }
 
-func borrowPending(ctx context.Context) *pending {
-	p := pendings.Get().(*pending)
+func (c *Client) borrowPending(ctx context.Context) *pending {
+	p, _ := c.pendings.Get().(*pending)
+	if p == nil {
+		p = &pending{done: make(chan struct{}, 1)}
+	}
 	p.ctx = ctx
 	return p
 }
@@ -64,7 +65,7 @@ func (c *Client) await(name string, p *pending) (string, error) {
 	id, err := p.waitOn(p.done)
 	if err == nil {
 		*p = pending{done: p.done}
-		pendings.Put(p)
+		c.pendings.Put(p)
 	}
 	return id, err
 }
@@ -124,6 +125,7 @@ func (p *pending) wakeWaiters() {
 		p.done <- struct{}{}
 	} else {
 		close(p.done)
+		p.wave.end(1, p.err)
 	}
 }
 
@@ -159,11 +161,11 @@ func (p *pending) order() string {
 	return p.job.order
 }
 
-// start submits an asynchronous call once the backlog has room, unless its preparation has failed.
-func (c *Client) start(name string, p *pending, err error) {
-	if err == nil {
-		p.share = max(p.size, backlogShareMin)
-		err = c.backlog.take(p.ctx, p.share)
+// start submits an asynchronous call once the backlog has room, unless its preparation has failed. It takes over the
+// call's place in its wave.
+func (c *Client) start(name string, p *pending, wave *wave, err error) {
+	if p.wave = wave; err == nil {
+		p.share, err = c.backlog.take(p.ctx, p)
 	}
 	if err == nil {
 		c.submit(name, p)
@@ -171,50 +173,59 @@ func (c *Client) start(name string, p *pending, err error) {
 	}
 	p.forgetWords(true)
 	p.end("", err)
+	wave.end(1, err)
 }
 
 // backlog bounds the memory of asynchronous calls. The others are bounded by their goroutines.
 type backlog struct {
 	bytes atomic.Int64
 
-	mu    sync.Mutex
-	freed chan struct{} // nil while nobody waits
+	mu         sync.Mutex
+	freed      chan struct{} // nil while nobody waits
+	progressAt time.Time     // the latest of all lanes
 }
 
-// take needs no timeout, since each call ahead ends by its own.
-func (b *backlog) take(ctx context.Context, share int) error {
-	for {
+// take returns the share that it has taken for a call. A wait without progress counts towards the call's time.
+func (b *backlog) take(ctx context.Context, p *pending) (int, error) {
+	for share := max(p.size, backlogShareMin); ; {
 		if bytes := b.bytes.Load(); bytes < backlogBytes {
 			if b.bytes.CompareAndSwap(bytes, bytes+int64(share)) {
-				return nil
+				return share, nil
 			}
-			continue
+		} else if err := b.awaitRelease(ctx, p); err != nil {
+			return 0, fmt.Errorf("slotcast: %w behind earlier writes", err)
 		}
-		b.mu.Lock()
-		if b.freed == nil {
-			b.freed = make(chan struct{})
-		}
-		freed := b.freed
-		b.mu.Unlock()
-		if b.bytes.Load() < backlogBytes {
-			continue
-		}
+	}
+}
+
+func (b *backlog) awaitRelease(ctx context.Context, p *pending) error {
+	b.mu.Lock()
+	if b.freed == nil {
+		b.freed = make(chan struct{})
+	}
+	freed := b.freed
+	b.mu.Unlock()
+	if p.since = cmp.Or(p.since, time.Now()); b.bytes.Load() >= backlogBytes {
 		select {
 		case <-freed:
 		case <-ctx.Done():
-			return fmt.Errorf("slotcast: %w behind earlier writes", ctx.Err())
+		case <-time.After(sweepInterval):
 		}
 	}
+	b.mu.Lock()
+	if b.progressAt.After(p.since) {
+		p.since = b.progressAt
+	}
+	b.mu.Unlock()
+	return cmp.Or(ctx.Err(), p.expiry(time.Now(), time.Time{}))
 }
 
-// takeBriefly is take for a call with middleware, which may itself wait for the backlog. It returns what it has taken.
-func (b *backlog) takeBriefly(ctx context.Context, share int) (int, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	if err := b.take(ctx, share); err != nil {
-		return 0, err
+func (b *backlog) progressed(at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if at.After(b.progressAt) {
+		b.progressAt = at
 	}
-	return share, nil
 }
 
 func (b *backlog) release(shares int) {

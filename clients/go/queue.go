@@ -90,5 +90,8 @@ func (q *Queue[T]) validate(data T) error {
 	if q.options.Validate == nil {
 		return nil
 	}
-	return q.options.Validate(data)
+	if err := q.options.Validate(data); err != nil {
+		return dataError{err}
+	}
+	return nil
 }

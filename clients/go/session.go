@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"slotcast/internal/pb"
 )
@@ -33,16 +34,21 @@ type exchange struct {
 	call pb.Call
 	// ended is called once, without locks, unless the exchange was withdrawn. It must not block.
 	ended func(*exchange)
+	// doubtSince is that of the command's earlier attempts.
+	doubtSince time.Time
 
 	session *session
 	place   *list.Element // in unsent
 	isSent  bool
+	frame   *[]byte        // from frameBuffers, if it is the first call of its frame
 	result  *pb.CallResult // nil if the session has ended first
 	version uint32         // the cluster version that came with the result
 }
 
-// execute makes one attempt.
-func (n *node) execute(ctx context.Context, cmd command, mark *pb.Producer) (reply any, inDoubt bool, _ error) {
+// execute makes one attempt, which ends with either context.
+func (n *node) execute(
+	ctx, life context.Context, cmd command, mark *pb.Producer, doubtSince time.Time,
+) (reply any, inDoubt bool, _ error) {
 	var s *session
 	if cmd.blocks {
 		// Only the end of its session cancels a wait.
@@ -53,15 +59,18 @@ func (n *node) execute(ctx context.Context, cmd command, mark *pb.Producer) (rep
 	}
 	ended := make(chan struct{})
 	e := &exchange{call: pb.Call{Argv: cmd.argv, Producer: mark}, ended: func(*exchange) { close(ended) }}
+	e.doubtSince = doubtSince
 	s.submit(e)
 	select {
 	case <-ended:
+		return e.outcome()
 	case <-ctx.Done():
-		if e.withdraw() {
-			return nil, e.isSent, ctx.Err()
-		}
-		<-ended
+	case <-life.Done():
 	}
+	if e.withdraw() {
+		return nil, e.isSent, cmp.Or(ctx.Err(), ErrClosed)
+	}
+	<-ended
 	return e.outcome()
 }
 
@@ -155,7 +164,7 @@ func (s *session) removeAll() []*exchange {
 }
 
 func (s *session) run() error {
-	call, err := s.node.open(s.ctx, "/slotcast.v1.CommandService/Session", withFrameCodec)
+	call, err := s.node.open(s.ctx, "/slotcast.v1.CommandService/Session")
 	if err != nil {
 		return err
 	}
@@ -174,6 +183,10 @@ func (s *session) run() error {
 			e := s.remove(result.Tag)
 			s.mu.Unlock()
 			if e != nil {
+				// A result proves that gRPC has sent the whole frame. The buffer of a large command is not worth keeping.
+				if e.frame != nil && cap(*e.frame) <= 2*frameBytes {
+					frameBuffers.Put(e.frame)
+				}
 				e.result, e.version = result, frame.ClusterVersion
 				e.ended(e)
 			}
@@ -186,8 +199,8 @@ func (s *session) write(call stream) {
 		select {
 		case <-s.wake:
 			runtime.Gosched() // lets other goroutines join the frame
-			if calls := s.gather(); calls != nil {
-				call.send(&pb.SessionRequest{Calls: calls})
+			if calls, buffer := s.gather(); calls != nil {
+				call.send(bufferedFrame{&pb.SessionRequest{Calls: calls}, buffer})
 			}
 		case <-s.ctx.Done():
 			return
@@ -196,7 +209,7 @@ func (s *session) write(call stream) {
 }
 
 // gather takes the calls of the next frame.
-func (s *session) gather() (calls []*pb.Call) {
+func (s *session) gather() (calls []*pb.Call, buffer *[]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for size := 0; s.unsent.Len() > 0; {
@@ -205,8 +218,15 @@ func (s *session) gather() (calls []*pb.Call) {
 			break
 		}
 		e := s.unsent.Remove(s.unsent.Front()).(*exchange)
-		e.isSent = true
+		if mayBeForgotten(e.doubtSince) {
+			s.end(linkError{s.node.address, "a repeated write has waited too long to be sent"})
+			break
+		}
+		if e.isSent = true; calls == nil {
+			buffer = frameBuffers.Get().(*[]byte)
+			e.frame = buffer
+		}
 		calls, size = append(calls, &e.call), size+sizeOf(e.call.Argv)
 	}
-	return calls
+	return calls, buffer
 }

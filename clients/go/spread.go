@@ -26,7 +26,9 @@ type locator interface {
 
 func (a *appender) laneOf(p *pending) *lane {
 	key, index := a.name, -1
-	if job := p.job; job != nil && a.layout.keys != nil {
+	if job := p.job; job != nil && a.layout.keys != nil && job.schedule != nil {
+		key = schedulesKey
+	} else if job != nil && a.layout.keys != nil {
 		if !job.hasTurn {
 			job.turn, job.hasTurn = a.layout.turns.Add(1), true
 		}

@@ -53,7 +53,7 @@ func TestANameIsResolvedAgainAtEachDial(t *testing.T) {
 	before, stop := serveAt(t, "127.0.0.1", 0)
 	var current atomic.Pointer[fake]
 	current.Store(before)
-	c := &Client{cluster: newCluster([]string{"node.test:7101"}, Options{}), producers: newProducers()}
+	c := &Client{cluster: newCluster([]string{"node.test:7101"}, Options{}), producers: newProducers(), serving: t.Context()}
 	defer c.cluster.close(ErrClosed)
 	// gRPC would pass an IP address if it had resolved the name itself, and kept the result.
 	c.cluster.dial = append(c.cluster.dial, grpc.WithContextDialer(func(_ context.Context, name string) (net.Conn, error) {
@@ -80,7 +80,7 @@ func TestACallLeavesADialThatHangs(t *testing.T) {
 	defer mute.Close()
 	n, err := newFake(t).connect(t).cluster.node(mute.Addr().String())
 	check(t, err)
-	_, inDoubt, err := n.execute(t.Context(), command{argv: [][]byte{[]byte("INCR"), []byte("a")}}, nil)
+	_, inDoubt, err := n.execute(t.Context(), t.Context(), command{argv: [][]byte{[]byte("INCR"), []byte("a")}}, nil, time.Time{})
 	equal(t, inDoubt, false)
 	equal(t, err.Error(), linkError{n.address, "there is no connection yet"}.Error())
 	// The dial ends although no call waits for it, or it would be in the way when the node is back.

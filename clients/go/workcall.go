@@ -77,7 +77,7 @@ func (w *worker) converse(calling context.Context, n *node) error {
 		}
 		patience, w.warnAt = cmp.Or(frame.Ping.AsDuration(), patience), time.Time{}
 		for _, a := range w.take(&frame) {
-			a.log("slotcast: a job is cancelled", context.Cause(a.ctx))
+			a.log(a.ctx, "slotcast: a job is cancelled", context.Cause(a.ctx))
 		}
 		for _, warning := range frame.Warnings {
 			w.warn("slotcast: a node warns a worker", "warning", warning)

@@ -110,7 +110,7 @@ func (w *worker) drain() time.Duration {
 			for _, a := range w.attempts() {
 				if a.ctx.Err() == nil {
 					a.cancel(ErrLeaseLost) // programs may compare the cause with ==
-					a.log("slotcast: a job is cancelled", errShutdownTimeout)
+					a.log(a.ctx, "slotcast: a job is cancelled", errShutdownTimeout)
 				}
 				a.finish(released(0))
 			}

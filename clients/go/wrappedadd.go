@@ -10,14 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// A worker gets 64 fields beside the data, and a job may have four of its own.
-const furtherFieldsMax = 60
-
-var (
-	ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result"}
-	// These come last, because nodes look for a trace among the last four fields.
-	traceNames = []string{"baggage", "tracestate", "traceparent"}
-)
+// These come last, because nodes look for a trace among the last four fields.
+var traceNames = []string{"baggage", "tracestate", "traceparent"}
 
 // wrappedAdd is an add whose outcome is known only when its middleware has returned.
 type wrappedAdd struct {
@@ -28,6 +22,7 @@ type wrappedAdd struct {
 	isAsync   bool          // it takes a share of the backlog until its middleware has returned
 	submitted chan struct{} // nil unless it has a goroutine, as is done
 	done      chan struct{}
+	wave      *wave // in which that goroutine ends the write
 	added     Added
 }
 
@@ -42,7 +37,10 @@ func (q *Queue[T]) wrap(p *pending, data T, o AddOptions) *wrappedAdd {
 func (w *wrappedAdd) start() (isSubmitted bool) {
 	w.submitted, w.done = make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(w.done)
+		defer func() {
+			close(w.done)
+			w.wave.end(1, w.added.Err)
+		}()
 		w.run()
 	}()
 	select {
@@ -72,7 +70,10 @@ func (w *wrappedAdd) run() {
 			return "", err
 		}
 		if w.isAsync {
-			if share, err = c.backlog.takeBriefly(ctx, max(p.size, backlogShareMin)); err != nil {
+			// The progress of others is no reason to wait longer, since all middleware that has a share may wait here too.
+			briefly, cancel := withDefaultTimeout(ctx)
+			share, err = c.backlog.take(briefly, p)
+			if cancel(); err != nil {
 				return "", err
 			}
 		}
@@ -94,9 +95,6 @@ func (w *wrappedAdd) run() {
 
 // addFields completes a prepared job with the fields of the middleware, and with those of the propagator that remain.
 func (c *Client) addFields(p *pending, queue string, given map[string]string, recurs bool) error {
-	if len(given) > furtherFieldsMax {
-		return invalid("the middleware has set %d fields, and the limit is %d", len(given), furtherFieldsMax)
-	}
 	for name, value := range given {
 		if slices.Contains(ownFields, name) {
 			return invalid("a middleware cannot set the field %q, which is the job's own", name)
@@ -115,7 +113,9 @@ func (c *Client) addFields(p *pending, queue string, given map[string]string, re
 			return slices.Contains(ownFields, name) || name == "tracestate" && given["traceparent"] != ""
 		})
 	}
-	maps.Copy(fields, given)
+	if maps.Copy(fields, given); len(fields) > furtherFieldsMax {
+		return invalid("the job has %d further fields, and the limit is %d", len(fields), furtherFieldsMax)
+	}
 	words := slices.Clip(p.fields)
 	for _, name := range slices.SortedFunc(maps.Keys(fields), traceLast) {
 		if err := cmp.Or(checkArgument(len(name)), checkArgument(len(fields[name]))); err != nil {
@@ -130,10 +130,9 @@ func traceLast(a, b string) int {
 	return cmp.Or(cmp.Compare(slices.Index(traceNames, a), slices.Index(traceNames, b)), cmp.Compare(a, b))
 }
 
-// addManyWrapped is the rest of AddMany, once its jobs are prepared. Jobs that it never starts see no middleware.
-func (q *Queue[T]) addManyWrapped(jobs []NewJob[T], all []*pending, added []Added) {
+// addManyWrapped is submitMany with middleware. Jobs that it never starts see no middleware.
+func (q *Queue[T]) addManyWrapped(jobs []NewJob[T], all []*pending, added []Added, wave *wave) (ended int) {
 	var started []*wrappedAdd
-	ended := 0
 	collect := func(leave int) {
 		for ; len(started) > leave; ended++ {
 			if added[ended] = started[0].wait(); added[ended].Err != nil {
@@ -147,9 +146,10 @@ func (q *Queue[T]) addManyWrapped(jobs []NewJob[T], all []*pending, added []Adde
 			break
 		}
 		w := q.wrap(p, jobs[i].Data, jobs[i].Options)
-		if all[i], started = nil, append(started, w); !w.start() {
+		if w.wave, all[i], started = wave, nil, append(started, w); !w.start() {
 			break
 		}
 	}
 	collect(0)
+	return ended
 }

@@ -95,8 +95,8 @@ func (o Options) propagator() propagation.TextMapPropagator {
 // end does not use RecordError, which would call the methods of any error unguarded, and leave out its causes.
 func end(span trace.Span, err error) {
 	if err != nil && span.IsRecording() && !slotcast.IsRetryLater(err) {
-		failure := slotcast.FailureOf(err)
-		span.SetStatus(codes.Error, failure.Message)
+		failure := slotcast.FailureWithoutData(err)
+		span.SetStatus(codes.Error, cmp.Or(failure.Message, failure.Type))
 		span.SetAttributes(text("error.type", failure.Type))
 		span.AddEvent("exception", trace.WithAttributes(text("exception.type", failure.Type),
 			text("exception.message", failure.Message), text("exception.stacktrace", failure.String())))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"reflect"
 	"testing"
 	"time"
@@ -96,4 +97,24 @@ func TestOnlyAFailureMarksItsSpan(t *testing.T) {
 	equal(t, byKey(failed.Attributes())["error.type"], "*fmt.wrapError")
 	equal(t, byKey(failed.Events()[0].Attributes)["exception.stacktrace"],
 		"*fmt.wrapError: cannot charge: EOF\nCaused by: *errors.errorString: EOF")
+}
+
+func TestASpanHasNoDataThatAValidatorQuotes(t *testing.T) {
+	ctx, middleware, last := setUp(t)
+	target := os.Getenv("SLOTCAST_TEST_TARGET")
+	if target == "" {
+		t.Skip("SLOTCAST_TEST_TARGET names no cluster")
+	}
+	client, err := slotcast.Connect(ctx, target, nil)
+	equal(t, err, nil)
+	defer client.Close()
+	options := &slotcast.QueueOptions[string]{Validate: func(card string) error { return fmt.Errorf("%s is no card", card) }}
+	middleware.Handle(ctx, &slotcast.Handling{}, func(ctx context.Context) error {
+		_, err := slotcast.NewQueue(client, "cards", options).Add(ctx, "4242", nil)
+		return err
+	})
+	equal(t, last().Status(), sdk.Status{Code: codes.Error, Description: "*errors.errorString"})
+	equal(t, byKey(last().Events()[0].Attributes), map[attribute.Key]any{
+		"exception.type": "*errors.errorString", "exception.message": "", "exception.stacktrace": "*errors.errorString",
+	})
 }

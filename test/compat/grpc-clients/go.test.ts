@@ -39,8 +39,8 @@ test('the generated files of the client in Go are what `go generate` makes', { s
   const fresh = mkdtempSync(join(tmpdir(), 'slotcast-go-generated-'))
   t.after(() => rmSync(fresh, { recursive: true }))
   runIn(GO_CLIENT, ['./generate.sh', fresh])
-  for (const path of ['pb', 'commands/table.go'])
-    runIn(GO_CLIENT, ['diff', '-r', join('internal', path), join(fresh, path)])
+  for (const path of ['internal/pb', 'internal/commands/table.go', 'options.go'])
+    runIn(GO_CLIENT, ['diff', '-r', path, join(fresh, path)])
 })
 
 /** Runs tests of the client at a cluster. */
@@ -97,6 +97,7 @@ test('the client in Go appends and adds at a cluster of release 0.4', {
 }, async t => {
   const root = earlierBuild(RELEASE_0_4)
   if (root === null) return t.skip(NO_EARLIER_BUILD)
-  const tests = '-run=TestOrderThroughFaults|TestConcurrentAppends|TestDuplicatesAnd'
+  const tests =
+    '-run=TestOrderThroughFaults|TestConcurrentAppends|TestDuplicatesAnd|TestRedrive|TestDeadLettersOf|TestJobsForLater|TestOrderedAdds'
   await LocalCluster.run({ main: programIn(root) }, cluster => goTest(cluster, [tests]).passed)
 })
