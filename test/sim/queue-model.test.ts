@@ -16,6 +16,31 @@ const MUST_HAPPEN = [
   'addBatch',
   'list',
   ...['done', 'failed', 'rejected', 'released', 'timeout', 'crashed'].map(how => `attempts ${how}`),
+  ...[
+    'slot moves',
+    'slot moves under a fault',
+    'late acks',
+    'results of get',
+    'results among several',
+  ],
+  ...[
+    'schedules listed',
+    'schedules removed',
+    'schedules ended',
+    'replays',
+    'replays of retried jobs',
+  ],
+  // These are too rare for a few seeds.
+  ...(IS_FULL
+    ? [
+        'late failures',
+        'results of wait',
+        'redrives of several pages',
+        'deaths during a redrive',
+        'runs in their turn',
+        'schedules listed after a change of partition',
+      ]
+    : []),
 ]
 
 test('services that share queues lose, hide and reorder no job', async t => {

@@ -11,10 +11,16 @@ import type { Call, QueueHistory, Request, Span, Timeline } from './history.ts'
 
 const REPEAT_AFTER_US = 150_000
 /** The manual asks to repeat these after an error. */
-const REPEATED = new Set(['configure', 'seek', 'delete', 'deleteGroup'])
+const REPEATED = new Set(['configure', 'seek', 'delete', 'deleteGroup', 'removeSchedule'])
 
 /** The calls that another method of JobService serves. */
-const SERVED_BY: Readonly<Record<string, string>> = { deleteGroup: 'delete', addBatch: 'add' }
+const SERVED_BY: Readonly<Record<string, string>> = {
+  deleteGroup: 'delete',
+  addBatch: 'add',
+  addSchedule: 'add',
+  removeSchedule: 'remove',
+  listSchedules: 'list',
+}
 
 export type Sending = {
   /** The request as JobService takes it. */
@@ -131,6 +137,12 @@ export class Caller {
     })
   }
 
+  /** Notes that the one item in the answer to a call is an error. */
+  refuse(call: Call, text: string): void {
+    call.isAcked = false
+    call.error = errorOf(text)
+  }
+
   #end(call: Call, result: unknown, isCertain: boolean): void {
     this.#open.delete(call)
     call.result = result
@@ -153,8 +165,13 @@ function show(outcome: unknown): string {
   if (outcome === undefined) return 'the node has died'
   if (isError(outcome)) return `-${outcome.text}`
   if (Array.isArray(outcome)) return `[${outcome.map(show).join(', ')}]`
-  const { entry, duplicate, state, data, settings } = (outcome ?? {}) as Record<string, unknown>
-  if (state !== undefined) return `${state} ${entry}${data ? `, job ${data}` : ''}`
+  const { entry, duplicate, state, data, result, jobs, settings } = (outcome ?? {}) as Record<
+    string,
+    unknown
+  >
+  if (state !== undefined)
+    return `${state} ${entry}${data ? `, job ${data}` : ''}${`${result}` && `, result ${result}`}`
+  if (jobs !== undefined) return show(jobs)
   if (entry !== undefined) return `${entry}${duplicate ? ' (duplicate)' : ''}`
   return JSON.stringify(settings === undefined ? outcome : settings)
 }

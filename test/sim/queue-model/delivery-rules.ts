@@ -74,7 +74,7 @@ export function debtsOf(queue: QueueHistory, groups: readonly string[]): Debt[] 
 /** @returns why the attempt should not have begun */
 function faultOfStart(queue: QueueHistory, attempt: Attempt): string | null {
   const { timeline } = queue
-  const { job, worker, begin, entry } = attempt
+  const { job, worker, begin } = attempt
   const way = { begin: begin - FRAME_MS, end: begin }
   if (!mayBeAdded(job) && job.add.tries === 1) return `its add was answered as ${job.fate}`
   const isEarly = timeline.wall(begin) < timeline.wall(job.add.begin) + job.delayMs - CLOCK_MS
@@ -83,9 +83,6 @@ function faultOfStart(queue: QueueHistory, attempt: Attempt): string | null {
   // A repeated add may meet another stream than its first try.
   if (job.add.tries > 1 && queue.mayChangeShape(job.add)) return null
   const earlier = attemptsIn(job, worker.group).filter(each => each.begin < begin)
-  const entries = new Set([entry, ...earlier.map(each => each.entry)])
-  if (entries.size > 1 && !revivalsOf(queue, job, worker.group).some(call => call.begin <= begin))
-    return `it has the entries ${[...entries].join(' and ')}`
   if (timeline.hasFault(way)) return null
   const isReplayed = queue.seeksOf(worker.group).some(seek => seek.begin <= begin)
   const removals = worker.group === WORKERS && !isReplayed ? ['remove', 'cancel'] : ['cancel']
@@ -97,8 +94,28 @@ function faultOfStart(queue: QueueHistory, attempt: Attempt): string | null {
     each.outcome === 'done' &&
     each.confirmedAt < way.begin &&
     !mayBeLost(queue, each, each.confirmedAt)
-  const isReset = isReplayed || queue.deletionsOf(worker.group).some(call => call.begin <= begin)
-  return !isReset && earlier.some(isFinished) ? 'it is done' : null
+  const finished = earlier.filter(isFinished)
+  if (finished.length === 0) return null
+  const isRetried = earlier.some(each => each.entry !== earlier[0]?.entry)
+  timeline.count(isRetried ? 'replays of retried jobs' : 'replays')
+  if (mayRunAgain(queue, finished, attempt)) return null
+  return isReplayed ? 'it is done, and each seek has replayed it already' : 'it is done'
+}
+
+/** Whether each attempt that follows one of the `finished` ones has a seek or a new group of its own as its cause. */
+function mayRunAgain(queue: QueueHistory, finished: Attempt[], attempt: Attempt): boolean {
+  const { job, worker } = attempt
+  const resets = [...queue.seeksOf(worker.group), ...queue.deletionsOf(worker.group)]
+  const unused = new Set(resets.sort((a, b) => a.end - b.end))
+  return finished.every((done, i) => {
+    const next = finished[i + 1] ?? attempt
+    // A replay also runs a job that is dead. Its dead letter stays, and can still be retried.
+    if (done.entry !== next.entry && resets.some(reset => reset.end >= job.add.begin)) return true
+    const since = { begin: done.begin - FRAME_MS, end: next.begin }
+    const cause = [...unused].find(call => overlaps(call, since))
+    if (cause?.tries === 1) unused.delete(cause)
+    return cause !== undefined
+  })
 }
 
 /** @param earlier the attempts of the same group and `order` that began before, oldest first */
@@ -108,8 +125,7 @@ function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[])
   if (beside !== undefined) return `job ${beside.job.number} still runs in ${beside.worker.name}`
   const last = earlier.at(-1)
   if (last === undefined) return null
-  const fault = queue.timeline.faults.find(each => overlaps(each, { ...last, end: last.begin }))
-  const since = { begin: (fault?.begin ?? last.begin) - FRAME_MS, end: begin }
+  const since = { begin: queue.timeline.leasedFrom(last.begin), end: begin }
   const deletions = queue.deletionsOf(worker.group)
   if (deletions.some(call => overlaps(call, since))) return null
   const seeks = queue.seeksOf(worker.group)
@@ -132,6 +148,8 @@ function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[])
       passes.length > 0 && !keepsEntries(queue, { begin: other.job.add.begin, end: begin })
     return (
       !mayBeTrimmed &&
+      // A job that was retried after its death has left its first place.
+      !revivalsOf(queue, other.job, worker.group).some(call => overlaps(call, span)) &&
       !mayBeDeleted(queue, other.job, begin) &&
       !deletions.some(call => overlaps(call, span)) &&
       !passes.some(seek => seek.group === worker.group && overlaps(seek, span))

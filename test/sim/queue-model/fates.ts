@@ -1,6 +1,7 @@
 // What the manual lets one conclude about a job from the calls so far. "Certainly" holds for every order of overlapping
 // calls and every outcome of those in doubt; "may" holds for at least one.
 
+import type { Redriven } from '../../../src/broker/jobs/job-service.ts'
 import {
   type Attempt,
   attemptsIn,
@@ -69,11 +70,16 @@ export function mayBeDeleted(queue: QueueHistory, job: Job, by: number): boolean
   )
 }
 
+/** How many jobs a redrive has moved. Undefined: that is not known. */
+export function countOf(redrive: Call): number | undefined {
+  return (redrive.result as Redriven | undefined)?.count
+}
+
 /** The calls that may have given the job a new entry in the group, or have ended its delay. */
 export function revivalsOf(queue: QueueHistory, job: Job, group: string): Call[] {
   const redrives = queue
     .callsOf('redrive')
-    .filter(call => call.group === group && call.result !== 0 && call.end >= job.add.begin)
+    .filter(call => call.group === group && countOf(call) !== 0 && call.end >= job.add.begin)
   return [...redrives, ...(group === WORKERS ? changesOf(queue, job, 'retry') : [])]
 }
 
@@ -89,13 +95,22 @@ export function mayBeLost(queue: QueueHistory, attempt: Attempt, by: number): bo
   if (queue.timeline.isDisturbed(span) || worker.end <= by) return true
   if (queue.deletionsOf(worker.group).some(call => overlaps(call, span))) return true
   if (by - span.begin >= Math.min(...limitsOf(queue, attempt))) return true
-  // The late ack of an earlier attempt counts.
-  return attemptsIn(job, worker.group).some(
-    other => other.begin < begin && other.outcome === 'done' && other.confirmedAt >= span.begin,
+  if (worker.stalls.some(stall => overlaps(stall, span))) return true
+  // A replay waits only for the running jobs that have a key.
+  if (job.order === '' && queue.seeksOf(worker.group).some(seek => overlaps(seek, span)))
+    return true
+  // A seek and a new group repeat the number of a delivery, and a worker's new call cannot tell its two attempts apart.
+  return job.attempts.some(
+    other =>
+      other.worker === worker &&
+      other.delivery === attempt.delivery &&
+      other.begin < begin &&
+      other.confirmedAt >= span.begin &&
+      worker.openedAt.some(at => at > other.begin && at <= by),
   )
 }
 
-function wasSought(queue: QueueHistory, job: Job, by: number): boolean {
+export function wasSought(queue: QueueHistory, job: Job, by: number): boolean {
   const life = { begin: job.add.begin, end: by }
   return queue
     .seeksOf(WORKERS)

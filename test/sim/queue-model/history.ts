@@ -34,12 +34,19 @@ export type Request = {
   readonly time?: number
   readonly partitions?: number
   readonly settings?: Settings
+  /** The name of the schedule that the call adds or removes. */
+  readonly schedule?: string
+  /** The redrive of which the call is a page. */
+  readonly paging?: Paging
 }
+
+/** A redrive of all dead jobs, page by page. It is acknowledged when its last page is. */
+export type Paging = Span & { isAcked: boolean }
 
 /** A call takes effect within its span, if at all. The span of a call in doubt lasts until the cluster is calm again. */
 export type Call = Span &
   Request & {
-    /** A method of JobService, `addBatch`, `deleteGroup`, `XADD`, `XINFO` or `DEL`. */
+    /** A method of JobService, one that `SERVED_BY` lists, `XADD`, `XINFO` or `DEL`. */
     readonly method: string
     tries: number
     /** Its last try has succeeded, so it has taken effect. */
@@ -55,6 +62,9 @@ export type Job = {
   readonly order: string
   readonly delayMs: number
   readonly timeoutMs: number | undefined
+  readonly keepResult: boolean
+  /** It dies at each attempt, until the drain. */
+  readonly isPoison: boolean
   /** Undefined: the default. */
   readonly rememberMs: number | undefined
   readonly add: Call
@@ -62,6 +72,27 @@ export type Job = {
   /** What the add has returned. */
   entry: string
   readonly attempts: Attempt[]
+}
+
+/** What one call has made of the schedule with its name. */
+export type Schedule = {
+  /** No other schedule or job has this data. */
+  readonly data: string
+  readonly name: string
+  readonly rule: string
+  /** The time between two runs. */
+  readonly periodMs: number
+  readonly order: string
+  readonly add: Call
+  /** The jobs of this schedule that workers have got, by their entries. */
+  readonly runs: Map<string, ScheduledRun>
+}
+
+export type ScheduledRun = {
+  /** When a worker first got it. */
+  readonly at: number
+  readonly order: string
+  readonly groups: Set<string>
 }
 
 /** The span is the life of the worker's process. */
@@ -77,6 +108,8 @@ export type Worker = Span & {
   drainsAt: number
   /** When it has opened each of its calls. */
   readonly openedAt: number[]
+  /** Within these spans it sends no heartbeats, and its handlers notice nothing. */
+  readonly stalls: Span[]
   /** The error that has ended it for good. */
   error: string | null
 }
@@ -86,6 +119,9 @@ export type Attempt = Span & {
   readonly job: Job
   readonly worker: Worker
   readonly entry: string
+  readonly delivery: number
+  /** What its handler returns. No other attempt has the same. */
+  readonly result: string
   /** The job may wait in the worker until its handler starts. */
   readonly startsAt: number
   outcome: 'done' | 'failed' | 'rejected' | 'released' | null
@@ -106,7 +142,10 @@ export class Timeline {
   /** After a pause or a partition, old messages arrive within these spans. */
   readonly thaws: Span[] = []
   readonly jumps: (Span & { readonly ms: number })[] = []
+  /** Each lasts from the request to move a slot until the slot has its new owner. */
+  readonly moves: Span[] = []
   readonly lines: { readonly at: number; readonly queue: string; readonly text: string }[] = []
+  readonly counts = new Map<string, number>()
   readonly #scheduler: Scheduler
 
   constructor(scheduler: Scheduler) {
@@ -134,6 +173,17 @@ export class Timeline {
     return this.hasFault(span) || this.jumps.some(jump => overlaps(jump, span))
   }
 
+  /** The earliest time at which a job that a worker got at `at` can have been leased. */
+  leasedFrom(at: number): number {
+    const fault = this.faults.find(each => overlaps(each, { begin: at, end: at }))
+    return (fault?.begin ?? at) - FRAME_MS
+  }
+
+  /** Notes that a rule has had a case to decide, so that a test can tell that the rule is in use. */
+  count(what: string): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
+  }
+
   /** @param queue empty if the line concerns all queues */
   tell(queue: string, text: string): void {
     this.lines.push({ at: this.now, queue, text })
@@ -146,6 +196,7 @@ export class QueueHistory {
   readonly timeline: Timeline
   readonly calls: Call[] = []
   readonly jobs: Job[] = []
+  readonly schedules: Schedule[] = []
   readonly workers: Worker[] = []
   /** In the order in which they began. */
   readonly attempts: Attempt[] = []

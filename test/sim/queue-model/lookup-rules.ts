@@ -136,16 +136,6 @@ function* checkLookup(queue: QueueHistory, call: Call): Generator<Violation> {
 function faultOfGroupCall(queue: QueueHistory, call: Call): string | null {
   const { method, group = WORKERS, result, tries } = call
   if (tries > 1) return null
-  if (
-    method === 'redrive' &&
-    group === WORKERS &&
-    (result as { count: number } | undefined)?.count === 0
-  ) {
-    const dead = queue.jobs.find(
-      job => job.attempts.length > 0 && stateOf(queue, job, call) === 'dead',
-    )
-    return dead === undefined ? null : `redrive has left job ${dead.number} dead`
-  }
   if (method !== 'deleteGroup' || result !== false || queue.timeline.hasFault(call)) return null
   return hasGroup(queue, call) ? `deleteGroup has not found ${group}` : null
 }
@@ -176,7 +166,8 @@ function faultOfList({ method, isAcked, result, group }: Call): string | null {
 
 /** A plain queue can get partitions unless it has entries or delayed jobs. */
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
-  const mayHaveJobs = queue.jobs.some(job => mayBeAdded(job) && job.add.begin <= span.end)
+  const adds = [...queue.jobs.filter(mayBeAdded), ...queue.schedules].map(({ add }) => add)
+  const mayHaveJobs = adds.some(add => add.begin <= span.end)
   // A seek creates its group without settings at first, and such a group belongs to no queue.
   // A fault can end the seek at that point.
   const isSeeking = queue
@@ -189,6 +180,8 @@ function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
 function mayFail(queue: QueueHistory, call: Call): boolean {
   const { job, byId, method, partitions, error } = call
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
+  // The token of a page belongs to the shape that the queue had at the first one.
+  if (call.paging !== undefined && queue.mayChangeShape(call.paging)) return true
   if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
   if (method === 'XINFO' || (method === 'list' && error?.reason === 'NOGROUP')) return true

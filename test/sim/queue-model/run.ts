@@ -1,8 +1,9 @@
 // One seed of the queue model: services act, the cluster fails over, days pass, and then the rules judge the history.
 //
-//   rounds   random steps, in some rounds under a fault; between rounds the clocks may jump
+//   rounds   random steps and slot moves, in some rounds under a fault; between rounds the clocks may jump
 //   audit    every job is looked up
-//   drain    workers that never fail serve all groups, and dead letters are redriven, until no job is owed
+//   drain    workers that never fail serve all groups, and dead letters are redriven, until no job is owed;
+//            some queues are then replayed
 //   sweep    ids and records expire, the queues are deleted, and no key may be left
 
 import { keySettings } from '../../../src/machine/keys/key-settings.ts'
@@ -17,9 +18,14 @@ import { Caller } from './caller.ts'
 import { checkDeliveries, type Debt, debtsOf } from './delivery-rules.ts'
 import { DAY_MS, QueueHistory, Timeline, type Violation } from './history.ts'
 import { checkLookups } from './lookup-rules.ts'
+import { checkOutcomes } from './outcome-rules.ts'
+import { checkRedrives } from './redrive-rules.ts'
+import { checkSchedules, silentSchedules } from './schedule-rules.ts'
 import { DELAY_MS_MAX, GROUPS, Services } from './services.ts'
 import { checkSettings } from './settings-rules.ts'
+import { SlotMover } from './slot-mover.ts'
 
+const RULES = [checkDeliveries, checkLookups, checkOutcomes, checkRedrives, checkSettings]
 const FAULTS = { kill, pause, cut }
 const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
 /** Once they agree on the new time, nodes do the work that has become due within this time. */
@@ -101,6 +107,7 @@ function countsOf(timeline: Timeline, queues: readonly QueueHistory[]): Map<stri
   const counts = new Map([
     ['faults', timeline.faults.length],
     ['clock jumps', timeline.jumps.length],
+    ...timeline.counts,
   ])
   const count = (what: string) => counts.set(what, (counts.get(what) ?? 0) + 1)
   for (const { calls, jobs, attempts } of queues) {
@@ -118,6 +125,9 @@ class QueueRun {
   readonly #timeline: Timeline
   readonly #caller: Caller
   readonly #services: Services[]
+  readonly #mover: SlotMover
+  /** When the drain has begun. */
+  #drainsAt = Infinity
 
   constructor(scenario: Scenario, prng: Prng, timeline: Timeline, queues: QueueHistory[]) {
     const { cluster } = scenario
@@ -126,6 +136,8 @@ class QueueRun {
     this.#timeline = timeline
     this.#caller = new Caller(cluster, timeline, prng.fork('caller'))
     this.#services = queues.map(q => new Services(cluster, this.#caller, prng.fork(q.name), q))
+    const keys = this.#services.flatMap(services => services.keys)
+    this.#mover = new SlotMover(cluster, timeline, prng.fork('mover'), keys)
   }
 
   play(): void {
@@ -153,6 +165,7 @@ class QueueRun {
   #act(steps: number, meanMs: number): void {
     for (let i = 0; i < steps; i += 1) {
       this.#prng.pick(this.#services).step()
+      this.#mover.step()
       this.#scenario.pass(0.01 + this.#prng.exponential(meanMs))
     }
   }
@@ -209,8 +222,10 @@ class QueueRun {
   }
 
   #audit(): void {
+    this.#scenario.until('all steps have ended', () => !this.#services.some(each => each.isBusy))
     for (const services of this.#services) {
       services.call('describe')
+      if (services.queue.schedules.length > 0) services.listSchedules()
       for (const job of services.queue.jobs.filter(({ fate }) => fate === 'added'))
         services.onJob('get', job, job.id !== '' && this.#prng.chance(0.7))
     }
@@ -220,6 +235,7 @@ class QueueRun {
   /** The last workers know only the queue's name. @returns the debts that they could not pay, by queue */
   #drain(): Debt[][] {
     this.#timeline.tell('', 'the drain begins')
+    this.#drainsAt = this.#timeline.now
     for (const services of this.#services) {
       for (const process of services.running) process.exit('is killed')
       if (services.queue.calls.some(({ settings }) => settings?.paused))
@@ -235,23 +251,38 @@ class QueueRun {
           concurrency: 20,
           durations: [0, 1],
           failing: 0,
+          isMended: true,
           lags: null,
         })
         this.#scenario.pass(this.#prng.pick([1, 30]))
       }
+    const debts = this.#payDebts()
+    if (debts.flat().length > 0) return debts
+    // Every job that had died has been retried by now, and must still run only once.
+    const replaying = this.#services.filter(services => services.replay())
+    this.#awaitAnswers()
+    return replaying.length > 0 ? this.#payDebts() : debts
+  }
+
+  #payDebts(): Debt[][] {
     let debts: Debt[][] = []
     for (let round = 1; ; round += 1) {
       for (const [i, services] of this.#services.entries())
         for (const group of GROUPS)
-          if (debts[i]?.some(debt => debt.group === group) ?? true)
+          if (debts[i]?.some(debt => debt.group === group) !== false || this.#isSilent(services))
             services.call('redrive', { group })
       // Backoffs, and the leases of crashed workers, last up to a minute.
       if (round % 3 === 0) this.#jump(60_000)
       else this.#scenario.pass(200)
       this.#awaitAnswers()
       debts = this.#services.map(({ queue }) => debtsOf(queue, GROUPS))
-      if (debts.flat().length === 0 || round === DRAIN_ROUNDS_MAX) return debts
+      const isDone = debts.flat().length === 0 && !this.#services.some(each => this.#isSilent(each))
+      if (isDone || round === DRAIN_ROUNDS_MAX) return debts
     }
+  }
+
+  #isSilent({ queue }: Services): boolean {
+    return silentSchedules(queue, this.#drainsAt).length > 0
   }
 
   #judge(debts: readonly Debt[][]): void {
@@ -262,7 +293,10 @@ class QueueRun {
         const text = `job ${job.number} was never done in ${group}${since > 0 ? ' after a seek' : ''}`
         return { at, rule, text }
       })
-      const broken = [...checkDeliveries(queue), ...checkLookups(queue), ...checkSettings(queue)]
+      const broken = [
+        ...RULES.flatMap(check => [...check(queue)]),
+        ...checkSchedules(queue, this.#drainsAt),
+      ]
       const [first] = [...broken, ...lost].sort((a, b) => a.at - b.at)
       if (first !== undefined) throw new Broken(queue.name, first)
     }
@@ -272,6 +306,7 @@ class QueueRun {
     // Jobs that no rule has asked for may still be under way.
     const isQuiet = ({ queue }: Services): boolean =>
       queue.attempts.every(({ end }) => end < this.#timeline.now - 100)
+    this.#scenario.until('all slots have moved', () => this.#mover.isIdle)
     const expires = this.#prng.chance(0.5)
     if (expires) {
       const joins = this.#services.flatMap(({ running }) =>

@@ -4,7 +4,8 @@
 
 import { crc32 } from 'node:zlib'
 import { clientErrorOf } from '../../../src/base/errors.ts'
-
+import { partitionKeysOf } from '../../../src/base/partitions.ts'
+import type { Redriven } from '../../../src/broker/jobs/job-service.ts'
 import type { Cluster } from '../cluster.ts'
 import { listOf, type Plain, Refused } from '../plain.ts'
 import type { Prng } from '../prng.ts'
@@ -13,11 +14,13 @@ import {
   type Call,
   DAY_MS,
   type Job,
+  type Paging,
   type QueueHistory,
   type Request,
   type Settings,
   WORKERS,
 } from './history.ts'
+import { addSchedule, listSchedules, removeSchedule } from './schedule-calls.ts'
 import { type WorkerPlan, WorkerProcess } from './worker-process.ts'
 
 export const GROUPS = [WORKERS, 'search', 'audit']
@@ -36,6 +39,7 @@ const STEP_TABLE = [
   ['closeWorker', 0.7, 1],
   ['crashWorker', 0.5, 1],
   ['reconnectWorker', 0.5, 1],
+  ['stallWorker', 0.15, 1],
   ['configure', 0.8, 2],
   ['describe', 1, 3],
   ['get', 1, 4],
@@ -45,13 +49,28 @@ const STEP_TABLE = [
   ['remove', 0.6, 1.5],
   ['cancel', 0.4, 1],
   ['redrive', 0.5, 1],
+  ['redriveByPages', 0.3, 1],
   ['seek', 0.5, 2],
+  ['addSchedule', 0.15, 2],
+  ['removeSchedule', 0.15, 1],
+  ['listSchedules', 0.15, 2],
   ['deleteGroup', 0.25, 0.5],
   ['delete', 0.25, 0.4],
   ['deleteList', 0.5, 0.7],
 ] as const
 
 type Step = (typeof STEP_TABLE)[number][0]
+
+/** Some rules have a case only where several rare steps meet. A queue with a theme has its steps, at these weights. */
+const THEMES = {
+  none: {},
+  stalls: { stallWorker: 4, startWorker: 6, wait: 2 },
+  schedules: { addSchedule: 5, removeSchedule: 1.5, listSchedules: 4 },
+  poison: { redriveByPages: 2, redrive: 0, retry: 0.5, seek: 0 },
+  replays: { retry: 5, redrive: 1, seek: 0.3, remove: 0, delete: 0 },
+} satisfies Record<string, Partial<Record<Step, number>>>
+
+type Theme = keyof typeof THEMES
 type Added = { readonly entry: string; readonly duplicate: boolean }
 
 /** A service keeps its options, and what it has learnt about the queue. */
@@ -67,6 +86,7 @@ export class Services {
   readonly #cluster: Cluster
   readonly #caller: Caller
   readonly #prng: Prng
+  readonly #theme: Theme
   readonly #weights: (readonly [Step, number])[]
   /** The count that services state. Undefined: the queue stays plain. */
   readonly #partitions: number | undefined
@@ -84,9 +104,12 @@ export class Services {
     this.#cluster = cluster
     this.#caller = caller
     this.#prng = prng
-    this.#weights = STEP_TABLE.filter(([, share]) => prng.chance(share)).map(
-      ([step, , weight]) => [step, weight * prng.pick([0.5, 1, 2])] as const,
-    )
+    this.#theme = prng.pick(['none', 'none', 'stalls', ...(Object.keys(THEMES) as Theme[])])
+    const themed: Partial<Record<Step, number>> = THEMES[this.#theme]
+    this.#weights = STEP_TABLE.map(([step, share, weight]) => {
+      const drawn = prng.chance(share) ? weight * prng.pick([0.5, 1, 2]) : 0
+      return [step, themed[step] ?? drawn] as const
+    }).filter(([, weight]) => weight > 0)
     this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
     this.#late = prng.pick([null, null, null, null, 'producers', 'producers', 'owners'] as const)
@@ -100,6 +123,17 @@ export class Services {
     return this.#weights.some(([step]) => step === 'delete')
   }
 
+  /** The keys of all streams that the queue may have. */
+  get keys(): string[] {
+    return [this.queue.name, ...partitionKeysOf(this.queue.name, this.#partitions ?? 0)]
+  }
+
+  /** Whether a step is still under way, although all calls may be answered. */
+  get isBusy(): boolean {
+    const isPaging = this.queue.callsOf('redrive').some(({ paging }) => paging?.end === Infinity)
+    return isPaging || this.#processes.some(process => process.isStalled)
+  }
+
   get running(): WorkerProcess[] {
     return this.#processes.filter(process => process.isRunning)
   }
@@ -108,8 +142,10 @@ export class Services {
   setUp(): void {
     const prng = this.#prng
     const partitions = prng.chance(0.6) ? this.#partitions : undefined
-    const history = prng.pick([{}, {}, { keepFinished: -1 }, { retentionMs: 60 * DAY_MS }])
-    if (this.#awaits('owners') || (partitions === undefined && prng.chance(0.5))) return
+    const kept = [{ keepFinished: -1 }, { retentionMs: 60 * DAY_MS }]
+    const replays = this.#theme === 'replays'
+    const history = prng.pick(replays ? kept : [{}, {}, ...kept])
+    if (this.#awaits('owners') || (partitions === undefined && !replays && prng.chance(0.5))) return
     const groups = GROUPS.slice(1, prng.between(1, 3))
     this.call('configure', { partitions, settings: { ...history, groups } })
   }
@@ -133,6 +169,7 @@ export class Services {
     closeWorker: () => this.#anyOf(this.running)?.close(),
     crashWorker: () => this.#anyOf(this.running)?.exit('crashes'),
     reconnectWorker: () => this.#anyOf(this.running)?.reconnect(),
+    stallWorker: () => this.#stallWorker(),
     configure: () => this.#awaits('owners') || this.#configure(),
     describe: () => this.#describe(this.#prng.pick([WORKERS, ...GROUPS])),
     get: () => this.#onAnyJob('get'),
@@ -141,8 +178,18 @@ export class Services {
     retry: () => this.#onAnyJob('retry', job => job.attempts.at(-1)?.outcome !== 'done'),
     remove: () => this.#onAnyJob('remove'),
     cancel: () => this.#onAnyJob('cancel', job => job.delayMs > 0),
-    redrive: () => this.#redrive(),
+    redrive: () => this.call('redrive', { group: this.#anyGroup() }),
+    redriveByPages: () => this.#redriveByPages(),
     seek: () => this.#seek(),
+    addSchedule: () =>
+      addSchedule(
+        this.#caller,
+        this.#prng,
+        this.queue,
+        this.#prng.pick(this.#producers).partitions,
+      ),
+    removeSchedule: () => removeSchedule(this.#caller, this.#prng, this.queue),
+    listSchedules: () => this.listSchedules(),
     deleteGroup: () => this.call('deleteGroup', { group: this.#prng.pick(GROUPS.slice(1)) }),
     // DEL must meet the list, since it would delete the jobs of a plain queue.
     delete: () => this.#isOver('DEL') && this.call('delete'),
@@ -168,6 +215,22 @@ export class Services {
       method === 'wait' ? { id: name, timeoutMs: this.#prng.pick([20, 1_000]) } : { by, name }
     const call = this.#caller.begin(this.queue, method, { job, byId })
     this.#caller.send(this.queue, call, `${method} ${by} ${name}`, { wire })
+  }
+
+  /** Replays all jobs if that is the queue's theme. @returns whether it does */
+  replay(): boolean {
+    if (this.#theme === 'replays') this.call('seek', { group: this.#anyGroup(), time: 0 })
+    return this.#theme === 'replays'
+  }
+
+  listSchedules(): void {
+    listSchedules(this.#caller, this.queue)
+  }
+
+  /** The steps of a theme must meet in one group. */
+  #anyGroup(groups: readonly string[] = GROUPS): string {
+    const isThemed = this.#theme !== 'none' && this.#prng.chance(0.6)
+    return isThemed ? WORKERS : this.#prng.pick(groups)
   }
 
   #anyOf<T>(items: readonly T[]): T | undefined {
@@ -202,9 +265,12 @@ export class Services {
     const same = like?.id !== '' && prng.chance(0.25) ? this.#anyOf(named) : undefined
     const hasId = like === undefined ? prng.chance(0.6) : like.id !== ''
     const delayMs = prng.chance(0.25) ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX]) : 0
+    const id = same?.id ?? (hasId ? `id${number}` : '')
     const job: Job = {
       number,
-      id: same?.id ?? (hasId ? `id${number}` : ''),
+      id,
+      keepResult: id !== '' && prng.chance(0.7),
+      isPoison: this.#theme === 'poison' && prng.chance(0.5),
       order: same?.order ?? prng.pick(this.#orders),
       delayMs: like?.delayMs ?? delayMs,
       timeoutMs: prng.chance(0.05) ? 250 : undefined,
@@ -230,9 +296,9 @@ export class Services {
     }
     const id = `${queue.name}${queue.calls.length}`
     const producer = this.#prng.chance(0.7) ? { id, epoch: 1, sequence: 1 } : undefined
-    const wireJobs = jobs.map(({ number, id, order, delayMs, timeoutMs }) => {
+    const wireJobs = jobs.map(({ number, id, order, delayMs, timeoutMs, keepResult }) => {
       const data = Buffer.from(`${number}`)
-      return { data, id, order, delayMs: delayMs || undefined, timeoutMs }
+      return { data, id, order, delayMs: delayMs || undefined, timeoutMs, keepResult }
     })
     const options = JSON.stringify({ rememberMs, partitions })
     this.#caller.send(queue, call, `${method} ${jobs.map(showJob).join('; ')} ${options}`, {
@@ -264,7 +330,13 @@ export class Services {
     const { number, id, order, delayMs, timeoutMs } = job
     const index = (order || id ? crc32(order || id) : number) % keys.length
     const key = keys[index]
-    const fields = Object.entries({ data: number, id, order, 'timeout-ms': timeoutMs })
+    const fields = Object.entries({
+      data: number,
+      id,
+      order,
+      'timeout-ms': timeoutMs,
+      'keep-result': Number(job.keepResult),
+    })
     const args = [
       ...(key === undefined ? ['XADD', this.queue.name] : ['XADD', key, 'NOMKSTREAM']),
       ...(id === '' ? [] : ['JOB', rememberMs ?? REMEMBER_DEFAULT]),
@@ -307,7 +379,7 @@ export class Services {
         [50, 200],
         [400, 400],
       ],
-      keepFinished: [-1, -1, 0, 3],
+      keepFinished: this.#theme === 'replays' ? [-1] : [-1, -1, 0, 3],
       timeoutMs: [120, 350, 5_000],
       ...(this.#partitions === undefined && {
         rate: [
@@ -322,21 +394,40 @@ export class Services {
 
   #drawWorker(): WorkerPlan {
     const prng = this.#prng
+    const stalls = this.#theme === 'stalls'
+    const settings = this.#drawSettings()
+    if (stalls) Object.assign(settings, { leaseMs: 800, backoffMs: [0, 0] })
     return {
       group: this.#awaits('owners')
         ? 'search'
-        : prng.pick([WORKERS, WORKERS, WORKERS, 'search', 'search', 'audit']),
-      settings: this.#drawSettings(),
+        : this.#anyGroup([WORKERS, WORKERS, WORKERS, 'search', 'search', 'audit']),
+      settings,
       partitions: this.#statedPartitions(),
-      concurrency: prng.pick([1, 3, 8]),
-      durations: prng.pick([
-        [0, 5],
-        [0, 20, 200],
-        [5, 80, 700],
-      ]),
-      failing: prng.pick([0, 0.2, 0.5]),
+      concurrency: prng.pick(stalls ? [1, 2, 3] : [1, 3, 8]),
+      durations: prng.pick(
+        stalls
+          ? [[0, 80, 200]]
+          : [
+              [0, 5],
+              [0, 20, 200],
+              [5, 80, 700],
+            ],
+      ),
+      failing: this.#theme === 'replays' ? 0.4 : prng.pick([0, 0.2, 0.5]),
       lags: prng.pick([null, [0], [0, 0, 150]]),
     }
+  }
+
+  /** One worker stalls at a time, and another one of its group is there to take its jobs over. */
+  #stallWorker(): void {
+    const { running } = this
+    const process = this.#anyOf(running)
+    if (process === undefined || running.some(each => each.isStalled)) return
+    const { group } = process.record
+    if (!running.some(each => each !== process && each.record.group === group))
+      this.start({ ...this.#drawWorker(), group })
+    for (const each of running)
+      each.stall(each === process ? this.#prng.pick([300, 1_000, 1_500]) : 0)
   }
 
   #configure(): void {
@@ -344,7 +435,7 @@ export class Services {
     const settings = prng.chance(0.5) ? this.#drawSettings() : {}
     if (prng.chance(0.4)) settings.groups = [prng.pick(GROUPS.slice(1))]
     if (prng.chance(0.3)) settings.paused = prng.chance(0.4)
-    if (prng.chance(0.15)) settings.retentionMs = prng.pick([3_600_000, 60 * DAY_MS])
+    if (prng.chance(0.2)) settings.retentionMs = prng.pick([0, 3_600_000, 60 * DAY_MS])
     this.call('configure', {
       partitions: prng.chance(0.5) ? this.#partitions : undefined,
       settings,
@@ -376,11 +467,26 @@ export class Services {
     this.#caller.send(this.queue, call, `list ${listed} of ${group}`, { wire })
   }
 
-  #redrive(): void {
-    const group = this.#prng.pick(GROUPS)
-    const call = this.#caller.begin(this.queue, 'redrive', { group })
-    const wire = this.#prng.chance(0.5) ? { pageToken: '' } : {}
-    this.#caller.send(this.queue, call, `redrive ${group} ${JSON.stringify(wire)}`, { wire })
+  /** The pages are small and slow, so that jobs die again between them. */
+  #redriveByPages(): void {
+    const { queue } = this
+    if (queue.callsOf('redrive').some(({ paging }) => paging?.end === Infinity)) return
+    const group = this.#anyGroup()
+    const paging: Paging = { begin: queue.timeline.now, end: Infinity, isAcked: false }
+    const count = this.#prng.pick([1, 2, 100])
+    const ask = (pageToken: string): void => {
+      const call = this.#caller.begin(queue, 'redrive', { group, paging })
+      const wire = { pageToken, count }
+      const done = (): void => {
+        const next = (call.result as Redriven | undefined)?.nextPageToken
+        paging.isAcked = next === ''
+        if (next)
+          this.#cluster.scheduler.after(this.#prng.pick([1, 30_000]), 0, 'page', () => ask(next))
+        else this.#caller.endInDoubt(paging)
+      }
+      this.#caller.send(queue, call, `redrive ${group} ${JSON.stringify(wire)}`, { wire, done })
+    }
+    ask('')
   }
 
   #seek(): void {
@@ -392,7 +498,7 @@ export class Services {
       this.#anyOf(jobs)?.add.begin ?? null,
       timeline.now,
     ])
-    const group = this.#prng.pick([...GROUPS, 'search', 'search', 'audit'])
+    const group = this.#anyGroup([...GROUPS, 'search', 'search', 'audit'])
     this.call('seek', { group, time: at === null ? 0 : Math.floor(timeline.wall(at)) })
   }
 
@@ -409,7 +515,9 @@ function settle(job: Job, added: Added | null): void {
   job.entry = added?.entry ?? ''
 }
 
-function showJob({ number, id, order, delayMs, timeoutMs }: Job): string {
-  const options = Object.entries({ id, order, delayMs, timeoutMs }).filter(([, value]) => value)
+function showJob({ number, id, order, delayMs, timeoutMs, keepResult }: Job): string {
+  const options = Object.entries({ id, order, delayMs, timeoutMs, keepResult }).filter(
+    ([, value]) => value,
+  )
   return [`job ${number}`, ...options.map(option => option.join('='))].join(' ')
 }

@@ -14,7 +14,7 @@ import {
 
 const DEFAULTS = { leaseMs: 30_000, maxDeliveries: 5, backoffMs: [1_000, 60_000], rate: [0, 0] }
 type Option = keyof typeof DEFAULTS
-/** The value of `keepFinished` after a retention has replaced it. */
+/** The value of `keepFinished` while a retention lifts one of 0. */
 const BY_AGE = 'by age'
 /** A worker that has crashed may count as running for this long. */
 const MISSED_AFTER_MS = 60_000
@@ -24,10 +24,10 @@ const SIGNAL_MS = 200
 const GRACE_MS = 1_000
 
 /** A write that is not acknowledged may never happen. */
-type Write = Span & { readonly value: unknown; readonly isAcked: boolean }
+export type Write = Span & { readonly value: unknown; readonly isAcked: boolean }
 
 /** The values that a setting may have at some moment of the span: all that were not certainly replaced before it. */
-function valuesIn(span: Span, initial: unknown, writes: readonly Write[]): unknown[] {
+export function valuesIn(span: Span, initial: unknown, writes: readonly Write[]): unknown[] {
   const before = writes.filter(write => write.isAcked && write.end < span.begin)
   const replacedAt = Math.max(-1, ...before.map(write => write.begin))
   return [{ begin: -1, end: -1, value: initial }, ...writes]
@@ -35,7 +35,10 @@ function valuesIn(span: Span, initial: unknown, writes: readonly Write[]): unkno
     .map(write => write.value)
 }
 
-function writeOf({ begin, end, isAcked }: Span & { isAcked: boolean }, value: unknown): Write {
+export function writeOf(
+  { begin, end, isAcked }: Span & { isAcked: boolean },
+  value: unknown,
+): Write {
   return { begin, end, isAcked, value }
 }
 
@@ -100,7 +103,9 @@ function omitted(queue: QueueHistory, worker: Worker, name: Option): Write[] {
     !rejoins(queue, giver) &&
     !timeline.isDisturbed(span)
   const mayRun = (giver: Worker, span: Span): boolean => {
-    const isGone = giver.hasClosed && !timeline.hasFault(giver)
+    // The shard that takes a slot over does not know which workers have ended meanwhile.
+    const isMoved = timeline.moves.some(move => overlaps(move, { ...giver, end: span.end }))
+    const isGone = giver.hasClosed && !timeline.hasFault(giver) && !isMoved
     return overlaps(span, { ...giver, end: giver.end + (isGone ? FRAME_MS : MISSED_AFTER_MS) })
   }
   return joinsOf(queue, worker, DEFAULTS[name]).flatMap(write => {
@@ -129,20 +134,29 @@ function optionIn(queue: QueueHistory, group: string, name: Option, span: Span):
   ])
 }
 
-/** A `keepFinished` that was given changes only when it is given again. A retention lifts only one of 0. */
+/** A `keepFinished` that was given changes only when it is given again. A retention lifts only one of 0, until it ends. */
 function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
-  const retentions = queue
-    .callsOf('configure')
-    .filter(({ settings }) => settings?.retentionMs && settings.keepFinished === undefined)
   const writes = [
     ...configured(queue, 'keepFinished'),
     ...deleted(queue, WORKERS, null),
     ...given(queue, queue.workers, 'keepFinished'),
   ]
-  const own = valuesIn(span, null, writes)
-  const lifted = valuesIn(span, null, [...writes, ...retentions.map(call => writeOf(call, BY_AGE))])
-  const mayBeNone = own.some(value => !value)
-  const values = [...own.filter(Boolean), ...lifted.filter(value => value !== BY_AGE || mayBeNone)]
+  const retentions = queue
+    .callsOf('configure')
+    .filter(
+      ({ settings }) => settings?.retentionMs !== undefined && settings.keepFinished === undefined,
+    )
+  for (const call of retentions) {
+    const [from, to] = call.settings?.retentionMs ? [[0, null], BY_AGE] : [[BY_AGE], 0]
+    const applies = valuesIn(call, null, writes).map(value => (from as unknown[]).includes(value))
+    const isAlone = !retentions.some(other => other !== call && overlaps(other, call))
+    if (applies.includes(true) || !isAlone)
+      writes.push({
+        ...writeOf(call, to),
+        isAcked: call.isAcked && isAlone && !applies.includes(false),
+      })
+  }
+  const values = valuesIn(span, null, writes)
   // It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
   const isWorked = workersOf(queue, WORKERS).some(({ join }) => queue.outlasts(join, span))
   return values.flatMap(value => (value !== null ? [value] : isWorked ? [0] : [0, -1]))
@@ -184,8 +198,7 @@ function groupLimitsIn(queue: QueueHistory, group: string, span: Span): number[]
 export function limitsOf(queue: QueueHistory, { job, worker, begin, end }: Attempt): number[] {
   if (job.timeoutMs !== undefined) return [job.timeoutMs]
   // In a fault, a job can be on its way for long.
-  const fault = queue.timeline.faults.find(each => overlaps(each, { begin, end: begin }))
-  return groupLimitsIn(queue, worker.group, { begin: (fault?.begin ?? begin) - FRAME_MS, end })
+  return groupLimitsIn(queue, worker.group, { begin: queue.timeline.leasedFrom(begin), end })
 }
 
 function latestSignalOf({ worker, begin, startsAt, end }: Attempt, limits: number[]): number {

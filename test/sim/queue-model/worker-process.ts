@@ -6,10 +6,13 @@ import type { Cluster } from '../cluster.ts'
 import { done, RELEASED, SimWorker } from '../job-callers.ts'
 import type { Prng } from '../prng.ts'
 import type { Caller } from './caller.ts'
-import type { Attempt, QueueHistory, Settings, Worker } from './history.ts'
+import type { Attempt, Job, QueueHistory, Schedule, Settings, Span, Worker } from './history.ts'
 
 /** A worker that has not drained by then is killed. */
 const DRAIN_US = 1_500_000
+const STALL_STEP_US = 15_000
+/** The share of the attempts in a stall that do not end as done. */
+const LATE_FAILING = 0.4
 
 /** The error repeats the reason, so that a lookup can tell whether they belong to the same attempt. */
 function failureOf(kind: 'failed' | 'rejected', reason: string): Outcome {
@@ -27,6 +30,8 @@ export type WorkerPlan = {
   readonly durations: readonly number[]
   /** The share of its attempts that do not end as done. */
   readonly failing: number
+  /** It can also do the jobs that are poison to others. */
+  readonly isMended?: boolean
   /** How long a job may wait for its handler, in ms. Null: as in release 0.4, the worker reports no starts. */
   readonly lags: readonly number[] | null
 }
@@ -43,6 +48,10 @@ export class WorkerProcess {
   readonly #attempts = new Map<string, Attempt>()
   #node = 0
   #hasJoined = false
+  /** What the worker does when its stall ends. Null: it is not stalled. */
+  #deferred: (() => void)[] | null = null
+  /** How long it stalls at its next job; 0: it does not. */
+  #nextStallMs = 0
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory, plan: WorkerPlan) {
     this.#cluster = cluster
@@ -54,7 +63,7 @@ export class WorkerProcess {
     const name = `${queue.name}-w${queue.workers.length + 1}`
     const life = { begin: this.#now, end: Infinity }
     const join = { ...life, isAcked: false }
-    const ending = { drainsAt: Infinity, hasClosed: false, error: null, openedAt: [] }
+    const ending = { drainsAt: Infinity, hasClosed: false, error: null, openedAt: [], stalls: [] }
     this.record = { ...life, ...ending, name, group, settings, partitions, join }
     queue.workers.push(this.record)
     const reportsStarts = plan.lags !== null
@@ -80,6 +89,10 @@ export class WorkerProcess {
     return this.record.end === Infinity
   }
 
+  get isStalled(): boolean {
+    return this.isRunning && this.#deferred !== null
+  }
+
   get #isDraining(): boolean {
     return this.record.drainsAt !== Infinity
   }
@@ -92,6 +105,51 @@ export class WorkerProcess {
     if (!this.isRunning) return
     this.#queue.tell(`${this.record.name} opens a new call`)
     this.#worker.reopen()
+  }
+
+  /** Blocks the worker as a busy event loop does, once it has a job. 0 calls off a stall that has not begun. */
+  stall(ms: number): void {
+    if (this.#deferred !== null) return
+    const begins = ms > 0 && this.#worker.running.size > 0
+    this.#nextStallMs = begins ? 0 : ms
+    if (!begins) return
+    this.#queue.tell(`${this.record.name} stalls`)
+    const stall = { begin: this.#now, end: Infinity }
+    this.record.stalls.push(stall)
+    this.#deferred = []
+    this.#worker.answersPings = false
+    const endsAt = this.#now + ms
+    // An outcome does most harm while another attempt of its job runs, so most stalls end just then.
+    const awaitsRival = this.#prng.chance(0.75)
+    const look = (): void => {
+      if (this.isRunning && this.#now < endsAt && !(awaitsRival && this.#hasRival()))
+        this.#cluster.scheduler.after(STALL_STEP_US, 0, 'stalled', look)
+      else this.#wake(stall)
+    }
+    look()
+  }
+
+  #hasRival(): boolean {
+    const { record } = this
+    return [...this.#attempts.values()].some(own => {
+      const last = own.job.attempts.findLast(({ worker }) => worker.group === record.group)
+      return last?.worker !== record && last?.end === Infinity
+    })
+  }
+
+  #wake(stall: Span): void {
+    const deferred = this.#deferred ?? []
+    stall.end = this.#now
+    this.#deferred = null
+    this.#worker.answersPings = true
+    if (!this.isRunning) return
+    this.#queue.tell(`${this.record.name} goes on`)
+    // A library may find its call silent, and then sends the outcomes by a new one.
+    const reconnects = this.#prng.chance(0.3)
+    if (reconnects) this.#worker.die()
+    for (const work of deferred) work()
+    if (reconnects) this.reconnect()
+    else this.#worker.send({ running: [...this.#worker.running.keys()] })
   }
 
   /** A new call knows nothing of what the last one was told. */
@@ -153,13 +211,38 @@ export class WorkerProcess {
   }
 
   #begin(leased): void {
-    const job = this.#queue.jobs.find(each => `${each.number}` === String(leased.data))
-    if (job === undefined) throw new Error(`nobody has added the job ${leased.data}`)
+    const data = String(leased.data)
+    const job = this.#queue.jobs.find(each => `${each.number}` === data)
+    const schedule = this.#queue.schedules.find(each => each.data === data)
+    if (job !== undefined) this.#beginJob(leased, job)
+    else if (schedule !== undefined) this.#runScheduled(leased, schedule)
+    else throw new Error(`nobody has added the job ${data}`)
+  }
+
+  /** The job of a schedule is done at once. */
+  #runScheduled(leased, { data, runs }: Schedule): void {
+    const { name, group } = this.record
+    const order = String(leased.fields.find(field => `${field.name}` === 'order')?.value ?? '')
+    const run = runs.get(leased.entry) ?? { at: this.#now, order, groups: new Set() }
+    runs.set(leased.entry, run)
+    run.groups.add(group)
+    this.#queue.tell(`${name} (${group}) does ${data}, ${leased.entry}`)
+    this.#worker.finish(leased, done())
+  }
+
+  #beginJob(leased, job: Job): void {
     const { entry, token, delivery } = leased
     const lag = this.#prng.pick(this.#plan.lags ?? [0])
     const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
-    const facts = { job, worker: this.record, entry, outcome: null, cancelled: null }
-    const attempt: Attempt = { ...span, ...facts, confirmedAt: Infinity }
+    const result = `${this.#queue.attempts.length + 1}`
+    const facts = { job, worker: this.record, entry, delivery, result }
+    const attempt: Attempt = {
+      ...span,
+      ...facts,
+      outcome: null,
+      cancelled: null,
+      confirmedAt: Infinity,
+    }
     this.#queue.attempts.push(attempt)
     job.attempts.push(attempt)
     this.#attempts.set(token, attempt)
@@ -168,18 +251,25 @@ export class WorkerProcess {
     const ms = this.#isDraining ? 0 : this.#prng.pick(this.#plan.durations)
     const { scheduler } = this.#cluster
     if (leased.timeoutMs) scheduler.after(lag * 1000, 0, 'start', () => this.#worker.start(leased))
-    scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
-      if (!this.isRunning) return
-      const outcome = attempt.cancelled === null ? this.#drawOutcome() : RELEASED
+    const end = (outcome: Outcome): void => {
       attempt.end = this.#now
       attempt.outcome = outcome.kind
-      this.#queue.tell(`${name} (${group}) ends job ${job.number}: ${outcome.kind}`)
+      const how = outcome.kind === 'done' ? `done with ${result}` : outcome.kind
+      this.#queue.tell(`${name} (${group}) ends job ${job.number}: ${how}`)
       this.#worker.finish(leased, outcome)
+    }
+    scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
+      if (!this.isRunning) return
+      if (this.#deferred !== null)
+        this.#deferred.push(() => end(this.#drawOutcome(attempt, LATE_FAILING)))
+      else end(attempt.cancelled === null ? this.#drawOutcome(attempt) : RELEASED)
     })
+    if (this.#nextStallMs > 0) this.stall(this.#nextStallMs)
   }
 
-  #drawOutcome() {
-    if (!this.#prng.chance(this.#plan.failing)) return done()
+  #drawOutcome({ job, result }: Attempt, failing = this.#plan.failing): Outcome {
+    if (job.isPoison && !this.#plan.isMended) return failureOf('rejected', 'the job is poison')
+    if (!this.#prng.chance(failing)) return done(result)
     return this.#prng.pick([
       failureOf('failed', 'the handler has failed'),
       failureOf('rejected', 'the handler has given up'),
