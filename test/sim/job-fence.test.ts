@@ -88,6 +88,7 @@ test('a late ack counts while the job waits for its retry', () => {
   assert.equal(site.nth(a, 2).id, 'ship')
   assert.partialDeepStrictEqual(site.on('get', 'pay'), {
     state: 'done',
+    worker: 'w1',
     result: Buffer.from('"a"'),
   })
 })

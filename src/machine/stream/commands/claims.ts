@@ -29,7 +29,7 @@ import { forecastIds, foreseeRows, storedAt } from '../extents/forecasts.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId, parseRangeEnd, parseRangeStart } from '../id-text.ts'
-import { noteRenewal } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from '../stream-id.ts'
 import {
@@ -334,7 +334,7 @@ function applyXclaim(state: Keyspace, found: FoundGroup, argv: Argv, at: ApplyCo
     } else if (isPending) {
       if (!mayClaimHere(group, minIdle, at)) continue
       if (!claim.mayTake(id)) break
-      if (options.owned) noteRenewal(step, group, id, time)
+      if (options.owned) moveJob(step, { kind: 'renewal', group, entryId: id, time })
       claim.take(id, time, options.retryCount)
       taken = true
     } else if (options.force) {

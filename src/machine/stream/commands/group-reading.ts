@@ -5,7 +5,7 @@ import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
 import type { Growth } from '../delivery/growth.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
-import { noteRenewal } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
 import { compareIds, type Half, type StreamId } from '../stream-id.ts'
 import type { ReadBudget } from './read-budget.ts'
@@ -101,7 +101,7 @@ export function history(reading: GroupRead, after: StreamId, counts: boolean): R
     budget.add(id, entry?.bounds ?? null)
     if (entry !== null) {
       group.pending.seek(id)
-      if (!counts) noteRenewal(reading, group, id, at.now)
+      if (!counts) moveJob(reading, { kind: 'renewal', group, entryId: id, time: at.now })
       group.claim(id, consumer, at.now, counts ? group.countHere() : null)
     }
     if (at.asked)

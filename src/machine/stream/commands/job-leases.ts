@@ -15,7 +15,7 @@ import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
 import { PROGRESS_BYTES_MAX } from '../jobs/format.ts'
-import { noteProgress, noteRenewal } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import type { FoundGroup } from './group-lookup.ts'
 import { partsOf, replyOfParts } from './sliced-reply.ts'
@@ -121,11 +121,12 @@ export function renew(step: DeliveryStep, group: Group, argv: Argv): Reply {
       outcomes.push(integer(0))
       continue
     }
-    noteRenewal(step, group, id, now)
+    moveJob(step, { kind: 'renewal', group, entryId: id, time: now })
     group.claim(id, consumer, now, null)
     consumer.seenTime = now
     consumer.activeTime = now
-    if (argv.length(i + 2) > 0) noteProgress(step, group, id, argv.latin1(i + 2))
+    if (argv.length(i + 2) > 0)
+      moveJob(step, { kind: 'progress', group, entryId: id, progress: argv.latin1(i + 2) })
     outcomes.push(integer(step.stream.queue?.isRemoved(id) && !step.stream.has(id) ? -1 : 1))
   }
   trimAndReschedule(step, group)

@@ -10,7 +10,7 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
-import { noteArrival } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
@@ -185,7 +185,7 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false)
     return
   }
   const id = append(target, noted.own)
-  noteArrival(target, noted.own, { location: 'later', entryId: end.id }, id, recurs)
+  moveJob(target, { kind: 'arrival', entry: noted.own, from: end.id, entryId: id, recurs })
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
   trimAndReschedule(target)

@@ -8,13 +8,14 @@ import { outOfMemory } from '../../replies/refusals.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
-import { noteDeath, noteProgress, startOf } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
 import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
 import { backoffAfter } from './group-settings.ts'
+import { startOf } from './leases.ts'
 import type { Management } from './management.ts'
 import { bytesOfWords, findValue, withNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
@@ -117,13 +118,13 @@ export function giveBack(
   delay: Ms,
 ): void {
   if (isSuperseded(step, group, id)) {
-    noteProgress(step, group, id, '')
+    moveJob(step, { kind: 'pause', group, entryId: id, until: step.at.now })
     settle(step, group, id)
     return
   }
   group.pending.seek(id)
   group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
-  noteProgress(step, group, id, '', from + delay)
+  moveJob(step, { kind: 'pause', group, entryId: id, until: from + delay })
   step.state.wake(step.key)
 }
 
@@ -191,7 +192,8 @@ export function failEntry(
       if (text !== '' && growth.takesExtra(text.length)) notes.set(name, text)
     letter = withNotes(entry, notes)
   }
-  noteDeath(step, group, entry, append(target, letter), attempt)
+  const letterId = append(target, letter)
+  moveJob(step, { kind: 'death', group, entryId: id, entry, letterId, attempt })
   trimAndReschedule(target)
   settle(step, group, id, 'dead-letter')
   if (counters !== null) counters.deadLetters += 1

@@ -31,3 +31,9 @@ export function isOwnAttempt(group: Group, { owner, delivery }: Fence): boolean 
 export function isFencedOff(group: Group, fence: Fence | null): boolean {
   return fence !== null && group.ownerHere() !== null && !isOwnAttempt(group, fence)
 }
+
+/** Who has finished the entry under the cursor of `group`. An entry that waits for its retry has no owner. */
+export function workerOf(group: Group, fence: Fence | null): string {
+  const owner = group.ownerHere() ?? fence?.owner
+  return typeof owner === 'object' ? owner.name : ''
+}

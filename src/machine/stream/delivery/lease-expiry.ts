@@ -3,7 +3,7 @@
 import { FAILURES_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
-import { noteRenewal } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import { failEntry, type Managed, REFUSED_RETRY_MS, restamp } from './failing.ts'
 import { park } from './last-attempt.ts'
 import { firstLease, futureLease } from './leases.ts'
@@ -40,7 +40,8 @@ export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | '
       lacksMemory(step)
     }
     const since = Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease)
-    if (at.level >= FAILURES_LEVEL && group.pending.seek(id)) noteRenewal(step, group, id, since)
+    if (at.level >= FAILURES_LEVEL && group.pending.seek(id))
+      moveJob(step, { kind: 'renewal', group, entryId: id, time: since })
     restamp(group, id, since)
     if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
   }

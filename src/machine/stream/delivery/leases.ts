@@ -3,6 +3,8 @@
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Group } from '../groups/group.ts'
+import { WORKERS } from '../jobs/format.ts'
+import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import type { Management } from './management.ts'
 
@@ -17,6 +19,12 @@ export function leaseEnd({ settings, pausedUntil }: Management, since: Ms, elect
   if (settings.lease === 0) return NEVER
   const graceEnd = since < electedAt ? electedAt + ELECTION_GRACE_MS : 0
   return Math.max(since + settings.lease, graceEnd, pausedUntil)
+}
+
+/** When the leased entry `id`, which is under the cursor of `group`, was delivered. */
+export function startOf(stream: Stream, group: Group, id: StreamId): Ms {
+  const holder = stream.groups.is(WORKERS, group) ? stream.queue : group.management
+  return holder?.renewals?.startedAt(group, id) ?? group.timeHere()
 }
 
 /** The lease that ends first, or null. */

@@ -4,8 +4,7 @@ import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
-import { WORKERS } from '../jobs/format.ts'
-import { noteArrival } from '../jobs/tracking.ts'
+import { moveJob } from '../jobs/transitions.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.ts'
 import { deadLetterKeyOf } from './companions.ts'
@@ -126,8 +125,8 @@ export function redrive(
   for (const { id, own } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
-    const newId = append(step, own)
-    if (name === WORKERS) noteArrival(step, own, { location: 'dead', entryId: id }, newId)
+    const entryId = append(step, own)
+    moveJob(step, { kind: 'retry', groupName: name, entry: own, from: id, entryId })
     remove(source, id)
     moved += 1
   }

@@ -8,13 +8,12 @@ import type { BlockSlice } from '../block.ts'
 import { EntryPass } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
-import { queueStateOf } from '../jobs/queue-state.ts'
-import { hasJobs } from '../jobs/tracking.ts'
+import { hasJobs, moveJob } from '../jobs/transitions.ts'
 import type { StreamId } from '../stream-id.ts'
 import { type Fence, isFencedOff } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { countNamed } from './notes.ts'
-import { acknowledge, noteDuration } from './settle.ts'
+import { acknowledge } from './settle.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
 
@@ -91,8 +90,12 @@ export class SeriesAcks {
       this.#addEach(series)
       return
     }
-    noteDuration(step, this.#group, idIn(series, 0), series.count)
-    queueStateOf(step.stream).countDone(series.count)
+    moveJob(step, {
+      kind: 'acks',
+      group: this.#group,
+      entryId: idIn(series, 0),
+      count: series.count,
+    })
     this.#settle(series)
     this.#remove(series, slices)
   }

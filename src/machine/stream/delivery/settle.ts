@@ -8,16 +8,13 @@
 import type { Entries } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
-import { hasJobs, type JobResult, noteDone } from '../jobs/tracking.ts'
+import { hasJobs, type JobResult, moveJob } from '../jobs/transitions.ts'
 import type { StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf } from './attempts.ts'
-import { type Fence, isFencedOff } from './fence.ts'
+import { type Fence, isFencedOff, workerOf } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
-
-/** A slow job counts half after some 700 faster ones. */
-const SLOW_JOB_DECAY = 0.999
 
 /** @param outcome what HISTORY remembers of a pending entry; null: nothing */
 export function settle(
@@ -57,23 +54,10 @@ export function acknowledge(
 ): boolean {
   if (!group.pending.seek(id) || isFencedOff(group, fence)) return false
   if (hasJobs(step, group)) {
-    noteDuration(step, group, id)
-    noteDone(step, group, id, entries.get(id), result)
+    const worker = workerOf(group, fence)
+    moveJob(step, { kind: 'ack', group, entryId: id, entry: entries.get(id), worker, sent: result })
   }
   group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
   settle(step, group, id, 'acknowledged', entries)
   return true
-}
-
-/** For the queue monitor. The job is under the cursor. @param count how many jobs have taken as long */
-export function noteDuration(
-  { stream, at }: DeliveryStep,
-  group: Group,
-  id: StreamId,
-  count = 1,
-): void {
-  if (group.ownerHere() === null) return
-  const took = at.now - (stream.queue?.renewals.startedAt(group, id) ?? group.timeHere())
-  const decay = count === 1 ? SLOW_JOB_DECAY : SLOW_JOB_DECAY ** count
-  group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * decay))
 }

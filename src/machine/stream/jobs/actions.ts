@@ -4,7 +4,6 @@ import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Value } from '../../keys/value.ts'
 import {
@@ -29,10 +28,11 @@ import type { Stream } from '../stream.ts'
 import { equalIds } from '../stream-id.ts'
 import { REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS, WORKERS } from './format.ts'
 import { type FoundJob, type JobQueue, type JobSelector, locationText } from './job-queue.ts'
-import { keyAt, readRecord, setText, writeRecord } from './queue-keys.ts'
+import { keyAt, readRecord, setText } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import { decodeRecord, idKeyOf, type JobLocation, newRecord, recordKeyOf } from './record.ts'
+import { idKeyOf, type JobLocation, recordKeyOf } from './record.ts'
 import { removeFromFurtherGroups } from './removal.ts'
+import { moveJob } from './transitions.ts'
 
 const needsId = fail('ERR JOB needs a field id that is not empty')
 /** Producer sessions store replies, so earlier levels keep this one. */
@@ -65,8 +65,8 @@ export function addOnce(
   const { key, id, dueAt } = job
   const { now } = at
   if (id === '') return needsId
-  const recordKey = recordKeyOf(key, id)
-  if (recordKey === null) return at.level < SHARED_QUEUES_LEVEL ? noRecordKey : unfitId(key, id)
+  if (recordKeyOf(key, id) === null)
+    return at.level < SHARED_QUEUES_LEVEL ? noRecordKey : unfitId(key, id)
   const idKey = idKeyOf(key, id) as string
   const first = state.text(idKey)
   if (first !== null) return isError(first) ? first : array([locationIn(first), ONE])
@@ -78,12 +78,7 @@ export function addOnce(
   const rememberMs = isDefault ? REMEMBER_DEFAULT_MS : job.rememberMs
   const readyAt = Math.max(now, dueAt ?? now)
   setText(state, idKey, new Text(name), (isDefault ? readyAt : now) + rememberMs)
-  // Programs were free to use this name before there were records. Their key stays, and the job gets none.
-  const before = state.peek(recordKey)
-  if (before === null || decodeRecord(key, before) !== null) {
-    const record = newRecord(location, rememberMs, now)
-    writeRecord(state, key, recordKey, record, readyAt)
-  }
+  moveJob({ state, key, at }, { kind: 'add', id, to: location, rememberMs, readyAt })
   return array([text(name), ZERO])
 }
 
@@ -167,8 +162,7 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   const ownsId = job !== null && (job.hasRecord || isReplayed(queue, job, at))
   const id = typeof selector === 'string' ? selector : ownsId ? job.id : ''
   if (readRecord(state, key, id) === null) return job !== null
-  for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
-    if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
+  moveJob({ state, key, at }, { kind: 'removal', id })
   return true
 }
 

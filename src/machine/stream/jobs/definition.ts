@@ -37,7 +37,7 @@ import {
   WORKER_DEFAULTS,
 } from './queue-settings.ts'
 import { queueStateOf } from './queue-state.ts'
-import { noteRenewal } from './tracking.ts'
+import { moveJob } from './transitions.ts'
 
 /** The settings of a group that make up each option, in the order of its numbers. */
 const FIELDS = {
@@ -134,7 +134,7 @@ function spareRunningJobs(step: DeliveryStep, { group, settings }: GroupChange):
     const since = Math.min(time + before, renewedBy) - lease
     const owner = group.pending.seek(id) ? group.ownerHere() : null
     if (owner === null || since <= time) continue
-    noteRenewal(step, group, id, since)
+    moveJob(step, { kind: 'renewal', group, entryId: id, time: since })
     group.claim(id, owner, since, null)
   }
 }

@@ -6,6 +6,7 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, wrongType } from '../../replies/reply.ts'
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
+import { startOf } from '../delivery/leases.ts'
 import { type EntryFields, type Notes, numberOf, readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import { NO_STORY, type Story, storyIn } from '../delivery/story.ts'
@@ -17,7 +18,6 @@ import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
 import { type JobState, jobIdOf, WORKERS } from './format.ts'
 import { keyAt, readRecord } from './queue-keys.ts'
 import { type JobLocation, type JobRecord, newRecord } from './record.ts'
-import { startOf } from './tracking.ts'
 
 /** An `id` as latin1 text, or the location of an entry. */
 export type JobSelector = string | JobLocation

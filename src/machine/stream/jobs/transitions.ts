@@ -1,0 +1,286 @@
+// The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record, the queue's trail and
+// its counts in the same log entry. A record changes only if it names the very entry, since a later job may have its `id`.
+//
+//   From      Event               To                   New entry
+//   nothing   add                 waiting or delayed   in the queue, or in `{q}:later`
+//   delayed   arrival             waiting              in the queue
+//   waiting   (delivery)          running
+//   running   progress, renewal   running
+//   pending   pause               waiting or delayed
+//   pending   ack, acks           done
+//   pending   death               dead                 in the group's dead letters
+//   dead      retry               waiting              in the queue
+//   any       removal             nothing
+//
+// A pending job is running, or waits for its next attempt. A pause follows a failure, a release, or a retry that ends a
+// backoff. A delivery changes only the pending row, so it needs no event.
+//
+// Nothing here asserts the state before an event, because XCLAIM and XGROUP SETID let clients produce any sequence.
+// Trims, XDEL and DEL are no events: the job is then unknown, and its `id` stays taken.
+
+import { FAILURES_LEVEL, JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
+import { type EntryFields, findValue } from '../delivery/notes.ts'
+import { Renewals } from '../delivery/renewals.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
+import type { Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import { equalIds, type StreamId } from '../stream-id.ts'
+import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
+import { doneJobBytes } from './latest-done.ts'
+import { writeRecord } from './queue-keys.ts'
+import { queueStateOf } from './queue-state.ts'
+import {
+  decodeRecord,
+  idKeyOf,
+  type JobLocation,
+  type JobRecord,
+  newRecord,
+  recordKeyOf,
+} from './record.ts'
+import { Trail } from './trail.ts'
+
+/** Latin1 text. `error` says why there is no result. */
+export type JobResult = Pick<JobRecord, 'result' | 'error'>
+
+/** The entry `entryId` of the queue, which is pending in `group`. */
+type Pending = { readonly group: Group; readonly entryId: StreamId }
+/** `entry` has left a companion stream, where its ID was `from`, and is now the entry `entryId` of the queue. */
+type Moved = { readonly entry: EntryFields; readonly from: StreamId; readonly entryId: StreamId }
+
+/** The entry is under the cursor of the group, and is settled next. */
+type Ack = Pending & {
+  readonly kind: 'ack'
+  /** Null: it was deleted. */
+  readonly entry: EntryFields | null
+  readonly worker: string
+  /** Null: the ack has no result. */
+  readonly sent: JobResult | null
+}
+/** The entry is under the cursor of the group, and its lease is about to begin again at `time`. */
+type Renewal = Pending & { readonly kind: 'renewal'; readonly time: Ms }
+type Death = Pending & {
+  readonly kind: 'death'
+  readonly entry: EntryFields
+  readonly letterId: StreamId
+  readonly attempt: DeliveryAttempt
+}
+type Retry = Moved & { readonly kind: 'retry'; readonly groupName: string }
+type Add = {
+  readonly kind: 'add'
+  readonly id: string
+  readonly to: JobLocation
+  readonly rememberMs: Ms
+  readonly readyAt: Ms
+}
+
+/** What happens to an entry of a stream. It is all that `delivery/` tells of jobs. */
+type EntryEvent =
+  | (Moved & { readonly kind: 'arrival'; readonly recurs: boolean })
+  | (Pending & { readonly kind: 'progress'; readonly progress: string })
+  | Renewal
+  | (Pending & { readonly kind: 'pause'; readonly until: Ms })
+  | Ack
+  /** The acks of `count` jobs without an `id`, from the one under the cursor on. */
+  | (Pending & { readonly kind: 'acks'; readonly count: number })
+  | Death
+  | Retry
+
+/** What happens to an `id`. The stream of its queue may not exist. */
+type IdEvent = Add | { readonly kind: 'removal'; readonly id: string }
+
+type OnQueue = Pick<DeliveryStep, 'state' | 'key' | 'at'>
+type OnStream = Pick<DeliveryStep, 'stream' | 'at'>
+
+const NO_RESULT: JobResult = { result: '', error: '' }
+const NOT_SENT: JobResult = { result: '', error: 'its worker has sent none' }
+const NO_MEMORY: JobResult = { result: '', error: 'memory was full' }
+
+/** A slow job counts half after some 700 faster ones. */
+const SLOW_JOB_DECAY = 0.999
+
+/** Whether the entries of `group` are jobs. Only such a group has acks to tell. */
+export function hasJobs({ stream, at }: OnStream, group: Group): boolean {
+  return at.level >= JOBS_LEVEL && group.management !== null && stream.groups.is(WORKERS, group)
+}
+
+export function moveJob(step: DeliveryStep, event: EntryEvent): void
+export function moveJob(queue: OnQueue, event: IdEvent): void
+export function moveJob(stream: OnStream, event: Renewal): void
+export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent): void {
+  const step = scope as DeliveryStep
+  switch (event.kind) {
+    case 'add':
+      add(step, event)
+      break
+    case 'arrival':
+      enterQueue(step, 'later', event, event.recurs)
+      break
+    case 'progress':
+      storeProgress(step, event, event.progress, step.at.now)
+      break
+    case 'renewal':
+      renew(step, event)
+      break
+    case 'pause':
+      storeProgress(step, event, '', event.until)
+      break
+    case 'ack':
+      finish(step, event)
+      break
+    case 'acks':
+      noteDuration(step, event, event.count)
+      queueStateOf(step.stream).countDone(event.count)
+      break
+    case 'death':
+      die(step, event)
+      break
+    case 'retry':
+      retry(step, event)
+      break
+    case 'removal':
+      forget(step, event.id)
+  }
+}
+
+function add({ state, key, at }: OnQueue, { id, to, rememberMs, readyAt }: Add): void {
+  const recordKey = recordKeyOf(key, id) as string
+  // Programs were free to use this name before there were records. Their key stays, and the job gets none.
+  const before = state.peek(recordKey)
+  if (before === null || decodeRecord(key, before) !== null)
+    writeRecord(state, key, recordKey, newRecord(to, rememberMs, at.now), readyAt)
+}
+
+function enterQueue(
+  step: DeliveryStep,
+  location: 'later' | 'dead',
+  moved: Moved,
+  recurs = false,
+): void {
+  const { entry, from, entryId } = moved
+  // A schedule keeps its entry, and what arrives is a copy.
+  if (!recurs) trailFor(step, entry)?.noteArrival(location, from, entryId, step.stream.firstId())
+  if (step.at.level >= JOBS_LEVEL)
+    update(step, entry, { location, entryId: from }, record =>
+      Object.assign(
+        record,
+        newRecord({ location: 'queue', entryId }, record.rememberMs, record.addedAt),
+      ),
+    )
+}
+
+/** @param from when the record's time to live begins */
+function storeProgress(step: DeliveryStep, job: Pending, progress: string, from: Ms): void {
+  const { group, entryId } = job
+  const entry = hasJobs(step, group) ? step.stream.get(entryId) : null
+  const change = (record: JobRecord): void => {
+    if (spares(step, progress.length - record.progress.length)) record.progress = progress
+  }
+  if (entry !== null) update(step, entry, { location: 'queue', entryId }, change, from)
+}
+
+function renew(step: OnStream, { group, entryId, time }: Renewal): void {
+  const { management } = group
+  if (hasJobs(step, group)) queueStateOf(step.stream).renewals.note(group, entryId, time)
+  else if (management !== null && step.at.level >= FAILURES_LEVEL) {
+    management.renewals ??= new Renewals()
+    management.renewals.note(group, entryId, time)
+  }
+}
+
+function finish(step: DeliveryStep, ack: Ack): void {
+  const { group, entryId, entry, worker, sent } = ack
+  noteDuration(step, ack, 1)
+  if (entry !== null)
+    update(step, entry, { location: 'queue', entryId }, (record, id) => {
+      const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
+      const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
+      noteEnd(step, group, record, attemptOf(worker, step.at.now, error))
+      record.location = 'done'
+      record.result = result
+      if (step.at.level < SHARED_QUEUES_LEVEL) return
+      const { latestDone } = queueStateOf(step.stream)
+      const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
+      latestDone.add(id, record.endedAt, entryId, mayGrow)
+    })
+  queueStateOf(step.stream).noteDone(entryId)
+}
+
+function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: Death): void {
+  if (!hasJobs(step, group) || !group.pending.seek(entryId)) return
+  trailFor(step, entry)?.noteDeath(entryId, letterId)
+  update(step, entry, { location: 'queue', entryId }, record => {
+    noteEnd(step, group, record, attempt)
+    record.location = 'dead'
+    record.entryId = letterId
+  })
+}
+
+function retry(step: DeliveryStep, event: Retry): void {
+  if (event.groupName === WORKERS) enterQueue(step, 'dead', event)
+}
+
+function forget({ state, key }: OnQueue, id: string): void {
+  for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
+    if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
+}
+
+/** Changes the record of the job `entry`, if it has one that names this location. */
+function update(
+  { state, key, at }: OnQueue,
+  entry: EntryFields,
+  { location, entryId }: JobLocation,
+  change: (record: JobRecord, id: string) => void,
+  from: Ms = at.now,
+): void {
+  const id = jobIdOf(entry)
+  const recordKey = id === '' ? null : recordKeyOf(key, id)
+  if (recordKey === null) return
+  const record = decodeRecord(key, state.peek(recordKey))
+  if (record?.location !== location || !equalIds(record.entryId, entryId)) return
+  change(record, id)
+  writeRecord(state, key, recordKey, record, Math.max(from, at.now))
+}
+
+/** @returns null: the queue keeps no step of this entry, which is no job */
+function trailFor({ stream, at }: DeliveryStep, entry: EntryFields): Trail | null {
+  if (at.level < SHARED_QUEUES_LEVEL || findValue(entry, JOB_FIELDS.data) < 0) return null
+  stream.trail ??= new Trail()
+  return stream.trail
+}
+
+function noteEnd(
+  step: DeliveryStep,
+  group: Group,
+  record: JobRecord,
+  { consumer, reason }: DeliveryAttempt,
+): void {
+  const hasRoom = spares(step, consumer.length + reason.length)
+  record.startedAt = queueStateOf(step.stream).renewals.startedAt(group, record.entryId)
+  record.endedAt = step.at.now
+  record.deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
+  record.worker = hasRoom ? consumer : ''
+  record.error = hasRoom || reason === '' ? reason : NO_MEMORY.error
+}
+
+/** Tells the queue monitor how long `count` jobs have taken. */
+function noteDuration(
+  { stream, at }: DeliveryStep,
+  { group, entryId }: Pending,
+  count: number,
+): void {
+  if (group.ownerHere() === null) return
+  const took = at.now - (stream.queue?.renewals.startedAt(group, entryId) ?? group.timeHere())
+  const decay = count === 1 ? SLOW_JOB_DECAY : SLOW_JOB_DECAY ** count
+  group.slowJobMs = Math.max(0, took, Math.floor(group.slowJobMs * decay))
+}
+
+/** Reserves memory for optional data, such as a result. Returns false if there is none. */
+function spares({ state }: OnQueue, bytes: number): boolean {
+  const { growth } = state.shared
+  if (bytes > 0 && !growth.spares(bytes)) return false
+  growth.take(bytes)
+  return true
+}
