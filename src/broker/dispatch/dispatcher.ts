@@ -24,7 +24,7 @@ import {
 } from '../../machine/replies/reply.ts'
 import { isFcall } from '../../machine/scripts/commands/scripts.ts'
 import { countOf, predecessorOf, xaddmany } from '../../machine/stream/commands/xaddmany.ts'
-import type { Announcement } from '../../machine/stream/commands/xjob-definition.ts'
+import type { Announcement } from '../../machine/stream/jobs/commands/xjob-definition.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
 import type { BrokerContext } from '../broker-context.ts'

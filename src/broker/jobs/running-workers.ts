@@ -10,7 +10,7 @@ import { fail, OK, type Reply } from '../../machine/replies/reply.ts'
 import {
   type Announcement,
   withRunningOptions,
-} from '../../machine/stream/commands/xjob-definition.ts'
+} from '../../machine/stream/jobs/commands/xjob-definition.ts'
 import type { RunningOptions } from '../../machine/stream/jobs/definition.ts'
 import { ALL_OPTIONS, OPTION_BITS, WORKERS } from '../../machine/stream/jobs/format.ts'
 import { givenGroupOptions } from '../../machine/stream/jobs/queue-settings.ts'

@@ -1,15 +1,20 @@
 // XJOB: the jobs of a queue, by their `id` or their entry (docs/jobs.md).
 
-import { Argv } from '../../../base/argv.ts'
-import { FAILURES_LEVEL, JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
-import { limits } from '../../../base/limits.ts'
-import type { Ms } from '../../../base/types.ts'
-import { Wait } from '../../../base/wait.ts'
-import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../command.ts'
-import { command } from '../../commands/command-info.ts'
-import { container } from '../../commands/containers.ts'
-import { parseTimeoutMs } from '../../integers.ts'
-import type { Keyspace } from '../../keys/keyspace.ts'
+import { Argv } from '../../../../base/argv.ts'
+import {
+  FAILURES_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+} from '../../../../base/level.ts'
+import { limits } from '../../../../base/limits.ts'
+import type { Ms } from '../../../../base/types.ts'
+import { Wait } from '../../../../base/wait.ts'
+import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
+import { command } from '../../../commands/command-info.ts'
+import { container } from '../../../commands/containers.ts'
+import { parseTimeoutMs } from '../../../integers.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
 import {
   array,
   type ErrorReply,
@@ -22,38 +27,38 @@ import {
   syntaxError,
   text,
   wrongType,
-} from '../../replies/reply.ts'
-import { laterKeyOf } from '../delivery/companions.ts'
-import { scheduleIn } from '../delivery/delaying.ts'
-import { type Story, storyBytes } from '../delivery/story.ts'
-import { NO_RETENTION } from '../delivery/stream-delivery.ts'
-import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
-import { parseId } from '../id-text.ts'
-import { removeJob, retryJob } from '../jobs/actions.ts'
-import { follow } from '../jobs/following.ts'
-import { GROUPS_MAX, JOB_STATES, WORKERS } from '../jobs/format.ts'
-import { locateInGroup } from '../jobs/further-groups.ts'
+} from '../../../replies/reply.ts'
+import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
+import { helpReply, lacksGroup, nameReply } from '../../commands/group-lookup.ts'
+import { laterKeyOf } from '../../delivery/companions.ts'
+import { scheduleIn } from '../../delivery/delaying.ts'
+import { type Story, storyBytes } from '../../delivery/story.ts'
+import { NO_RETENTION } from '../../delivery/stream-delivery.ts'
+import { foreseeCancel, foreseeDeletion } from '../../extents/forecasts.ts'
+import { parseId } from '../../id-text.ts'
+import { MIN_ID } from '../../stream-id.ts'
+import { removeJob, retryJob } from '../actions.ts'
+import { follow } from '../following.ts'
+import { GROUPS_MAX, JOB_STATES, WORKERS } from '../format.ts'
+import { locateInGroup } from '../further-groups.ts'
 import {
   endedJobOf,
   type FoundJob,
   JobQueue,
   type JobSelector,
   locationText,
-} from '../jobs/job-queue.ts'
-import { keepFinishedOf } from '../jobs/keeping.ts'
-import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../jobs/listing.ts'
+} from '../job-queue.ts'
+import { keepFinishedOf } from '../keeping.ts'
+import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../listing.ts'
 import {
   CURSOR_BYTES_MAX,
   type NewestCursor,
   newestPage,
   parseNewestCursor,
-} from '../jobs/newest-first.ts'
-import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
-import { keyAt, readRecord } from '../jobs/queue-keys.ts'
-import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../jobs/record.ts'
-import { MIN_ID } from '../stream-id.ts'
-import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { helpReply, lacksGroup, nameReply } from './group-lookup.ts'
+} from '../newest-first.ts'
+import { hasUnlistedPartitions } from '../partition-list.ts'
+import { keyAt, readRecord } from '../queue-keys.ts'
+import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../record.ts'
 import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 

@@ -1,19 +1,19 @@
 // The subcommands of XJOB that make and delete whole queues (docs/reference/partitions.md).
 
-import type { Argv } from '../../../base/argv.ts'
-import { type Level, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import type { Argv } from '../../../../base/argv.ts'
+import { type Level, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../../base/level.ts'
 import {
   canHavePartitions,
   PARTITIONS_MAX,
   partitionKeyOf,
   partitionOfKey,
   settingsKeyOf,
-} from '../../../base/partitions.ts'
-import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { command } from '../../commands/command-info.ts'
-import { EVENT } from '../../keys/key-events.ts'
-import type { Keyspace } from '../../keys/keyspace.ts'
-import type { Value } from '../../keys/value.ts'
+} from '../../../../base/partitions.ts'
+import { type ApplyContext, type CommandSpec, isError } from '../../../command.ts'
+import { command } from '../../../commands/command-info.ts'
+import { EVENT } from '../../../keys/key-events.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
+import type { Value } from '../../../keys/value.ts'
 import {
   array,
   type ErrorReply,
@@ -25,10 +25,12 @@ import {
   text,
   wrongType,
   ZERO,
-} from '../../replies/reply.ts'
-import { companionOf, laterKeyOf, noCompanion } from '../delivery/companions.ts'
-import { conversionFault, lastingSettingsOf, removePlainQueue } from '../jobs/conversion.ts'
-import { Ownership } from '../jobs/ownership.ts'
+} from '../../../replies/reply.ts'
+import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
+import { nameReply } from '../../commands/group-lookup.ts'
+import { companionOf, laterKeyOf, noCompanion } from '../../delivery/companions.ts'
+import { conversionFault, lastingSettingsOf, removePlainQueue } from '../conversion.ts'
+import { Ownership } from '../ownership.ts'
 import {
   badPartitionedName,
   beingDeleted,
@@ -42,7 +44,7 @@ import {
   storeSettings,
   unlistedCountOf,
   writeList,
-} from '../jobs/partition-list.ts'
+} from '../partition-list.ts'
 import {
   latin1Of,
   merged,
@@ -50,9 +52,7 @@ import {
   settingsFault,
   storedSettingsIn,
   utf8Of,
-} from '../jobs/queue-settings.ts'
-import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { nameReply } from './group-lookup.ts'
+} from '../queue-settings.ts'
 
 const KEYS_SCANNED_MAX = 20_000
 const PAGE_KEYS_MAX = 1_000

@@ -1,13 +1,13 @@
 // The subcommands of XJOB that set a queue up (docs/reference/jobs.md). Each needs the rights of the commands that did
 // its work before SHARED_QUEUES_LEVEL, so released users keep theirs.
 
-import { Argv } from '../../../base/argv.ts'
-import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
-import { partitionOfKey } from '../../../base/partitions.ts'
-import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../command.ts'
-import { command } from '../../commands/command-info.ts'
-import { EVENT } from '../../keys/key-events.ts'
-import type { Keyspace } from '../../keys/keyspace.ts'
+import { Argv } from '../../../../base/argv.ts'
+import { SHARED_QUEUES_LEVEL } from '../../../../base/level.ts'
+import { partitionOfKey } from '../../../../base/partitions.ts'
+import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
+import { command } from '../../../commands/command-info.ts'
+import { EVENT } from '../../../keys/key-events.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
 import {
   array,
   bulk,
@@ -20,24 +20,24 @@ import {
   syntaxError,
   wrongType,
   ZERO,
-} from '../../replies/reply.ts'
-import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
-import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
-import { type DeliveryStep, stepOn } from '../delivery/step.ts'
-import { forecastChangeOf, forecastOrderOf } from '../extents/forecasts.ts'
-import { configureQueue, type Join, joinQueue, type RunningOptions } from '../jobs/definition.ts'
-import { ALL_OPTIONS, WORKERS } from '../jobs/format.ts'
-import { hasUnlistedPartitions, isUnused, SETTINGS_BYTES_MAX } from '../jobs/partition-list.ts'
+} from '../../../replies/reply.ts'
+import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
+import { isFirstToDrain } from '../../commands/xgroup.ts'
+import { ATTEMPT_TEXT_MAX } from '../../delivery/attempts.ts'
+import { laterKeyOf, noCompanion } from '../../delivery/companions.ts'
+import { type DeliveryStep, stepOn } from '../../delivery/step.ts'
+import { forecastChangeOf, forecastOrderOf } from '../../extents/forecasts.ts'
+import { Stream } from '../../stream.ts'
+import { configureQueue, type Join, joinQueue, type RunningOptions } from '../definition.ts'
+import { ALL_OPTIONS, WORKERS } from '../format.ts'
+import { hasUnlistedPartitions, isUnused, SETTINGS_BYTES_MAX } from '../partition-list.ts'
 import {
   latin1Of,
   parseSettings,
   partitionedFault,
   type QueueSettings,
   workerFault,
-} from '../jobs/queue-settings.ts'
-import { Stream } from '../stream.ts'
-import { notUpgraded, parseBetween } from './delivery-options.ts'
-import { isFirstToDrain } from './xgroup.ts'
+} from '../queue-settings.ts'
 import { badSettings, parseCount, storeList } from './xjob-queues.ts'
 
 const ANNOUNCER_BYTES_MAX = 64
