@@ -145,6 +145,8 @@ export class Recorder {
       yield* this.#recordPartitions(step, source, timeline, trackers)
       if (slicer.spend(SAMPLE_UNITS + source.key.length / SAMPLE_UNITS)) yield
     }
+    this.#chosen.dropEmpty(step)
+    this.#asked.dropEmpty(step)
   }
 
   /** Records the sum over the partitions on this node, if the key is the name of some. */

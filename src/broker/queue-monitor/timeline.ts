@@ -40,10 +40,17 @@ export class Timeline {
   }
 }
 
+type Wanted<S> = {
+  readonly source: S
+  readonly timeline: Timeline
+  /** The first of the latest steps without a sample, since it was last wanted. */
+  emptySince?: number | undefined
+}
+
 /** A bounded number of sources with their timelines. The one that was wanted longest ago makes room. */
 export class Timelines<S> {
   readonly #max: number
-  readonly #byId = new Map<string, { readonly source: S; readonly timeline: Timeline }>()
+  readonly #byId = new Map<string, Wanted<S>>()
 
   constructor(max: number) {
     this.#max = max
@@ -51,6 +58,14 @@ export class Timelines<S> {
 
   find(id: string): Timeline | undefined {
     return this.#byId.get(id)?.timeline
+  }
+
+  /** Drops the timelines that have had no sample for an hour, such as those of deleted queues. */
+  dropEmpty(step: number): void {
+    for (const [id, wanted] of this.#byId) {
+      wanted.emptySince = wanted.timeline.has(step) ? undefined : (wanted.emptySince ?? step)
+      if (Math.abs(step - (wanted.emptySince ?? step)) >= STEPS) this.#byId.delete(id)
+    }
   }
 
   want(id: string, source: S, make: () => Timeline): Timeline {

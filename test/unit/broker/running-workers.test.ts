@@ -43,3 +43,19 @@ test('a rebalance puts the workers of a queue in doubt only when its own slot ar
   leader.replica.term += 1
   assert.ok(leader.doubts)
 })
+
+test('the workers of other streams that have gone make room for new ones', () => {
+  let now = 0
+  const workers = new RunningWorkers({ clock: { monotonic: () => now } })
+  const fill = (name: string): number => {
+    const announcement = { announcer: 'a', group: 'workers', state: 'RUNS', settings: {} }
+    let count = 0
+    while (workers.announce(0, { ...announcement, key: `${name}${count}` }).kind !== 'error')
+      count += 1
+    return count
+  }
+  const room = fill('a')
+  assert.deepEqual([room > 10_000, fill('b')], [true, 0])
+  now += 10_000
+  assert.equal(fill('c'), room)
+})
