@@ -11,6 +11,7 @@ import { LARGE } from './backup/large.ts'
 import { LATE_ENTRIES } from './backup/late-entries.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
 import { MISTAKES } from './backup/mistakes.ts'
+import { NEW_APPLICATION } from './backup/new-application.ts'
 import { OPERATING } from './backup/operating.ts'
 import { PARTITIONED } from './backup/partitions.ts'
 import { QUEUES } from './backup/queues.ts'
@@ -25,6 +26,7 @@ const CASES = [
   ...variants(Object.entries(SINGLE_KEYS)),
   ...variants(Object.entries(QUEUES)),
   ...variants(Object.entries(PARTITIONED)),
+  ...variants(Object.entries(NEW_APPLICATION), 3),
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),

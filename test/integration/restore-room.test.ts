@@ -116,14 +116,17 @@ for (const [i, names] of MIXES.entries())
     () => isRestoredWhole(SMALL, rig => fillUp(rig, names, new Prng(`${SLOTCAST_SEED}/${i}`))),
   )
 
-test('a target with too little disk space is refused before the load', t =>
+test('the keys for which a target has too little disk space are left out', t =>
   withSmallDisk(t, 64, (_, directory) =>
     LocalCluster.run(USUAL, first =>
       LocalCluster.run({ ...USUAL, dataDirs: { 1: `${directory}/n1` } }, async second => {
         const [source, target] = [await Rig.emptied(first), await Rig.emptied(second)]
         for (const key of ['a', 'b', 'c']) await source.lines(`SETRANGE ${key} ${12 * MIB} x`)
+        await source.lines('SET small v')
         await source.backUp()
-        assert.match(await source.refusal(target, 10), /n1 needs [.\d]+ MiB of disk space/)
+        const causes = Object.values(await source.incomplete(target))
+        assert.match(`${causes[0]}`, /n1 needs [.\d]+ MiB of disk space/)
+        assert.equal(await target.ask('DBSIZE'), 4 - causes.length)
       }),
     ),
   ))

@@ -1,8 +1,6 @@
 // What a restore will do, and what stands in its way. It is counted for each slot, before the slots have their sources.
 
 import { getOrMake } from '../../base/get-or-make.ts'
-import { PARTITIONS_LEVEL } from '../../base/level.ts'
-import { limits } from '../../base/limits.ts'
 import { spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
@@ -12,23 +10,23 @@ import { isDeadAt, type KeyRecord } from '../../machine/keys/key-record.ts'
 import { packer } from '../../machine/keys/packed-value.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { mayClose } from '../../machine/stream/delivery/closable.ts'
-import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { mostBytesToDisk } from '../../machine/stream/extents/resident.ts'
 import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
-import { isList, queueIdOf } from './past-keys.ts'
-import type { Placed, Target } from './placement.ts'
+import { detached, idOfForm, isHead, isList, type QueueForm, queuePartOf } from './past-keys.ts'
+import type { Omission, Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
-const OBSTACLES_MAX = 10
+const OMISSIONS_MAX = 10_000
+const WARNINGS_MAX = 10
+/** A key of this size is counted apart, so that it can be left out if the target has no room. */
+const LARGE_BYTES_MIN = 1024 * 1024
 /** The row of a small key, and its place in the index (machine/keys/key-page.ts). */
 const PACKED_KEY_BYTES = 48
-const WAS_DELETING =
-  'the queue was being deleted at that time, so it is not restored. `slotcast backup find` with --command DEL and an early enough --since prints a restore from before that'
-const NO_LIST =
-  "partitions come without their list, so no worker gets their jobs. Give --keys the queue's name, and a time at which it existed"
+/** The objects of a key that the tool holds while it reshapes its queue. */
+const HELD_KEY_BYTES = 512
 
 export const NO_COUNTS = {
   /** Keys, by their fate. */
@@ -37,6 +35,7 @@ export const NO_COUNTS = {
   renamed: 0,
   replaced: 0,
   merged: 0,
+  omitted: 0,
   mergedEntries: 0,
   /** What happens at once when the cluster is open: keys, leases, and entries of streams. */
   expiringKeys: 0,
@@ -58,29 +57,36 @@ export type Forecast = {
   blanks: number
   /** How many streams come back under their own names, where no live one is overwritten. */
   lostStreams: number
-  /** Why the restore is refused, one sentence each. */
-  readonly obstacles: string[]
+  /** The keys and queues that cannot be restored, by their database and name. */
+  readonly omissions: Map<string, Omission>
   readonly warnings: string[]
 }
 
-/** Of the keys that one slot has of one partitioned queue, or of none. Only all shards together tell its state. */
-type Share = Forecast & {
-  readonly queue: string
+/**
+ * Keys that are restored or left out together: a partitioned queue, a queue that is reshaped, or a large key. The unit
+ * with the empty id has all other keys.
+ */
+export type Unit = Forecast & {
+  readonly id: string
+  /** The queue as the backup has it. A large key has the count 0. */
+  readonly form: QueueForm
+  /** Copies of the list and the settings of a partitioned queue. */
+  readonly heads: Placed[]
   isDeleting: boolean
-  /** The queue has its list after the restore. */
+  /** The queue has its list after the restore, or needs none. */
   isListed: boolean
+  /** The memory that the tool needs for the keys that are reshaped. */
+  reshapedBytes: number
 }
 
-/** By the slots of the backup, and by `queueIdOf`. */
-type Shares = Map<Slot, Map<string, Share>>
+/** By the slots of the backup, and by id. Only all shards together tell the state of a unit. */
+type Shares = Map<Slot, Map<string, Unit>>
 
 export type ForecastTerms = {
   /** The time of the target. */
   readonly now: Ms
   /** 0: it has no extents. Undefined: it does not tell their size. */
   readonly extentBytes: number | undefined
-  /** Whether a stream that cannot get its entries back is an obstacle, and not just left out. */
-  readonly mustMerge: boolean
   /** Whether a value is sent as commands (rebuild.ts). */
   readonly isRebuilt: (value: Value) => boolean
 }
@@ -91,11 +97,11 @@ const newForecast = (): Forecast => ({
   keptNames: [],
   blanks: 0,
   lostStreams: 0,
-  obstacles: [],
+  omissions: new Map(),
   warnings: [],
 })
 
-const spelled = (key: string): string => spellKey(Buffer.from(key, 'latin1'))
+export const spelled = (key: string): string => spellKey(Buffer.from(key, 'latin1'))
 
 export async function forecastsOf(
   keys: Iterable<Placed> | AsyncIterable<Placed>,
@@ -103,28 +109,32 @@ export async function forecastsOf(
   terms: ForecastTerms,
 ): Promise<Shares> {
   const forecasts: Shares = new Map()
-  let named = 0
+  let [named, omissions] = [0, 0]
   for await (const key of keys) {
-    const { record, name, fate } = key
+    const { record, name, fate, omission } = key
     const forecast = shareOf(forecasts, key)
-    const note = (texts: string[], text: string | null | undefined): void => {
-      if (text && texts.length < OBSTACLES_MAX) texts.push(`${spelled(record.key)}: ${text}`)
+    if (key.warning && forecast.warnings.length < WARNINGS_MAX)
+      forecast.warnings.push(`${spelled(record.key)}: ${key.warning}`)
+    if (fate === 'reshaped') {
+      forecast.reshapedBytes += heldBytesOf(record.value)
+      continue
     }
-    note(terms.mustMerge ? forecast.obstacles : forecast.warnings, key.obstacle)
-    note(forecast.warnings, key.warning)
-    note(forecast.obstacles, key.refusal)
     if (fate === 'kept' && lacksNothing(key)) continue
     forecast.counts.mergedEntries += key.entries ?? 0
     forecast.counts[fate] += 1
+    if (omission !== undefined) {
+      if (omissions < OMISSIONS_MAX && addOmission(forecast, omission)) omissions += 1
+      continue
+    }
     if (fate === 'kept') {
       named += 1
       if (named <= KEPT_NAMED_MAX) forecast.keptNames.push(spelled(name))
       continue
     }
+    if (isHead(key)) forecast.heads.push(detached(key))
     if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
     if (record.value instanceof Stream && (fate === 'restored' || fate === 'merged'))
       forecast.lostStreams += 1
-    note(forecast.obstacles, misfit(key, target))
     addSize(
       forecast.sizes,
       name === record.key ? record.slot : slotOfKey(name),
@@ -135,16 +145,46 @@ export async function forecastsOf(
   return forecasts
 }
 
-function shareOf(shares: Shares, key: Placed): Share {
-  const ofSlot = getOrMake(shares, key.record.slot, () => new Map<string, Share>())
-  const share = getOrMake(ofSlot, queueIdOf(key), () => ({
+/** @returns false: it has that name already, or too many */
+export function addOmission(
+  { omissions }: Pick<Forecast, 'omissions'>,
+  omission: Omission,
+): boolean {
+  const id = `${omission.database} ${omission.name}`
+  const isNew = !omissions.has(id) && omissions.size < OMISSIONS_MAX
+  if (isNew) omissions.set(id, omission)
+  return isNew
+}
+
+/** @returns null: the key is in the unit of all others */
+export function unitFormOf(key: Placed): QueueForm | null {
+  const { database, record, queue, fate } = key
+  // Settings without a list say nothing of a plain queue that has their name by now.
+  if (queue !== null)
+    return { database, name: queue.count > 0 ? queue.name : record.key, count: queue.count }
+  if (fate === 'reshaped') return queuePartOf(key)?.form ?? null
+  const isLarge = wholeBytesOf(record.value, Number.POSITIVE_INFINITY) >= LARGE_BYTES_MIN
+  return isLarge ? { database, name: record.key, count: 0 } : null
+}
+
+function newUnit(form: QueueForm | null): Unit {
+  return {
     ...newForecast(),
-    queue: key.queue?.name ?? '',
+    id: form === null ? '' : idOfForm(form),
+    form: form ?? { database: 0, name: '', count: 0 },
+    heads: [],
     isDeleting: false,
-    isListed: key.queue === null,
-  }))
+    isListed: false,
+    reshapedBytes: 0,
+  }
+}
+
+function shareOf(shares: Shares, key: Placed): Unit {
+  const ofSlot = getOrMake(shares, key.record.slot, () => new Map<string, Unit>())
+  const form = unitFormOf(key)
+  const share = getOrMake(ofSlot, form === null ? '' : idOfForm(form), () => newUnit(form))
   share.isDeleting ||= key.queue?.isDeleting === true
-  share.isListed ||= key.isListed === true || isList(key)
+  share.isListed ||= key.queue === null || key.isListed === true || isList(key)
   return share
 }
 
@@ -153,39 +193,33 @@ function lacksNothing({ parent, queue, record: { value } }: Placed): boolean {
   return value instanceof Stream ? queue !== null && isBlank(value) : (parent ?? queue) !== null
 }
 
-/**
- * The sum over the slots that count. `deleted` has the queues that were being deleted, by `queueIdOf`.
- *
- * @param wantsAll these are left out, and are no obstacle
- */
-export function totalOf(
+/** Sums each unit over the slots that count. */
+export function unitsOf(
   parts: readonly { readonly found: Shares; readonly ranges: Ranges }[],
-  wantsAll: boolean,
-): Forecast & { readonly deleted: ReadonlySet<string> } {
-  const total = { ...newForecast(), deleted: new Set<string>() }
-  const all = parts.flatMap(({ found, ranges }) =>
-    slotsIn(ranges).flatMap(slot => [...(found.get(slot) ?? [])]),
-  )
-  for (const [id, own] of Map.groupBy(all, ([id]) => id)) {
-    const shares = own.map(([, share]) => share)
-    const queue = spelled(shares[0]?.queue ?? '')
-    if (shares.some(share => share.isDeleting)) {
-      total.deleted.add(id)
-      const texts = wantsAll ? total.warnings : total.obstacles
-      texts.unshift(`${queue}: ${WAS_DELETING}`)
-      continue
-    }
-    if (!shares.some(share => share.isListed) && shares.some(share => share.lostStreams > 0))
-      total.warnings.push(`${queue}: ${NO_LIST}`)
-    for (const each of shares) add(total, each)
-  }
+): Unit[] {
+  const units = new Map<string, Unit>()
+  for (const { found, ranges } of parts)
+    for (const slot of slotsIn(ranges))
+      for (const [id, share] of found.get(slot) ?? []) {
+        const unit = getOrMake(units, id, () => newUnit(id === '' ? null : share.form))
+        addTo(unit, share)
+        for (const head of share.heads) unit.heads.push(head)
+        unit.isDeleting ||= share.isDeleting
+        unit.isListed ||= share.isListed
+        unit.reshapedBytes += share.reshapedBytes
+      }
+  return [...units.values()]
+}
+
+export function totalOf(forecasts: readonly Forecast[]): Forecast {
+  const total = newForecast()
+  for (const each of forecasts) addTo(total, each)
   total.keptNames.splice(KEPT_NAMED_MAX)
-  total.obstacles.splice(OBSTACLES_MAX)
-  total.warnings.splice(OBSTACLES_MAX)
+  total.warnings.splice(WARNINGS_MAX)
   return total
 }
 
-function add(total: Forecast, each: Forecast): void {
+export function addTo(total: Forecast, each: Forecast): void {
   for (const [name, count] of Object.entries(each.counts))
     total.counts[name as keyof Counts] += count
   for (const [slot, size] of each.sizes) addSize(total.sizes, slot, size)
@@ -193,7 +227,22 @@ function add(total: Forecast, each: Forecast): void {
   total.blanks += each.blanks
   total.lostStreams += each.lostStreams
   for (const text of each.warnings) total.warnings.push(text)
-  for (const text of each.obstacles) total.obstacles.push(text)
+  for (const omission of each.omissions.values()) addOmission(total, omission)
+}
+
+/** How many keys are sent. */
+export function keysIn({ counts }: Pick<Forecast, 'counts'>): number {
+  return counts.restored + counts.renamed + counts.replaced + counts.merged
+}
+
+/** In memory and on disk together. */
+export function bytesIn({ sizes }: Forecast): number {
+  return [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0)
+}
+
+/** The memory that the tool needs for a key while it reshapes its queue. */
+export function heldBytesOf(value: Value): number {
+  return HELD_KEY_BYTES + wholeBytesOf(value, Number.POSITIVE_INFINITY)
 }
 
 /** In memory and in extents together. */
@@ -221,21 +270,6 @@ function sizeOf(
   const freed = stored === 0 ? 0 : Math.floor((entries * stored) / value.bytes)
   // Rows arrive without their indexes.
   return { bytes: whole - freed, passing: Math.ceil((whole - entries) / 4), stored }
-}
-
-function misfit(
-  { database, record, name, fate, queue }: Placed,
-  { hasSlots, level }: Target,
-): string | null {
-  if (queue?.name === name && level < PARTITIONS_LEVEL)
-    return `a partitioned queue needs cluster version ${PARTITIONS_LEVEL}`
-  if (name.length > limits.keyBytesMax) return 'its new name is too long'
-  if (!hasSlots) return null
-  if (database !== 0) return `it is in database ${database}, and a cluster with slots has only 0`
-  // A renamed stream gets companions of its own.
-  if (!(record.value instanceof Stream) || fate === 'renamed') return null
-  const foreign = deadLetterKeysOf(name, record.value).find(key => slotOfKey(key) !== record.slot)
-  return foreign === undefined ? null : `its dead letters go to ${spelled(foreign)} in another slot`
 }
 
 function countDue(record: KeyRecord, now: Ms, counts: Counts): void {

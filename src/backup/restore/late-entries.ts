@@ -57,7 +57,7 @@ export class LateEntries {
   async *noting(keys: Iterable<Placed> | AsyncIterable<Placed>): AsyncGenerator<Placed> {
     for await (const key of keys) {
       const { fate, record } = key
-      if (record.value instanceof Stream && (fate === 'restored' || fate === 'merged'))
+      if (record.value instanceof Stream && ['restored', 'merged', 'reshaped'].includes(fate))
         this.#note(key, record.value)
       yield key
     }

@@ -1,40 +1,37 @@
-// What the target has under the names of partitioned queues, and whether the queues of a backup fit there.
+// What the target has under the names of queues: nothing, a plain queue, or partitions.
 
 import type { Database } from '../../base/database.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { PARTITIONS_LEVEL } from '../../base/level.ts'
-import { partitionOfKey, settingsKeyOf } from '../../base/partitions.ts'
-import { counted } from '../../base/readable.ts'
+import { canHavePartitions, settingsKeyOf } from '../../base/partitions.ts'
+import { ReplyError } from '../../client/errors.ts'
 import type { Executor } from '../../client/executor.ts'
-import { ask, streamFacts } from '../../load/target.ts'
+import type { Value } from '../../client/session/value.ts'
+import { ask, LoadError, streamFacts } from '../../load/target.ts'
 import type { TargetState } from '../../load/target-state.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { DELETING } from '../../machine/stream/jobs/partition-list.ts'
 
 export type LiveQueue = {
-  /** Of its partitions. 0: there is no such queue. */
-  readonly count: number
-  /** Why no partitioned queue can be restored under the name. */
+  /** Of its partitions. 0: it is plain. Null: the name is free, or has a stream that has never had a job. */
+  readonly count: number | null
+  /** False: it has no list of partitions. */
+  readonly isListed: boolean
+  /** What is stored for its partitions, as latin1 text. */
+  readonly settings: string
+  /** Why no queue can be restored under the name. */
   readonly obstacle: string | null
 }
 
-const MAKE_WAY =
-  'Stop its producers, let its jobs finish and delete it, or restore into another cluster'
-
-/** @param count of the backup's queue. 0: its key is no partitioned queue */
-export function otherCountText(live: number, count: number): string {
-  return `the live queue has ${counted(live, 'partition')}, and the backup has ${count || 'none'}. ${MAKE_WAY}`
-}
-
-export function misfitOf(live: LiveQueue, count: number): string | null {
-  const fits = live.count === 0 || live.count === count
-  return live.obstacle ?? (fits ? null : otherCountText(live.count, count))
-}
+const FREE: LiveQueue = { count: null, isListed: false, settings: '', obstacle: null }
 
 export class LiveQueues {
   readonly #state: TargetState
   readonly #connect: (database: Database) => Promise<Executor>
   readonly #first = new Map<string, Promise<LiveQueue>>()
+  readonly #latest = new Map<string, Promise<LiveQueue>>()
+  /** The names for which the restore has sent a list. */
+  readonly #claimed = new Set<string>()
 
   constructor(state: TargetState, connect: (database: Database) => Promise<Executor>) {
     this.#state = state
@@ -43,46 +40,70 @@ export class LiveQueues {
 
   /** As it was when the restore was checked. Clients may have made the queue again since. */
   atCheck(database: Database, name: string): Promise<LiveQueue> {
-    return getOrMake(this.#first, `${database} ${name}`, () => this.now(database, name))
+    return getOrMake(this.#first, `${database} ${name}`, () => this.#read(database, name))
   }
 
-  async now(database: Database, name: string): Promise<LiveQueue> {
-    if (this.#state.level < PARTITIONS_LEVEL) return { count: 0, obstacle: null }
-    const type = await this.#ask(database, 'TYPE', name)
-    const count = type === 'list' ? await this.countIn(database, name) : 0
-    const settings = settingsKeyOf(name)
-    if ((await this.#ask(database, 'MGET', settings)) === DELETING) {
-      const what = count > 0 ? 'it again' : 'the key of its settings'
-      return {
-        count,
-        obstacle: `the live queue is being deleted. If that was interrupted, delete ${what}`,
-      }
-    }
-    return { count, obstacle: count > 0 ? null : await this.#takenBy(database, name, type) }
+  /** As it was at the last `refresh`, or else at the check. */
+  known(database: Database, name: string): Promise<LiveQueue> {
+    return this.#latest.get(`${database} ${name}`) ?? this.atCheck(database, name)
   }
 
-  /** @param name of a list @returns 0: it is no list of partitions */
+  refresh(database: Database, name: string): Promise<LiveQueue> {
+    const queue = this.#read(database, name)
+    this.#latest.set(`${database} ${name}`, queue)
+    return queue
+  }
+
+  /** A stream that is still there after this has not given way, so it counts as a plain queue. */
+  noteClaim(database: Database, name: string): void {
+    this.#claimed.add(`${database} ${name}`)
+  }
+
+  /** @returns 0: the name has no partitions now */
   async countIn(database: Database, name: string): Promise<number> {
-    const first = partitionOfKey(await this.#ask(database, 'LINDEX', name, '0'))
-    if (first?.queue !== name) return 0
-    return Number(await this.#ask(database, 'LLEN', name)) === first.count ? first.count : 0
+    if (this.#state.level < PARTITIONS_LEVEL || !canHavePartitions(name)) return 0
+    const key = Buffer.from(name, 'latin1')
+    try {
+      const reply = await ask(await this.#connect(database), ['XJOB', 'PARTITIONS', key], key)
+      return reply === null ? 0 : Number((reply as readonly Value[])[0])
+    } catch (error) {
+      const cause = error instanceof LoadError ? error.cause : null
+      if (cause instanceof ReplyError && cause.code === 'WRONGTYPE') return 0
+      throw error
+    }
   }
 
-  async #takenBy(database: Database, name: string, type: string): Promise<string | null> {
-    if (type !== 'none' && type !== 'stream')
-      return `the name of this partitioned queue is taken by a ${type}. Rename or delete that`
+  async #read(database: Database, name: string): Promise<LiveQueue> {
+    if (this.#state.level < PARTITIONS_LEVEL) return FREE
+    const type = await this.#ask(database, 'TYPE', name)
+    const count = await this.countIn(database, name)
+    const settings = await this.#ask(database, 'MGET', settingsKeyOf(name))
+    if (settings === DELETING) {
+      const what = count > 0 ? 'it again' : 'the key of its settings'
+      const obstacle = `the live queue is being deleted. If that was interrupted, delete ${what}. Then restore again`
+      return { ...FREE, count: count || null, obstacle }
+    }
+    if (count > 0) return { count, isListed: type === 'list', settings, obstacle: null }
+    if (type !== 'none' && type !== 'stream') {
+      const obstacle = `the name of this partitioned queue is taken by a ${type}. Rename or delete that, and restore again`
+      return { ...FREE, obstacle }
+    }
+    return (await this.#isPlain(database, name)) ? { ...FREE, count: 0 } : FREE
+  }
+
+  async #isPlain(database: Database, name: string): Promise<boolean> {
     const executor = await this.#connect(database)
-    // A worker that starts without the list makes a blank stream, which gives way.
     const stream = await streamFacts(executor, this.#state, database, name)
     const later = await streamFacts(executor, this.#state, database, laterKeyOf(name) as string)
-    return stream?.isBlank === false || (later?.length ?? 0) > 0
-      ? `the name is taken by a queue or stream without partitions. ${MAKE_WAY}`
-      : null
+    // A worker that starts without the list makes a blank stream, which gives way.
+    const stays = stream !== null && (!stream.isBlank || this.#claimed.has(`${database} ${name}`))
+    return stays || (later?.length ?? 0) > 0
   }
 
-  async #ask(database: Database, command: string, key: string, ...more: string[]): Promise<string> {
+  async #ask(database: Database, command: string, key: string): Promise<string> {
     const bytes = Buffer.from(key, 'latin1')
-    const reply = await ask(await this.#connect(database), [command, bytes, ...more], bytes)
-    return (Buffer.isBuffer(reply) ? reply : Buffer.from(String(reply))).latin1Slice()
+    const reply = await ask(await this.#connect(database), [command, bytes], bytes)
+    const value = Array.isArray(reply) ? reply[0] : reply
+    return (Buffer.isBuffer(value) ? value : Buffer.from(String(value ?? ''))).latin1Slice()
   }
 }

@@ -43,7 +43,8 @@ export class PastCluster {
   readonly meta = new MetaMachine()
   readonly #catalog: Catalog
   readonly #workDir: string | undefined
-  #slots = new Map<Source, Ranges>()
+  /** In the order of `each`. */
+  #slots: (readonly [Source, Ranges])[] = []
   /** The state of the last replay. A cluster of one shard needs no second one. */
   #held: { readonly source: Source; readonly machine: Machine } | null = null
 
@@ -57,13 +58,15 @@ export class PastCluster {
   /**
    * The first replay.
    *
-   * @param inspect gets each state from which slots may come
+   * @param inspect   gets each state from which slots may come
+   * @param replaysOn `inspect` may replay on, so its last state is not kept for certain
    * @returns what it has found in those that they do come from
    * @throws Damage, Unreachable
    */
   async check<T>(
     inspect: (machine: Machine, replayOn: ReplayOn) => Promise<T>,
     onProgress: OnProgress,
+    replaysOn = false,
   ): Promise<{ readonly found: T; readonly ranges: Ranges }[]> {
     const { start, end, time, stopOf } = this.moment
     const all = await historiesOf(this.#catalog, start, end)
@@ -93,7 +96,6 @@ export class PastCluster {
     }
     const slots = end.mode === 'cluster' ? sources.assign() : wholeOf(findings.keys())
     if (slots === null) throw new Unreachable(time, 'slots were moving just when a base was taken')
-    this.#slots = slots
     const results = []
     for (const [source, ranges] of slots) {
       if (!findings.has(source)) {
@@ -103,14 +105,15 @@ export class PastCluster {
       }
       results.push({ found: findings.get(source) as T, ranges })
     }
+    const held = replaysOn ? undefined : this.#held?.source
+    this.#slots = [...slots].sort(([a], [b]) => Number(b === held) - Number(a === held))
     return results
   }
 
-  /** The second replay. The order is always the same. `take` must not keep the machine. @throws Damage */
+  /** A further replay. The order is the same in each attempt of a restore. `take` must not keep the machine. @throws Damage */
   async each(take: (piece: Piece) => Promise<void>): Promise<void> {
-    const held = this.#held?.source
-    const all = [...this.#slots].sort(([a], [b]) => Number(b === held) - Number(a === held))
-    for (const [source, ranges] of all) await take({ machine: await this.#stateOf(source), ranges })
+    for (const [source, ranges] of this.#slots)
+      await take({ machine: await this.#stateOf(source), ranges })
   }
 
   /** Frees the temporary space of the last replay. */

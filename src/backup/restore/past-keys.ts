@@ -1,7 +1,12 @@
 // Walks the keys of a replayed shard that a restore wants.
 
 import type { Database } from '../../base/database.ts'
-import { partitionOfKey, queueOfKey, settingsKeyOf } from '../../base/partitions.ts'
+import {
+  canHavePartitions,
+  partitionOfKey,
+  queueOfKey,
+  settingsKeyOf,
+} from '../../base/partitions.ts'
 import { SLOT_COUNT } from '../../base/slot.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms } from '../../base/types.ts'
@@ -15,8 +20,10 @@ import {
   deadLetterKeysOf,
   laterKeyOf,
 } from '../../machine/stream/delivery/companions.ts'
+import { StoredRun } from '../../machine/stream/extents/stored-run.ts'
+import { holdsLocation } from '../../machine/stream/jobs/actions.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
-import { isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
+import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 
 /** The partitioned queue to which a key belongs. */
@@ -53,9 +60,67 @@ export function isList({ queue, record }: PastKey): boolean {
   return queue?.name === record.key
 }
 
+/** The list and the settings of a partitioned queue. */
+export function isHead({ queue, record: { key } }: PastKey): boolean {
+  return queue !== null && (key === queue.name || key === settingsKeyOf(queue.name))
+}
+
+/** A queue in one form. With the count 0 it is plain. */
+export type QueueForm = {
+  readonly database: Database
+  readonly name: string
+  readonly count: number
+}
+
+export function idOfForm({ database, name, count }: QueueForm): string {
+  return `${database} ${count} ${name}`
+}
+
 /** The same for all keys of a partitioned queue, and empty for other keys. */
 export function queueIdOf({ database, queue }: PastKey): string {
-  return queue === null ? '' : `${database} ${queue.count} ${queue.name}`
+  return queue === null ? '' : idOfForm({ database, ...queue })
+}
+
+/** A key within its queue. `suffix` is empty for the stream itself, and null for a head. */
+export type QueuePart = {
+  readonly form: QueueForm
+  /** The plain queue or the partition. */
+  readonly stream: string
+  readonly suffix: string | null
+}
+
+/** @returns null: the key belongs to no queue that is wanted whole, and whose name allows partitions */
+export function queuePartOf(key: PastKey): QueuePart | null {
+  const { database, record, parent, queue } = key
+  if (queue?.isWhole === false) return null
+  const name = queue?.name ?? parent ?? record.key
+  if (queue === null && !(parent !== null || record.value instanceof Stream)) return null
+  if (!canHavePartitions(name)) return null
+  const form = { database, name, count: queue?.count ?? 0 }
+  if (isHead(key)) return { form, stream: name, suffix: null }
+  const rest = queue === null ? '' : partitionOfKey(record.key)?.rest
+  if (rest === undefined) return null
+  const stream = queue === null ? name : record.key.slice(0, record.key.length - rest.length)
+  const prefix = companionOf(stream, '') as string
+  if (record.key !== stream && !record.key.startsWith(prefix)) return null
+  const suffix = record.key === stream ? '' : record.key.slice(prefix.length)
+  return isOfQueue(stream, suffix, record.value) ? { form, stream, suffix } : null
+}
+
+/** Programs are free to use names that look like those of a queue's companions. */
+function isOfQueue(stream: string, suffix: string, value: Value): boolean {
+  if (suffix.startsWith('id:')) return holdsLocation(value)
+  if (suffix.startsWith('job:')) return decodeRecord(stream, value) !== null
+  return value instanceof Stream && /^(?:$|later$|dead$|dead:)/.test(suffix)
+}
+
+/** A copy in memory, which outlasts the replay of its shard. */
+export function detached<T extends PastKey>(key: T): T {
+  const value = key.record.value.copy()
+  if (value instanceof Stream)
+    for (let r = value.runs.size - 2; r >= 0; r -= 1)
+      if (value.runs.at(r) instanceof StoredRun) value.runs.thaw(r)
+  return { ...key, record: { ...key.record, value } }
 }
 
 /**

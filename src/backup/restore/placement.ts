@@ -2,25 +2,31 @@
 
 import type { Database } from '../../base/database.ts'
 import { JOIN_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { limits } from '../../base/limits.ts'
+import { counted, spellKey } from '../../base/readable.ts'
+import { slotOfKey } from '../../base/slot.ts'
 import type { Executor } from '../../client/executor.ts'
 import { ask, streamFacts } from '../../load/target.ts'
 import type { TargetState } from '../../load/target-state.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
-import { companionOf } from '../../machine/stream/delivery/companions.ts'
+import { companionOf, deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
-import { equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
+import { compareIds, equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
 import { inOrder } from '../store/in-order.ts'
-import { type LiveQueues, misfitOf, otherCountText } from './live-queues.ts'
+import type { LiveQueue, LiveQueues } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
-import { isList, type PastKey, type PastQueue } from './past-keys.ts'
+import { isList, type PastKey, type PastQueue, queuePartOf } from './past-keys.ts'
 
-const QUESTIONS_AT_ONCE = 256
+export const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
 const NO_RENAME =
   "a partitioned queue cannot be renamed, since its keys follow from its name. Leave out --rename, or copy only its partitions with --keys 'NAME:*'"
 const NOT_REPLACED =
   'a restore that goes on replaces no partitioned queue, which may have new jobs by now. To replace it, run the command once more'
+const TWO_WAYS = '--rename puts the old value beside it, and --replace overwrites it'
+const IS_OLDER =
+  'the live stream began before that of the backup, so the old entries cannot go in front. Let its jobs finish, delete it and restore again'
 
 /** What is done with a key that the target has. A name has `%k` in place of the key. */
 export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string }
@@ -29,34 +35,40 @@ export type Target = TargetState & {
   /** Connects once for each database. */
   readonly database: (database: Database) => Promise<Executor>
   readonly queues: LiveQueues
+  /** It is the cluster of the backup. */
+  readonly isOwn: boolean
 }
+
+/** `name` is latin1 text. */
+export type Omission = { readonly database: Database; readonly name: string; readonly why: string }
 
 export type Placed = PastKey & {
   /** In the target, as latin1 text. */
   readonly name: string
-  readonly fate: 'restored' | 'kept' | 'renamed' | 'replaced' | 'merged'
+  /** `omitted`: it cannot be restored. `reshaped`: its queue comes in the form of the live one (reshape.ts). */
+  readonly fate: 'restored' | 'kept' | 'renamed' | 'replaced' | 'merged' | 'omitted' | 'reshaped'
   /** The target has a stream of this name that has never had an entry. Without `--keys`: of any name. */
   readonly meetsBlank?: boolean
   /** Of a merged stream: how many come back. */
   readonly entries?: number
   /** A merged stream was trimmed, and not made again. */
   readonly isTrimmed?: boolean
-  /** Why the entries that a kept stream has lost cannot come back. */
-  readonly obstacle?: string
+  /** Of an omitted key: the key or queue that is named for it, and the cause with its remedy. */
+  readonly omission?: Omission
   readonly warning?: string | undefined
-  /** Why nothing at all may be restored. */
-  readonly refusal?: string | null
   /** The target has the list of its partitioned queue. */
   readonly isListed?: boolean
 }
 
 /** For the load. A client may make a key after it was asked for, so only the shard decides. */
 export function ifExistsOf(
-  { fate, parent, queue }: Placed,
+  { fate, parent, queue, record }: Placed,
   { hasJoins }: Target,
   conflict: Conflict,
 ): IfExists {
-  if (conflict === 'replace' && queue !== null && fate !== 'replaced') return 'join'
+  // A queue that was not there to be replaced may have new jobs by now.
+  const mayBeQueue = queue !== null || (hasJoins && record.value instanceof Stream)
+  if (conflict === 'replace' && mayBeQueue && fate !== 'replaced') return 'join'
   if (conflict === 'replace' || (conflict === 'merge' && parent === null)) return conflict
   return hasJoins && fate !== 'renamed' ? 'join' : 'keep'
 }
@@ -67,12 +79,25 @@ export function placed(
   target: Target,
   conflict: Conflict | null,
 ): Iterable<Placed> | AsyncIterable<Placed> {
-  if (conflict === null) return allRestored(keys, target.keys > 0)
-  return inOrder(keys, QUESTIONS_AT_ONCE, key => place(key, target, conflict))
+  if (conflict === null) return allRestored(keys, target)
+  return inOrder(keys, QUESTIONS_AT_ONCE, async key => {
+    const misfit = misfitOf(key, target)
+    return misfit ?? checked(await place(key, target, conflict), target)
+  })
 }
 
-function* allRestored(keys: Iterable<PastKey>, meetsBlank: boolean): Generator<Placed> {
-  for (const key of keys) yield { ...fated(key, 'restored'), meetsBlank }
+/** Places the keys that reshape.ts has made. The live queue has their form, and keeps all that it has. */
+export function placedBeside(keys: Iterable<PastKey>, target: Target): AsyncIterable<Placed> {
+  return inOrder(keys, QUESTIONS_AT_ONCE, async key => ({
+    ...checked(await placeKey(key, target, 'keep'), target),
+    isListed: true,
+  }))
+}
+
+function* allRestored(keys: Iterable<PastKey>, target: Target): Generator<Placed> {
+  const meetsBlank = target.keys > 0
+  for (const key of keys)
+    yield misfitOf(key, target) ?? checked({ ...fated(key, 'restored'), meetsBlank }, target)
 }
 
 function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Placed {
@@ -80,28 +105,71 @@ function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Place
   return { database, record, parent, queue, name, fate }
 }
 
-function place(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
-  // Such a key is refused later.
-  if (target.hasSlots && key.database !== 0) return Promise.resolve(fated(key, 'restored'))
-  return key.queue === null
-    ? placeKey(key, target, conflict)
-    : placeInQueue(key, key.queue, target, conflict)
+function omitted(key: PastKey, why: string, name = key.record.key): Placed {
+  return { ...fated(key, 'omitted'), omission: { database: key.database, name, why } }
+}
+
+/** @returns null: the target can have such a key */
+function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
+  const { database, queue } = key
+  if (queue?.isWhole === true && level < PARTITIONS_LEVEL) {
+    const why = `a partitioned queue needs cluster version ${PARTITIONS_LEVEL}. Upgrade the target, and restore again`
+    return omitted(key, why, queue.name)
+  }
+  if (!hasSlots || database === 0) return null
+  const why = `it is in database ${database}, and a cluster with slots has only 0. Restore it into a cluster without slots`
+  return omitted(key, why, queue?.name)
+}
+
+/** Omits a key that would break the load. */
+function checked(key: Placed, { hasSlots }: Target): Placed {
+  const { record, name, fate } = key
+  if (fate === 'kept' || fate === 'omitted' || fate === 'reshaped') return key
+  if (name.length > limits.keyBytesMax)
+    return omitted(key, 'its new name is too long. Give --rename a shorter one')
+  // A renamed stream gets companions of its own.
+  if (!hasSlots || !(record.value instanceof Stream) || fate === 'renamed') return key
+  const foreign = deadLetterKeysOf(name, record.value).find(dead => slotOfKey(dead) !== record.slot)
+  if (foreign === undefined) return key
+  const dead = spellKey(Buffer.from(foreign, 'latin1'))
+  const why = `its dead letters go to ${dead} in another slot. Restore it into a cluster without slots`
+  return omitted(key, why)
+}
+
+async function place(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
+  if (key.queue !== null) return placeInQueue(key, key.queue, target, conflict)
+  const form = typeof conflict === 'string' ? queuePartOf(key)?.form : undefined
+  if (form === undefined) return placeKey(key, target, conflict)
+  // One answer serves all companions. A target may have millions of streams, so theirs are not kept.
+  const count =
+    key.parent === null
+      ? await target.queues.countIn(form.database, form.name)
+      : (await target.queues.known(form.database, form.name)).count
+  if (!count) return placeKey(key, target, conflict)
+  const { obstacle } = await target.queues.known(form.database, form.name)
+  return obstacle === null ? fated(key, 'reshaped') : omitted(key, obstacle, form.name)
 }
 
 async function placeInQueue(
   key: PastKey,
-  { name, count }: PastQueue,
+  { name, count, isWhole }: PastQueue,
   target: Target,
   conflict: Conflict,
 ): Promise<Placed> {
-  const live = await target.queues.atCheck(key.database, name)
-  const isListed = live.count === count
+  if (isWhole && typeof conflict !== 'string') return omitted(key, NO_RENAME, name)
+  const live = await target.queues.known(key.database, name)
+  if (isWhole && live.obstacle !== null) return omitted(key, live.obstacle, name)
+  if (hasOtherForm(live, count) && queuePartOf(key) !== null) return fated(key, 'reshaped')
+  const first = await target.queues.atCheck(key.database, name)
+  const isListed = first.isListed && first.count === count
   // What a lost queue has by now are new jobs. An earlier attempt may have found it lost.
   const isSpared = conflict === 'replace' && (!isListed || target.load?.state === 'open')
   const one = { ...(await placeKey(key, target, isSpared ? 'keep' : conflict)), isListed }
-  if (!isList(key)) return one
-  const refusal = typeof conflict === 'string' ? misfitOf(live, count) : NO_RENAME
-  return { ...one, refusal, warning: isSpared && isListed ? NOT_REPLACED : undefined }
+  return isList(key) && isSpared && isListed ? { ...one, warning: NOT_REPLACED } : one
+}
+
+export function hasOtherForm(live: LiveQueue, count: number): boolean {
+  return live.count !== null && live.count !== count
 }
 
 async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
@@ -112,27 +180,31 @@ async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promi
   }
   const type = await typeOf(key.record.key)
   if (type === 'none') return fated(key, 'restored')
-  if (type === 'list' && target.level >= PARTITIONS_LEVEL && wouldDisturbQueue(key, conflict)) {
+  if (type === 'list' && conflict === 'replace' && key.queue === null) {
+    // The partitions would lose their list.
     const count = await target.queues.countIn(key.database, key.record.key)
-    if (count > 0) return { ...fated(key, 'kept'), refusal: otherCountText(count, 0) }
+    const why = `the name is taken by a queue with ${counted(count, 'partition')}. Delete that, or use --rename`
+    if (count > 0) return omitted(key, why)
   }
   const isAsked = type === 'stream' && target.hasJoins
   const live = isAsked ? await streamFacts(executor, target, key.database, key.record.key) : null
   if (live?.isBlank === true) return { ...fated(key, 'restored'), meetsBlank: true }
   if (conflict === 'replace') return fated(key, 'replaced')
   if (typeof conflict === 'string') {
-    if (type !== 'stream' || !(key.record.value instanceof Stream)) return fated(key, 'kept')
+    if (type !== key.record.value.type)
+      return omitted(key, `the name is taken by a ${type}. ${TWO_WAYS}`)
+    if (type !== 'stream') return fated(key, 'kept')
     // Entries leave a companion when they arrive or are redriven, and must not come back.
-    return placeStream(key, executor, live, conflict === 'merge' && key.parent === null)
+    return placeStream(
+      key,
+      executor,
+      live,
+      conflict === 'merge' && key.parent === null,
+      target.isOwn,
+    )
   }
   const name = renamed(key, conflict.rename)
   return fated(key, (await typeOf(name)) === 'none' ? 'renamed' : 'kept', name)
-}
-
-/** Partitions would lose their list, or the jobs of a plain queue would have no stream. */
-function wouldDisturbQueue({ queue, record }: PastKey, conflict: Conflict): boolean {
-  if (queue !== null || typeof conflict !== 'string') return false
-  return conflict === 'replace' || record.value instanceof Stream
 }
 
 /** @param live null: the target has no joins */
@@ -141,6 +213,7 @@ async function placeStream(
   executor: Executor,
   live: JoinFacts | null,
   undoesTrim: boolean,
+  isOwn: boolean,
 ): Promise<Placed> {
   const name = Buffer.from(key.record.key, 'latin1')
   const old = key.record.value as Stream
@@ -148,16 +221,22 @@ async function placeStream(
   const plan = live && planJoin(live, old, undoesTrim, Date.now())
   if (plan !== null)
     return 'why' in plan
-      ? { ...kept, obstacle: obstacleText(name, plan) }
+      ? omitted(key, obstacleText(name, plan))
       : { ...merged, entries: (plan.isAnew ? old : plan.front).length, isTrimmed: !plan.isAnew }
+  if (!isOwn && live !== null && old.length > 0 && beganBefore(live, old))
+    return omitted(key, IS_OLDER)
   if (!undoesTrim) return live === null ? { ...kept, warning: NO_JOINS } : kept
   // Such a queue lacks only what its groups have finished.
   const isIntact = live?.retention.policy === 'acked' && !equalIds(live.origin, MIN_ID)
   const entries = await foreseeMerge(executor, name, old)
-  if (typeof entries === 'string') return isIntact ? kept : { ...kept, obstacle: entries }
+  if (typeof entries === 'string') return isIntact ? kept : omitted(key, entries)
   return entries === 0
     ? kept
     : { ...merged, entries, isTrimmed: true, warning: await passedGroups(executor, name, old) }
+}
+
+function beganBefore({ origin }: JoinFacts, old: Stream): boolean {
+  return !equalIds(origin, MIN_ID) && compareIds(origin, old.lineage.origin) < 0
 }
 
 /** A companion gets the name that it would have beside its renamed stream. */

@@ -1,37 +1,43 @@
 // Restores a backup into a running cluster, by a load (docs/internals/load.md). It checks all before it loads.
 
-import { Writer } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { counted, spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { MapReply } from '../../broker/admin/backup.ts'
 import type { Executor } from '../../client/executor.ts'
-import { Load, type Mark } from '../../load/load.ts'
+import { Load } from '../../load/load.ts'
 import { fitOf } from '../../load/room.ts'
 import { ask, isRefusal } from '../../load/target.ts'
 import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.ts'
-import { PART_BYTES } from '../../machine/encoding/part.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
 import type { Value } from '../../machine/keys/value.ts'
-import { type IfExists, RESTORE_PREFIX } from '../../machine/load/frames.ts'
+import { RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
-import { forgetRepeats } from '../../machine/stream/delivery/seeking.ts'
-import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
 import { commandIdText } from './commands.ts'
 import { find } from './find.ts'
-import { type Counts, type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
+import {
+  bytesIn,
+  type Counts,
+  type Forecast,
+  forecastsOf,
+  keysIn,
+  unitsOf,
+  wholeBytesOf,
+} from './forecast.ts'
 import { LateEntries, type LateStream } from './late-entries.ts'
-import { LiveQueues, misfitOf } from './live-queues.ts'
+import { LiveQueues } from './live-queues.ts'
 import { locate, momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
-import { isList, type KeyFilter, type PastQueue, pastKeys, queueIdOf } from './past-keys.ts'
-import { type Conflict, ifExistsOf, type Placed, placed, type Target } from './placement.ts'
-import { type Collection, commandsOf, isCollection } from './rebuild.ts'
+import { type KeyFilter, pastKeys, queueIdOf } from './past-keys.ts'
+import { type Conflict, placed, type Target } from './placement.ts'
+import { type Collection, isCollection } from './rebuild.ts'
+import { Reshaper } from './reshaper.ts'
 import { SeenKeys, separateRoundsOf } from './rounds.ts'
+import { Selection } from './selection.ts'
+import { Sender } from './sender.ts'
 import { setUsers } from './users.ts'
 
 export type RestoreOptions = Pick<Wanted, 'at' | 'before'> &
@@ -49,6 +55,8 @@ export type RestoreOptions = Pick<Wanted, 'at' | 'before'> &
     readonly isReadOnly: boolean
     /** See `newMachine`. */
     readonly workDir?: string | undefined
+    /** The memory that this process may take for queues that get another form. */
+    readonly spareBytes: number
   }
 
 export type RestorePorts = {
@@ -63,7 +71,7 @@ export type RestorePorts = {
   readonly onLoad: (isOpen: boolean) => void
 }
 
-export type RestorePlan = Pick<Forecast, 'counts' | 'keptNames' | 'warnings'> & {
+export type RestorePlan = Pick<Forecast, 'counts' | 'keptNames' | 'omissions' | 'warnings'> & {
   readonly time: Ms
   readonly bytes: number
   readonly isResumed: boolean
@@ -88,8 +96,6 @@ const NAME_DIGITS = 12
 /** A collection is large from this part of a node's free memory on, and from this size. */
 const LARGE_SHARE = 1 / 16
 const LARGE_BYTES_MIN = 1024 * 1024
-/** Shards note how many keys of the restore have passed, under this name. */
-const SOURCE = 'restore'
 
 class Restore {
   readonly #catalog: Catalog
@@ -100,13 +106,12 @@ class Restore {
   readonly #target: Target
   readonly #conflict: Conflict | null
   readonly #seen: SeenKeys | null
-  readonly #part = new Writer(2 * PART_BYTES)
+  readonly #nodes: readonly MapReply[]
+  readonly #selection = new Selection()
   /** A larger collection is sent as commands. Clients would see it grow, so only an empty target gets any. */
   #rebuiltFrom = Number.POSITIVE_INFINITY
   /** Whether functions and scripts come too. */
   #withCode = true
-  /** See `totalOf`. */
-  #deleted: ReadonlySet<string> = new Set()
 
   constructor(
     catalog: Catalog,
@@ -114,9 +119,11 @@ class Restore {
     ports: RestorePorts,
     executor: Executor,
     state: TargetState,
+    nodes: readonly MapReply[],
     seen: SeenKeys | null,
   ) {
     this.#seen = seen
+    this.#nodes = nodes
     this.#catalog = catalog
     this.#options = options
     this.#ports = ports
@@ -126,6 +133,7 @@ class Restore {
       ...state,
       database: ports.database,
       queues: new LiveQueues(state, ports.database),
+      isOwn: nodes[0]?.cluster === catalog.cluster,
     }
     this.#conflict = options.keys?.conflict ?? null
   }
@@ -142,15 +150,18 @@ class Restore {
     const moment = await momentOf(this.#catalog, { at, before, point })
     // Another store of the cluster has other points under the same numbers.
     const name = `${prefix}${moment.end.number}-${moment.end.hash.slice(0, NAME_DIGITS)}`
-    const isResumed = name === open
-    this.#checkTarget(name)
+    const isResumed = open.startsWith(name)
+    this.#checkTarget(isResumed ? open : name)
     const past = new PastCluster(this.#catalog, moment, this.#options.workDir)
     const patterns = keys?.patterns.map(pattern => readGlob(pattern) as Glob) ?? null
     const filter = { time: moment.time, patterns, matched: new Set<Glob>(), only }
     try {
-      const plan = await this.#plan(past, filter, isResumed)
+      const { spareBytes } = this.#options
+      const reshaper = new Reshaper(past, filter, this.#seen, this.#target, spareBytes)
+      const plan = await this.#plan(past, filter, reshaper, isResumed ? open : null)
       if (!(await this.#ports.proceeds(plan))) return { ...plan, loaded: null }
-      return await this.#load(name, past, filter, plan)
+      const whole = isResumed ? open : name + this.#selection.suffix
+      return await this.#load(whole, past, filter, reshaper, plan)
     } finally {
       past.close()
     }
@@ -168,10 +179,16 @@ class Restore {
     throw new Refused(`${used.text}. To restore beside them and keep all newer writes, ${beside}`)
   }
 
-  async #plan(past: PastCluster, filter: KeyFilter, isResumed: boolean): Promise<RestorePlan> {
-    const nodes = await this.#ports.nodes(false)
+  /** @param open the name of the load that goes on; null: it is the first attempt */
+  async #plan(
+    past: PastCluster,
+    filter: KeyFilter,
+    reshaper: Reshaper,
+    open: string | null,
+  ): Promise<RestorePlan> {
+    const [nodes, selection, isResumed] = [this.#nodes, this.#selection, open !== null]
     const { keys, at, before } = this.#options
-    const isOwn = nodes[0]?.cluster === this.#catalog.cluster
+    const { isOwn } = this.#target
     const free = nodes.reduce(
       (least, { freeBytes }) => Math.min(least, freeBytes ?? least),
       Infinity,
@@ -181,7 +198,6 @@ class Restore {
     const terms = {
       now: nodes[0]?.time ?? filter.time,
       extentBytes: this.#state.hasExtents ? nodes[0]?.room?.extentBytes : 0,
-      mustMerge: this.#conflict === 'merge',
       isRebuilt: (value: Value): boolean => this.#isRebuilt(value),
     }
     const late: LateStream[][] = []
@@ -196,23 +212,28 @@ class Restore {
         return forecasts
       },
       done => this.#ports.onProgress('checking', done),
+      before !== undefined,
     )
-    const total = totalOf(parts, keys?.patterns.includes('*') ?? true)
-    const { sizes, obstacles, warnings, counts, keptNames, blanks, lostStreams } = total
-    this.#deleted = total.deleted
+    selection.take(unitsOf(parts), keys?.patterns.includes('*') ?? true)
+    await selection.reshape(reshaper, all => forecastsOf(all, this.#target, terms))
     const mayBeLate = isOwn && at === undefined && before === undefined
-    const isVoid = counts.restored + counts.renamed + counts.replaced + counts.merged === blanks
+    const wanted = selection.total()
+    const isVoid = keysIn(wanted) === wanted.blanks && wanted.counts.omitted === 0
     // Otherwise the restore of no key fails anyway, and names those that are left out.
-    if (mayBeLate && isVoid && !isResumed && (blanks > 0 || keys === null))
+    if (mayBeLate && isVoid && !isResumed && (wanted.blanks > 0 || keys === null))
       await this.#refuseAfterRemoval(filter.time)
     // A part of the keys is in the target already, and counts as used.
-    let fit = fitOf(sizes, isResumed ? [] : nodes, this.#state)
-    // What FLUSHALL has removed may not be collected yet.
-    if (fit.shortages.length + fit.warnings.length > 0)
-      fit = fitOf(sizes, await this.#ports.nodes(true), this.#state)
-    const reasons = [...obstacles, ...fit.shortages]
-    if (reasons.length > 0)
-      throw new Refused(['Nothing was loaded, because:', ...reasons].join('\n  '))
+    let fit = fitOf(wanted.sizes, isResumed ? [] : nodes, this.#state)
+    if (open !== null) selection.omitAsIn(open)
+    if (fit.shortages.length + fit.warnings.length > 0) {
+      // What FLUSHALL has removed may not be collected yet.
+      const collected = await this.#ports.nodes(true)
+      fit = selection.fit(sizes => fitOf(sizes, collected, this.#state))
+    }
+    if (fit.shortages.length > 0)
+      throw new Refused(['Nothing was loaded, because:', ...fit.shortages].join('\n  '))
+    const total = selection.total()
+    const { warnings, counts, keptNames, omissions, lostStreams } = total
     if (['open', 'aborting'].includes(past.meta.map.load?.state ?? ''))
       warnings.push('keys were being loaded at that time, so only some are there')
     const mayBeEarly = isOwn && keys !== null && at !== undefined && lostStreams > 0
@@ -224,10 +245,11 @@ class Restore {
     return {
       counts,
       keptNames,
+      omissions,
       mayBeLate,
       earlyWarning,
       time: filter.time,
-      bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
+      bytes: bytesIn(total),
       isResumed,
       warnings: [...warnings, ...fit.warnings],
       unmatched: unmatched?.map(pattern => spellKey(Buffer.from(pattern, 'latin1'))) ?? [],
@@ -238,7 +260,7 @@ class Restore {
   #lateWarning(late: readonly LateStream[], isOwn: boolean): string | null {
     const streams = late.filter(
       ({ restored, verdict }) =>
-        (isOwn || verdict === 'lost') && !this.#deleted.has(queueIdOf(restored)),
+        (isOwn || verdict === 'lost') && !this.#selection.omits(queueIdOf(restored)),
     )
     const queues = streams.map(({ restored }) => {
       const { queue, parent, record } = restored
@@ -272,6 +294,7 @@ class Restore {
     name: string,
     past: PastCluster,
     filter: KeyFilter,
+    reshaper: Reshaper,
     plan: RestorePlan,
   ): Promise<RestoreOutcome> {
     const { say, onLoad } = this.#ports
@@ -285,14 +308,21 @@ class Restore {
     })
     onLoad(true)
     try {
-      const lists = await this.#sendKeys(load, past, filter, plan.bytes)
+      const sender = new Sender(load, this.#target, this.#selection, {
+        conflict: this.#conflict,
+        seen: this.#seen,
+        withScripts: this.#withCode,
+        isRebuilt: (value): value is Collection => this.#isRebuilt(value),
+        onBytes: sent => this.#ports.onProgress('loading', Math.min(1, sent / plan.bytes)),
+      })
+      const changes = await sender.sendAll(past, filter, reshaper)
       const refusals = this.#withCode ? await this.#sendLibraries(load, past) : []
       await load.flush()
       const users = withUsers ? past.meta.users.rows.values() : []
       const warnings = [
         ...plan.warnings,
         ...refusals,
-        ...(keys === null ? [] : await this.#checkLists(lists)),
+        ...changes.warnings,
         ...(await setUsers(this.#executor, users, username)),
       ]
       const counted = (await load.status()).reduce((sum, shard) => sum + shard.loaded, 0)
@@ -300,75 +330,16 @@ class Restore {
       const loaded = keys === null ? plan.counts.restored : counted
       await (isReadOnly ? load.serveReads(true) : load.end())
       onLoad(false)
-      return { ...plan, warnings, loaded }
+      const omissions = new Map([...plan.omissions, ...changes.omissions])
+      const further = omissions.size - plan.omissions.size
+      const counts = { ...plan.counts, omitted: plan.counts.omitted + further }
+      // A queue whose form has changed since the check has other keys than the plan has counted.
+      counts.restored += changes.hasNewForms ? loaded - keysIn(plan) : -further - changes.needless
+      counts.restored = Math.max(0, counts.restored)
+      return { ...plan, counts, omissions, warnings: [...new Set(warnings)], loaded }
     } finally {
       load.close()
     }
-  }
-
-  /** @returns the lists of partitioned queues */
-  async #sendKeys(
-    load: Load,
-    past: PastCluster,
-    filter: KeyFilter,
-    bytes: number,
-  ): Promise<Placed[]> {
-    const scripts = new Set<string>()
-    const show = (): void => this.#ports.onProgress('loading', sent / bytes)
-    let sent = 0
-    let offset = 0
-    const lists: Placed[] = []
-    const send = async (keys: Iterable<Placed> | AsyncIterable<Placed>): Promise<void> => {
-      for await (const key of keys) {
-        if (this.#deleted.has(queueIdOf(key))) continue
-        if (isList(key) && keys !== lists) {
-          lists.push(key)
-          continue
-        }
-        offset += 1
-        if (key.fate === 'kept' || this.#seen?.isNew(key) === false) continue
-        const mark = { source: SOURCE, replid: SOURCE, offset, database: 0 }
-        const size = key.name.length + wholeBytesOf(key.record.value, 1)
-        const from = sent
-        // Only the shard of the new name can tell: the others pass the mark without the key.
-        if (!load.hasPassed(Buffer.from(key.name, 'latin1'), mark))
-          for (const partBytes of this.#add(load, key, mark)) {
-            sent = Math.min(from + size, sent + partBytes)
-            if (!load.isFull) continue
-            show()
-            await load.drain()
-          }
-        sent = from + size
-      }
-    }
-    await past.each(async ({ machine, ranges }) => {
-      for (const { sha, text } of this.#withCode ? machine.scripts.loaded : []) {
-        if (!scripts.has(sha)) load.script(text)
-        scripts.add(sha)
-        await load.drain()
-      }
-      await send(placed(pastKeys(machine, ranges, filter), this.#target, this.#conflict))
-    })
-    // Clients that see a list make its missing partitions, and their new jobs would overtake the old ones.
-    if (lists.length > 0) await load.flush()
-    await send(lists)
-    return lists
-  }
-
-  /** @returns a warning for each queue whose name a client has taken during the load */
-  async #checkLists(lists: readonly Placed[]): Promise<string[]> {
-    const warnings: string[] = []
-    for (const { database, name, queue } of lists) {
-      const why = misfitOf(
-        await this.#target.queues.now(database, name),
-        (queue as PastQueue).count,
-      )
-      if (why !== null)
-        warnings.push(
-          `${spellKey(Buffer.from(name, 'latin1'))} must be restored again: by now, ${why}`,
-        )
-    }
-    return warnings
   }
 
   /** A cluster that serves keeps the libraries that it has. @returns a warning for each of those */
@@ -389,42 +360,6 @@ class Restore {
   #isRebuilt(value: Value): value is Collection {
     return isCollection(value) && wholeBytesOf(value, Number.POSITIVE_INFINITY) > this.#rebuiltFrom
   }
-
-  #ifExists(load: Load, key: Placed): IfExists {
-    if (this.#conflict !== null) return ifExistsOf(key, this.#target, this.#conflict)
-    // An earlier attempt may have sent a part of it as commands.
-    return load.isResumed && isCollection(key.record.value) ? 'replace' : 'fail'
-  }
-
-  /** Yields the bytes of each part, after which the load may be full. */
-  *#add(load: Load, key: Placed, mark: Mark): Generator<number> {
-    const { value, expiry } = key.record
-    const name = Buffer.from(key.name, 'latin1')
-    if (this.#isRebuilt(value)) {
-      for (const words of commandsOf(name, value, expiry)) {
-        load.write([{ database: key.database, words }])
-        yield words.reduce((sum, word) => sum + word.length, 0)
-      }
-      load.write([], mark)
-      return
-    }
-    // A renamed stream must not send dead letters where the live one does.
-    const isCopy = key.fate === 'renamed' && value.type === 'stream'
-    const kind = isCopy ? 'stream' : (`stored ${value.type}` as const)
-    load.beginKey(key.database, name, kind, expiry, this.#ifExists(load, key))
-    const part = this.#part
-    const { level } = this.#state
-    if (value instanceof Stream && level < SHARED_QUEUES_LEVEL) forgetRepeats(value)
-    const cut = value instanceof Stream ? value.cut(level) : value.cut()
-    cut.inline?.()
-    for (let isLast = false; !isLast; ) {
-      part.clear()
-      isLast = cut.write(part, PART_BYTES)
-      load.part(part.view(0, part.length))
-      if (isLast) load.endKey(mark)
-      yield part.length
-    }
-  }
 }
 
 /** How the names of all loads of one command begin. */
@@ -441,7 +376,8 @@ export async function restore(
 ): Promise<RestoreOutcome> {
   const executor = await ports.database(0)
   const run = async (round: RestoreOptions, seen: SeenKeys | null): Promise<RestoreOutcome> => {
-    const one = new Restore(catalog, round, ports, executor, await stateOf(executor), seen)
+    const [state, nodes] = [await stateOf(executor), await ports.nodes(false)]
+    const one = new Restore(catalog, round, ports, executor, state, nodes, seen)
     return namingTimes(catalog, () => one.run())
   }
   if (options.undoesEach !== true || options.before === undefined) return run(options, null)
@@ -480,6 +416,7 @@ function sumOf(a: RestoreOutcome, b: RestoreOutcome): RestoreOutcome {
     bytes: a.bytes + b.bytes,
     loaded: a.loaded === null ? b.loaded : a.loaded + (b.loaded ?? 0),
     keptNames: [...new Set([...a.keptNames, ...b.keptNames])],
+    omissions: new Map([...a.omissions, ...b.omissions]),
     warnings: [...new Set([...a.warnings, ...b.warnings])],
     unmatched: a.unmatched.filter(pattern => b.unmatched.includes(pattern)),
   }

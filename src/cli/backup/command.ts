@@ -6,7 +6,8 @@ import { addAddressFlags } from '../ctl/target.ts'
 
 const EPILOGUE = `
 A store is a directory, or s3://BUCKET/PREFIX. Credentials for S3 come from the usual AWS variables, files and roles.
-Exit codes: 0 done, 1 failed, 10 the backup is damaged, lacks that time, does not fit, or restores no key.
+Exit codes: 0 done, 1 failed, 10 the backup is damaged, lacks that time, does not fit, or restores no key,
+12 the restore is incomplete: it names the keys that it could not restore.
 See docs/backup.md.`
 
 const collect = (value: string, previous: readonly string[] = []): string[] => [...previous, value]

@@ -1,7 +1,7 @@
 // `slotcast restore`.
 
 import type { Command } from 'commander'
-import type { Counts } from '../../backup/restore/forecast.ts'
+import { type Counts, keysIn, spelled } from '../../backup/restore/forecast.ts'
 import {
   type RestoreOptions,
   type RestoreOutcome,
@@ -40,6 +40,10 @@ type Flags = StoreFlags &
   }
 
 const KEPT_SHOWN_MAX = 20
+/** Some keys are restored, and others cannot be. */
+const EXIT_INCOMPLETE = 12
+/** A queue that gets another form is held twice, beside a shard. */
+const SPARE_SHARE = 1 / 4
 const DECLINED = 'nothing was loaded'
 
 export function restoreCommand(command: Command, written: string): Promise<void> {
@@ -56,6 +60,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       control,
       isReadOnly: flags.readOnly === true,
       workDir: workDirOf(flags),
+      spareBytes: process.availableMemory() * SPARE_SHARE,
     }
     const wayOn = `run the same command again, or give up with \`${control} load abort\``
     const clients = new Map<number, Promise<Client>>()
@@ -67,8 +72,8 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       say: progress.say,
       async proceeds(plan) {
         progress.clear()
-        if (flags.dryRun === true || (flags.keys && keysIn(plan) === 0 && !plan.isResumed))
-          return false
+        const isVoid = keysIn(plan) === 0 && (flags.keys !== undefined || plan.counts.omitted > 0)
+        if (flags.dryRun === true || (isVoid && !plan.isResumed)) return false
         const { earlyWarning } = plan
         // Scripts only get the warning, since they have never needed --yes for this.
         if (earlyWarning !== null && flags.yes !== true && process.stdin.isTTY)
@@ -95,8 +100,10 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       )
       progress.clear()
       const seconds = (performance.now() - began) / 1000
+      if (flags.json !== true) for (const line of omissionLines(outcome)) progress.say(line)
       show(flags, jsonOf(outcome), () => textOf(outcome, flags, seconds, control))
       if (hasFailed(outcome)) process.exitCode = EXIT_REFUSED
+      else if (outcome.counts.omitted > 0) process.exitCode = EXIT_INCOMPLETE
     } finally {
       if (isOpen) progress.say(`the load is still open: ${wayOn}`)
       forget()
@@ -128,8 +135,8 @@ async function confirmReplacing({ counts, time }: RestorePlan): Promise<void> {
     )
 }
 
-function keysIn({ counts }: RestorePlan): number {
-  return counts.restored + counts.renamed + counts.replaced + counts.merged
+function omissionLines({ omissions }: RestorePlan): string[] {
+  return Array.from(omissions.values(), ({ name, why }) => `left out: ${spelled(name)}: ${why}`)
 }
 
 /** With those that clients made after the check, and without those of an earlier attempt. */
@@ -151,6 +158,13 @@ function shortfallOf(outcome: RestoreOutcome): string | null {
     texts.push(
       `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them. --replace overwrites them, and loses their later writes.`,
     )
+  const omitted = Array.from(outcome.omissions.values(), ({ name }) => spelled(name))
+  if (outcome.counts.omitted > 0) {
+    const more = omitted.length > KEPT_SHOWN_MAX ? ', ...' : ''
+    texts.push(
+      `Left out, because they do not fit: ${omitted.slice(0, KEPT_SHOWN_MAX).join(', ')}${more}.`,
+    )
+  }
   if (texts.length === 0) return null
   if (outcome.mayBeLate)
     texts.push(
@@ -160,29 +174,36 @@ function shortfallOf(outcome: RestoreOutcome): string | null {
 }
 
 function hasFailed(outcome: RestoreOutcome): boolean {
-  return (
-    (outcome.loaded ?? keysIn(outcome)) === 0 && leftOutOf(outcome) + outcome.unmatched.length > 0
-  )
+  const missing = leftOutOf(outcome) + outcome.counts.omitted + outcome.unmatched.length
+  return (outcome.loaded ?? keysIn(outcome)) === 0 && missing > 0
 }
 
 function jsonOf(outcome: RestoreOutcome): object {
   const { time, loaded, bytes, counts, keptNames, unmatched, warnings } = outcome
   const shortfall = shortfallOf(outcome)
+  const isOk = !hasFailed(outcome) && counts.omitted === 0
   const snake = ([name, count]: [string, number]) => [
     name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`),
     count,
   ]
   return {
-    ok: !hasFailed(outcome),
-    ...(hasFailed(outcome) && { error: shortfall }),
+    ok: isOk,
+    ...(!isOk && {
+      error: [shortfall, ...omissionLines(outcome).slice(0, KEPT_SHOWN_MAX)].join('\n'),
+    }),
     complete: shortfall === null,
-    left_out: leftOutOf(outcome),
+    left_out: leftOutOf(outcome) + counts.omitted,
     unmatched,
     time: isoTime(time),
     loaded: loaded ?? 0,
     bytes,
     ...Object.fromEntries(Object.entries(counts).map(snake)),
     kept_keys: keptNames,
+    omitted_keys: Array.from(outcome.omissions.values(), ({ database, name, why }) => ({
+      database,
+      key: spelled(name),
+      reason: why,
+    })),
     warnings,
   }
 }

@@ -5,7 +5,7 @@
 import { Argv } from '../../base/argv.ts'
 import { Reader } from '../../base/bytes.ts'
 import { type Database, isDatabase, parseMarked } from '../../base/database.ts'
-import { JOIN_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import { JOIN_LEVEL, LIVE_RESTORE_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { SLOT_COUNT, slotOf, slotOfKey } from '../../base/slot.ts'
 import { type Ranges, readRanges } from '../../base/slot-ownership.ts'
@@ -33,6 +33,7 @@ import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
+import { loadQueueKey } from './queue-names.ts'
 import type { LoadState } from './shard-load.ts'
 
 // These bounds decide the state, so they change only with a level.
@@ -159,6 +160,12 @@ export class Put {
     const { level, now } = this.#at
     const given = open.head.expiry
     const expiry = level < SHARED_QUEUES_LEVEL ? given : expiryInLoad({ key, value }, given, now)
+    const guardsNames = level >= LIVE_RESTORE_LEVEL && (ifExists === 'join' || ifExists === 'merge')
+    const isTaken = guardsNames ? loadQueueKey(keyspace, key, value, level) : null
+    if (isTaken !== null) {
+      state[isTaken ? 'loaded' : 'kept'] += 1
+      return null
+    }
     // While clients cannot read, nobody needs to be woken for each key.
     if (!exists && state.phase === 'copying')
       keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)

@@ -38,7 +38,7 @@ async function undo(rig: Rig, ...flags: string[]): Promise<string[]> {
 }
 
 /** Runs `act` when a restore first waits for its keys. Those of a small one are placed by then, and not yet sent. */
-function beforeKeysArrive(act: () => Promise<unknown>): void {
+export function beforeKeysArrive(act: () => Promise<unknown>): void {
   const flush = mock.method(Load.prototype, 'flush', async function (this: Load) {
     flush.mock.restore()
     await act()
@@ -140,7 +140,10 @@ export const PARTITIONED: Cases = {
       assert.deepEqual([await waiting(), await rig.lines('LRANGE orders 0 -1')], [JOBS, KEYS])
     }),
 
-  'ids and records come first, also without their stream, and the list last': (_, rig) =>
+  'ids and records come first, also without their stream, and then the list and the partitions': (
+    _,
+    rig,
+  ) =>
     withClient(rig, async client => {
       await filled(client)
       await rig.lines(`DEL ${KEYS[1]}`)
@@ -148,24 +151,12 @@ export const PARTITIONED: Cases = {
       await rig.backUp()
       await rig.empty()
       const begun = mock.method(Load.prototype, 'beginKey')
-      let sent: string[] = []
-      beforeKeysArrive(async () => {
-        sent = begun.mock.calls.map(call => String(call.arguments[1]))
-        begun.mock.restore()
-        await rig.lines('XADD orders * data 1')
-      })
-      const { complete, warnings } = await rig.restore('--keys', 'orders', '--replace')
-      assert.deepEqual(['orders', ...sent].sort(), keys)
-      for (const key of KEYS.toSpliced(1, 1))
-        assert.equal(
-          sent.findLast(each => each.startsWith(key)),
-          key,
-        )
-      assert.deepEqual([complete, await rig.lines('XLEN orders')], [false, 1])
-      assert.match(warnings[0], /orders must be restored again/)
-      await rig.lines('DEL orders')
-      await rig.restore('--keys', 'orders')
-      assert.deepEqual(await keysIn(rig), keys)
+      const { complete } = await rig.restore('--keys', 'orders', '--replace')
+      const sent = begun.mock.calls.map(call => String(call.arguments[1]))
+      begun.mock.restore()
+      assert.deepEqual([complete, sent.toSorted(), await keysIn(rig)], [true, keys, keys])
+      assert.deepEqual(sent.slice(-5, -3), ['orders:settings{orders}', 'orders'])
+      assert.deepEqual(sent.slice(-3).sort(), KEYS.toSpliced(1, 1))
     }),
 
   'a worker that has started without the list gets the restored jobs': (_, rig) =>
@@ -184,25 +175,25 @@ export const PARTITIONED: Cases = {
       }
     }),
 
-  'a partitioned queue that does not fit is refused': (_, rig) =>
+  'a partitioned queue that does not fit is left out': (_, rig) =>
     withClient(rig, async client => {
       await filled(client)
       await rig.lines('XADD plain * data 1')
       await rig.backUp()
-      const refusal = (...flags: string[]) => rig.refusal(rig, 10, '--keys', ...flags)
-      assert.match(await refusal('orders', '--rename', '%k:old'), /cannot be renamed/)
+      const refusal = await rig.refusal(rig, 10, '--keys', 'orders', '--rename', '%k:old')
+      assert.match(refusal, /cannot be renamed/)
       for (const [why, ...lines] of [
-        [/has 8 partitions, and the backup has 4/, 'XJOB CREATE orders 8 {}'],
-        [/has 2 partitions, and the backup has none/, 'XJOB CREATE plain 2 {}'],
-        [/without partitions/, 'XADD orders * data 1'],
-        [/without partitions/, `XADD orders DELAY ${DAY_MS} * data 1`],
         [/taken by a list/, 'RPUSH orders a'],
         [/is being deleted/, 'XJOB CREATE orders 4 {}', 'XJOB DROP orders BEGIN'],
-      ] as const) {
-        await rig.lines('FLUSHALL', ...lines)
-        for (const flags of [[], ['--replace', '--yes']])
-          assert.match(await refusal('*', ...flags), why)
-      }
+      ] as const)
+        for (const flags of [[], ['--replace', '--yes']]) {
+          await rig.lines('FLUSHALL', ...lines)
+          const before = await keysIn(rig)
+          const omitted = await rig.incomplete(rig, '--keys', '*', ...flags)
+          assert.deepEqual(Object.keys(omitted), ['orders'])
+          assert.match(`${omitted.orders}`, why)
+          assert.deepEqual(await keysIn(rig), [...before, 'plain'].sort())
+        }
       await rig.empty()
       assert.match((await rig.restore('--keys', 'orders:*')).warnings[0], /without their list/)
     }),

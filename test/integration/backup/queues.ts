@@ -186,12 +186,15 @@ export const QUEUES: Cases = {
     const restore = (...flags: string[]) => command('restore', rig.store, ...rig.address, ...flags)
     assert.match((await restore()).stderr, /add --keys '\*'\n$/)
     const some = await restore('--keys', '*', '--keys', 'typo')
-    assert.match(some.stdout, /\nNot all is restored\. .* matches typo\. .* 2 keys \(b, s\).*\n$/)
+    assert.match(
+      some.stdout,
+      /\nNot all is restored\. .* matches typo\. .* 1 key \(b\).* do not fit: s\..*\n$/,
+    )
     const none = await restore('--keys', '*', '--json')
     const { ok, complete, left_out } = JSON.parse(none.stdout)
-    assert.deepEqual([some.code, none.code, ok, complete, left_out], [0, 10, false, false, 3])
+    assert.deepEqual([some.code, none.code, ok, complete, left_out], [12, 10, false, false, 3])
     assert.equal((await restore('--keys', 'typo')).code, 10)
-    await rig.lines(/`(XCFGSET .*)` lifts it/.exec(some.stdout)?.[1] ?? '')
+    await rig.lines(/`(XCFGSET .*)` lifts it/.exec(some.stderr)?.[1] ?? '')
     await rig.restore('--keys', 's')
     assert.deepEqual(await rig.values('s'), ['1', '2'])
   },

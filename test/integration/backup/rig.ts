@@ -27,6 +27,11 @@ export class Rig {
     this.address = ['--address', cluster.grpcAddress(1)]
   }
 
+  /** For a new cluster of any size. */
+  static of(cluster: LocalCluster): Rig {
+    return new Rig(cluster)
+  }
+
   static async emptied(cluster: LocalCluster): Promise<Rig> {
     const rig = new Rig(cluster)
     await rig.empty()
@@ -72,6 +77,22 @@ export class Rig {
     assert.equal(ended.code, code, ended.stdout + ended.stderr)
     assert.deepEqual(await state(), before)
     return ended.stderr
+  }
+
+  /** A restore that must leave something out, as its dry run foretells. @returns the causes, by key */
+  async incomplete(target: Rig, ...flags: readonly string[]): Promise<Record<string, string>> {
+    const run = async (...more: string[]): Promise<Record<string, string>> => {
+      const words = [...target.address, ...flags, ...more, '--json']
+      const { code, stdout, stderr } = await command('restore', this.store, ...words)
+      assert.equal(code, 12, stdout + stderr)
+      const { complete, omitted_keys } = JSON.parse(stdout)
+      assert.equal(complete, false)
+      const all: { key: string; reason: string }[] = omitted_keys
+      return Object.fromEntries(all.map(({ key, reason }) => [key, reason]))
+    }
+    const [foretold, omitted] = [await run('--dry-run'), await run()]
+    assert.deepEqual(Object.keys(omitted), Object.keys(foretold))
+    return omitted
   }
 
   /** The real program. */

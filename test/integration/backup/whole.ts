@@ -115,23 +115,41 @@ export const WHOLE: Cases = {
     assert.match(await rig.refusal(rig, 10), /must be empty, and has 1 key/)
   },
 
-  async 'a target with slots refuses other databases, and dead letters in another slot'(
+  async 'a target with slots gets all but other databases, and dead letters in another slot'(
     rig,
     slotted,
   ) {
-    await rig.lines('XADD s 1-1 n 1', 'XCFGSET s DEADLETTER graves', 'SELECT 3', 'SET third v')
+    await rig.lines('XADD s 1-1 n 1', 'XCFGSET s DEADLETTER graves', 'SET fits v')
+    await rig.lines('SELECT 3', 'SET third v')
     await rig.backUp()
-    const text = await rig.refusal(slotted, 10)
-    assert.match(text, /third.*: it is in database 3/)
-    assert.match(text, /its dead letters go to .*graves.* in another slot/)
+    const omitted = await rig.incomplete(slotted)
+    assert.match(`${omitted.third}`, /it is in database 3/)
+    assert.match(`${omitted.s}`, /its dead letters go to .*graves.* in another slot/)
+    assert.deepEqual(await slotted.lines('KEYS *'), ['fits'])
     await rig.empty()
     await rig.restore()
     assert.deepEqual(await rig.lines('KEYS *'), ['third'])
     assert.equal(fieldOf(await rig.lines('SELECT 0', 'XINFO SETTINGS s'), 'deadletter'), 'graves')
   },
 
-  async 'a target with too little memory is refused'(rig, slotted) {
-    for (let i = 0; i < 5; i += 1) await rig.lines(`SETRANGE large:${i} ${15 * MIB} x`)
+  async 'a target with too little memory gets all but the largest keys, also in a later attempt'(
+    rig,
+    slotted,
+  ) {
+    for (let i = 0; i < 8; i += 1) await rig.lines(`SETRANGE large:${i} ${8 * MIB} x`)
+    await rig.lines('SET small v')
+    await rig.backUp()
+    const omitted = await rig.incomplete(slotted, '--read-only')
+    const names = Object.keys(omitted).sort()
+    assert.match(`${omitted[names[0] ?? '']}`, /n1 needs [\d.]+ MiB of memory, and has .* free/)
+    assert.deepEqual(Object.keys(await rig.incomplete(slotted)).sort(), names)
+    const restored = (await slotted.lines('KEYS *')) as string[]
+    assert.ok(restored.includes('small') && restored.length > 1, `${restored}`)
+    assert.equal(new Set([...restored, ...names]).size, 9)
+  },
+
+  async 'a target that is too small for the bulk of the keys is refused'(rig, slotted) {
+    for (let i = 0; i < 120; i += 1) await rig.lines(`SETRANGE key:${i} ${0.75 * MIB} x`)
     await rig.backUp()
     assert.match(await rig.refusal(slotted, 10), /n1 needs [\d.]+ MiB of memory, and has .* free/)
   },

@@ -40,11 +40,16 @@ export function joinUnsettled(stream: Stream, group: Group, old: Group, edge: St
   const { pending } = old
   for (pending.first(); pending.valid; pending.next()) {
     const id = pending.id()
-    if (isLost(id) && enterLane(stream, group, id) !== 'held') copyPendingHere(group, old, id)
+    if (isLost(id)) takeOverPendingHere(stream, group, old, id)
   }
   old.management?.lanes?.each(id => {
     if (isLost(id) && enterLane(stream, group, id) === null) group.releaseNew(id, 0)
   })
+}
+
+/** Takes over the pending entry under the cursor of `old`, which `stream` has as `id`. */
+export function takeOverPendingHere(stream: Stream, group: Group, old: Group, id: StreamId): void {
+  if (enterLane(stream, group, id) !== 'held') copyPendingHere(group, old, id)
 }
 
 /** An entry whose key is busy waits for its turn, even if it was pending. @returns null: it has no order */
@@ -69,7 +74,7 @@ function copyPendingHere(group: Group, old: Group, id: StreamId): void {
   group.releaseNew(id, count)
   if (owner !== null) group.claim(id, consumerLike(group, owner), old.timeHere(), count)
   else if (management !== null) group.releaseHere(id, count, old.retryAtHere())
-  const history = old.management?.attempts.failing.get(id)
+  const history = old.management?.attempts.failing.get(old.pending.id())
   for (const attempt of history?.attempts ?? [])
     management?.attempts.fail(id, history?.deliveries ?? count, attempt, true)
   const last = history?.attempts.at(-1)

@@ -1,0 +1,203 @@
+// Gives a queue of a backup another number of partitions, or none, so that it can be joined with the live queue
+// (docs/internals/decisions/0057-the-live-queue-keeps-its-form.md).
+//
+// The result depends only on the backup, the count and the level, so another attempt makes the same keys.
+
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Level } from '../../base/level.ts'
+import { limits } from '../../base/limits.ts'
+import { partitionKeysOf, settingsKeyOf } from '../../base/partitions.ts'
+import { slotOfKey } from '../../base/slot.ts'
+import { Layout } from '../../broker/jobs/layout.ts'
+import type { KeyRecord } from '../../machine/keys/key-record.ts'
+import type { Value } from '../../machine/keys/value.ts'
+import { companionOf } from '../../machine/stream/delivery/companions.ts'
+import { deliveryOf } from '../../machine/stream/delivery/due-entries.ts'
+import {
+  type EntryFields,
+  findValue,
+  readNotes,
+  withNotes,
+  wordAt,
+} from '../../machine/stream/delivery/notes.ts'
+import { lastingSettingsOf } from '../../machine/stream/jobs/conversion.ts'
+import { JOB_FIELDS, jobIdOf, WORKERS } from '../../machine/stream/jobs/format.ts'
+import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
+import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
+import { decodeRecord, encodeRecord, type JobRecord } from '../../machine/stream/jobs/record.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
+import { formatId, type StreamId } from '../../machine/stream/stream-id.ts'
+import { contentFrom, Text } from '../../machine/string/text.ts'
+import { entriesOf, MergedStream } from './merged-stream.ts'
+import { type PastKey, type QueueForm, type QueuePart, queuePartOf } from './past-keys.ts'
+
+/** The companion that has the entry of a job, by the location in its record. */
+const SUFFIXES = { queue: '', done: '', later: 'later', dead: `dead:${WORKERS}` } as const
+const SHARES_DELAYS =
+  'it shares the stream of its delayed jobs with another queue. Restore it into another cluster'
+const TOO_MANY_GROUPS = `its partitions have over ${limits.managedGroupsMax} groups. Restore it into another cluster`
+
+type Source = QueuePart & { readonly record: KeyRecord }
+/** Where an entry is after the reshaping. */
+type Place = { readonly index: number; readonly entryId: StreamId }
+
+function textOf(latin1: string): Text {
+  return new Text(contentFrom(Buffer.from(latin1, 'latin1'), 0, latin1.length))
+}
+
+class Reshaping {
+  readonly #to: QueueForm
+  readonly #level: Level
+  readonly #layout: Layout
+  /** The streams of the live queue. */
+  readonly #keys: readonly string[]
+  /** The entries of jobs with an id, by their former stream, companion and ID. */
+  readonly #places = new Map<string, Place>()
+  /** The partitions of the records, by their former stream and the id of their job. */
+  readonly #indexes = new Map<string, number>()
+  readonly #made = new Map<string, PastKey>()
+  /** The ids and records of unfinished jobs. Another partition may have had a finished job with the same id. */
+  readonly #unfinished = new Set<string>()
+
+  constructor(to: QueueForm, level: Level) {
+    this.#level = level
+    this.#to = to
+    this.#layout = new Layout(utf8Of(to.name), to.count)
+    this.#keys = to.count === 0 ? [to.name] : partitionKeysOf(to.name, to.count)
+  }
+
+  run(sources: readonly Source[]): PastKey[] | string {
+    const streams = sources.filter(({ record }) => record.value.type === 'stream')
+    const bySuffix = Map.groupBy(streams, ({ suffix }) => suffix as string)
+    const made: PastKey[] = []
+    // The queue's own streams come last, since their jobs need the ids and records as soon as they run.
+    for (const suffix of [...bySuffix.keys()].sort().reverse()) {
+      const merged = this.#merge(suffix, bySuffix.get(suffix) as Source[])
+      if (typeof merged === 'string') return merged
+      for (const key of merged) made.push(key)
+    }
+    for (const source of sources) if (source.suffix?.startsWith('job:')) this.#moveRecord(source)
+    for (const source of sources) if (source.suffix?.startsWith('id:')) this.#moveId(source)
+    return [...this.#settings(sources), ...this.#made.values(), ...made]
+  }
+
+  #keyOf(index: number, suffix: string, like: KeyRecord, value: Value): PastKey {
+    const { database, name, count } = this.#to
+    const stream = this.#keys[index] as string
+    const key = suffix === '' ? stream : (companionOf(stream, suffix) as string)
+    return {
+      database,
+      record: { ...like, key, value, slot: slotOfKey(stream) },
+      parent: suffix === '' ? null : stream,
+      queue: count === 0 ? null : { name, count, isWhole: true, isDeleting: false },
+    }
+  }
+
+  #merge(suffix: string, sources: readonly Source[]): PastKey[] | string {
+    const streams = sources.map(({ record }) => record.value as Stream)
+    const names = new Set(streams.flatMap(({ groups }) => groups.managed.map(([name]) => name)))
+    if (names.size > limits.managedGroupsMax) return TOO_MANY_GROUPS
+    const targets = this.#keys.map(
+      key => new MergedStream(key, streams, this.#to.count > 0, this.#level),
+    )
+    let turn = 0
+    for (const [i, entry] of entriesOf(streams)) {
+      const from = (sources[i] as Source).stream
+      const noted = suffix === '' ? null : readNotes(entry)
+      const isOwn = noted?.notes.get('@key') === from
+      if (suffix === 'later' && noted !== null && !isOwn) return SHARES_DELAYS
+      const own = noted?.own ?? entry
+      const word = orderOf(own) || jobIdOf(own) || noted?.notes.get('@name')
+      const index = word ? this.#indexOf(word) : turn++ % targets.length
+      const key = this.#keys[index] as string
+      const notes = isOwn ? new Map(noted.notes).set('@key', key) : null
+      // The last job of a schedule may have another ID now.
+      if (notes?.has('@last')) notes.set('@last', '0-0')
+      const target = targets[index] as MergedStream
+      const source = streams[i] as Stream
+      // The name of a schedule begins with the length of its queue's key.
+      const name = source.delivery?.ends.nameOf(entry.id)?.replace(/^\d+/, String(key.length))
+      // Earlier releases let two partitions have schedules with one name.
+      if (name !== undefined && target.stream.delivery?.ends.named(name)) continue
+      const entryId = target.add(source, entry.id, notes === null ? entry : withNotes(own, notes))
+      if (name !== undefined) deliveryOf(target.stream).ends.name({ name, id: entryId })
+      if (jobIdOf(own) !== '')
+        this.#places.set(`${from} ${suffix} ${formatId(entry.id)}`, { index, entryId })
+    }
+    const like = (sources[0] as Source).record
+    return targets.flatMap((target, index) =>
+      suffix !== '' && target.stream.length === 0
+        ? []
+        : this.#keyOf(index, suffix, like, target.finish()),
+    )
+  }
+
+  #indexOf(word: string): number {
+    return this.#layout.indexOf(Buffer.from(word, 'latin1'))
+  }
+
+  /** A record does not tell the order of its job, so one whose entry is gone goes by its id. */
+  #moveRecord({ stream, suffix, record: like }: Source): void {
+    const id = (suffix as string).slice('job:'.length)
+    const record = decodeRecord(stream, like.value) as JobRecord
+    const { location, entryId } = record
+    const place = this.#places.get(`${stream} ${SUFFIXES[location]} ${formatId(entryId)}`)
+    const index = place?.index ?? this.#indexOf(id)
+    const key = this.#keys[index] as string
+    const value = encodeRecord(key, { ...record, entryId: place?.entryId ?? entryId })
+    const moved = this.#keyOf(index, suffix as string, like, value)
+    if (this.#unfinished.has(moved.record.key)) return
+    if (location !== 'done') this.#unfinished.add(moved.record.key)
+    this.#indexes.set(`${stream} ${id}`, index)
+    this.#made.set(moved.record.key, moved)
+  }
+
+  /** The key of an id has the first location of its job. Clients of 0.3 write no record beside it. */
+  #moveId({ stream, suffix, record: like }: Source): void {
+    const id = (suffix as string).slice('id:'.length)
+    const location = (like.value as Text).view().latin1Slice()
+    const prefix = location.startsWith('later:') ? 'later:' : ''
+    const place = this.#places.get(
+      `${stream} ${prefix.slice(0, -1)} ${location.slice(prefix.length)}`,
+    )
+    const index = this.#indexes.get(`${stream} ${id}`) ?? place?.index ?? this.#indexOf(id)
+    const value = place === undefined ? like.value : textOf(prefix + formatId(place.entryId))
+    const moved = this.#keyOf(index, suffix as string, like, value)
+    getOrMake(this.#made, moved.record.key, () => moved)
+  }
+
+  /** The settings for a partition that must be made again. The live queue keeps those that it has. */
+  #settings(sources: readonly Source[]): PastKey[] {
+    const { name, count } = this.#to
+    const key = settingsKeyOf(name)
+    const source = sources.find(({ record }) =>
+      record.value.type === 'stream' ? record.key === name : record.key === key,
+    )
+    if (count === 0 || source === undefined) return []
+    const { value } = source.record
+    const text =
+      value.type === 'stream'
+        ? latin1Of(
+            JSON.stringify({ ...lastingSettingsOf(value as Stream, this.#level), rate: undefined }),
+          )
+        : settingsIn(value)
+    const made = this.#keyOf(0, '', source.record, textOf(text))
+    return [{ ...made, record: { ...made.record, key } }]
+  }
+}
+
+function orderOf(fields: EntryFields): string {
+  const at = findValue(fields, JOB_FIELDS.order)
+  return at < 0 ? '' : wordAt(fields, at)
+}
+
+/**
+ * @param keys all keys of one queue, in memory
+ * @param level of the target
+ * @returns its keys in the form `to`, without the list; or why it cannot have that form
+ */
+export function reshape(keys: readonly PastKey[], to: QueueForm, level: Level): PastKey[] | string {
+  const sources = keys.map(key => ({ ...(queuePartOf(key) as QueuePart), record: key.record }))
+  sources.sort((a, b) => (a.record.key < b.record.key ? -1 : 1))
+  return new Reshaping(to, level).run(sources)
+}

@@ -1,0 +1,66 @@
+// Remembers the streams that a restore has sent to a cluster with clients, and finds those that have not arrived.
+
+import type { Database } from '../../base/database.ts'
+import { LIVE_RESTORE_LEVEL } from '../../base/level.ts'
+import { streamFacts } from '../../load/target.ts'
+import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
+import { isBlank } from '../../machine/stream/join-plan.ts'
+import { Stream } from '../../machine/stream/stream.ts'
+import { compareIds, type StreamId } from '../../machine/stream/stream-id.ts'
+import { inOrder } from '../store/in-order.ts'
+import type { QueueForm } from './past-keys.ts'
+import { type Placed, QUESTIONS_AT_ONCE, type Target } from './placement.ts'
+
+export type SentStream = {
+  readonly database: Database
+  readonly name: string
+  /** Its queue in the backup, and as it was sent. */
+  readonly from: QueueForm | undefined
+  readonly to: QueueForm | undefined
+  /** Null: it has never had an entry. */
+  readonly origin: StreamId | null
+  /** Of its entries. */
+  readonly bytes: number
+}
+
+export class SentStreams {
+  readonly #target: Target
+  #streams: SentStream[] = []
+
+  constructor(target: Target) {
+    this.#target = target
+  }
+
+  note(key: Placed, from: QueueForm | undefined, to: QueueForm | undefined): void {
+    const { database, name, fate, record } = key
+    const { value, expiry } = record
+    const isJoined = this.#target.hasJoins && (fate === 'restored' || fate === 'merged')
+    if (!(value instanceof Stream) || !isJoined || expiry !== 0) return
+    const origin = isBlank(value) ? null : value.lineage.origin
+    this.#streams.push({ database, name, from, to, origin, bytes: value.length && value.bytes })
+  }
+
+  /** Forgets all streams so far. @param mayMiss false: the shards have taken every key */
+  async takeMissing(mayMiss: boolean): Promise<SentStream[]> {
+    const streams = mayMiss ? this.#streams : []
+    const missing: SentStream[] = []
+    this.#streams = []
+    const check = async (stream: SentStream): Promise<void> => {
+      if (!(await this.#hasArrived(stream))) missing.push(stream)
+    }
+    for await (const _ of inOrder(streams, QUESTIONS_AT_ONCE, check));
+    return missing
+  }
+
+  /** A stream that was joined has the origin of its old copy. */
+  async #hasArrived({ database, name, to, origin }: SentStream): Promise<boolean> {
+    const target = this.#target
+    // Earlier levels take the delayed jobs of a plain queue also if its name has partitions.
+    const isInDoubt =
+      target.level < LIVE_RESTORE_LEVEL && to?.count === 0 && name === laterKeyOf(to.name)
+    if (isInDoubt && (await target.queues.countIn(database, to.name)) > 0) return false
+    const live = await streamFacts(await target.database(database), target, database, name)
+    if (live === null || origin === null) return live !== null
+    return !live.isBlank && compareIds(live.origin, origin) <= 0
+  }
+}
