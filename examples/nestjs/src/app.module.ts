@@ -13,7 +13,7 @@ import { MailWorker } from './mail.worker.js'
 export class AppModule implements OnApplicationShutdown {
   constructor(private readonly client: Client) {}
 
-  // Nest calls this hook after the last request, so every request can still add its job.
+  // Nest calls a module's hook after those of its providers, so the worker has closed by now.
   onApplicationShutdown() {
     return this.client.close()
   }

@@ -12,7 +12,17 @@ export class MailController {
 
   @Post()
   add(@Body('to') to: unknown) {
-    if (typeof to !== 'string') throw new BadRequestException('to must be a string')
-    return this.queue.add({ to })
+    return this.queue.add(mailTo(to))
   }
+
+  // This route answers only when the mail has been sent.
+  @Post('now')
+  run(@Body('to') to: unknown) {
+    return this.queue.run(mailTo(to))
+  }
+}
+
+function mailTo(to: unknown): Mail {
+  if (typeof to !== 'string') throw new BadRequestException('to must be a string')
+  return { to }
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common'
+import { Injectable, type OnApplicationBootstrap, type OnApplicationShutdown } from '@nestjs/common'
 import { Client, type Job, type Worker } from 'slotcast-client'
 
 export type Mail = { to: string }
@@ -11,7 +11,7 @@ export async function sendMail(job: Job<Mail>) {
 }
 
 @Injectable()
-export class MailWorker implements OnApplicationBootstrap, OnModuleDestroy {
+export class MailWorker implements OnApplicationBootstrap, OnApplicationShutdown {
   private worker?: Worker
 
   constructor(private readonly client: Client) {}
@@ -20,8 +20,8 @@ export class MailWorker implements OnApplicationBootstrap, OnModuleDestroy {
     this.worker = this.client.work(['mail'], sendMail, { concurrency: 10 })
   }
 
-  // This is the first hook of a shutdown. It waits for the running jobs.
-  onModuleDestroy() {
+  // Nest calls this hook after the last request, so a request can still wait for its job.
+  onApplicationShutdown() {
     return this.worker?.close({ timeoutMs: 20_000 })
   }
 }

@@ -58,9 +58,9 @@ test('a request and a job that are under way at SIGTERM finish', { timeout: 600_
     )
   await until(listens, 'the application listens', WAIT_MS, 50)
 
-  // The server has begun this request when it asks for the body.
+  // The server has begun this request when it asks for the body. It will wait for a job that it adds after SIGTERM.
   const headers = { 'content-type': 'application/json' }
-  const slow = request(url, {
+  const slow = request(`${url}/now`, {
     method: 'POST',
     agent: false,
     headers: { ...headers, expect: '100-continue' },
@@ -75,9 +75,14 @@ test('a request and a job that are under way at SIGTERM finish', { timeout: 600_
   assert.equal(response.resume().statusCode, 201, output)
   // Nest ends by the signal that it has got.
   assert.deepEqual(await closed, [null, 'SIGTERM'], output)
-  assert.deepEqual(output.match(/sen\w+ to \w+/g), ['sending to ann', 'sent to ann'])
+  assert.deepEqual(output.match(/sen\w+ to \w+/g).sort(), [
+    'sending to ann',
+    'sending to bob',
+    'sent to ann',
+    'sent to bob',
+  ])
   const left = await (await cluster.connect()).command('XRANGE', 'mail', '-', '+')
-  assert.deepEqual(JSON.stringify(left).match(/ann|bob/g), ['bob'])
+  assert.deepEqual(left, [])
 })
 
 test('a loader that cannot require ES modules gets CommonJS, and others get one copy', () => {
