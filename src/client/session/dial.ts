@@ -3,7 +3,7 @@
 import { Client, InterceptingCall, type Interceptor, Metadata, status } from '@grpc/grpc-js'
 import type { Credentials } from '../credentials.ts'
 import { mayUseProxy } from './proxy.ts'
-import { serverNameOptions } from './server-name.ts'
+import { withValidServerName } from './server-name.ts'
 
 /** Flow-control windows of a stream and of the connection. The default of 64 KiB is full after a few milliseconds. */
 const WINDOW_BYTES = 1024 * 1024
@@ -28,10 +28,10 @@ const KEEPALIVE_OPTIONS = {
 
 /** @param pings false: the caller notices a dead node itself */
 export function dial(address: string, credentials: Credentials, { pings = true } = {}): Client {
-  return new Client(address, credentials.channel, {
+  const { channel, isSecure } = credentials
+  return new Client(address, isSecure ? withValidServerName(channel) : channel, {
     ...CHANNEL_OPTIONS,
     ...(pings && KEEPALIVE_OPTIONS),
-    ...(credentials.isSecure && serverNameOptions(address)),
     'grpc.enable_http_proxy': Number(mayUseProxy(address, credentials)),
     interceptors: [withMetadata(credentials)],
   })

@@ -1,18 +1,22 @@
-// The server name of a TLS handshake (SNI).
+// The server name of a TLS handshake (SNI), which may be neither an IP address nor end with a dot (RFC 6066).
 
 import { isIP } from 'node:net'
-import type { ChannelOptions } from '@grpc/grpc-js'
-import { hostOf } from '../../base/loopback.ts'
-
-/** From this version on, Node.js refuses an IP address as the server name. */
-const STRICT_NODE = 25
+import type { ConnectionOptions } from 'node:tls'
+import type { ChannelCredentials } from '@grpc/grpc-js'
 
 /**
- * grpc-js always sends a server name, even if the host is an IP address. With a final dot, Node.js accepts the address
- * as a name, and still looks for it among the IP addresses of the certificate.
+ * grpc-js always sends the host as the server name, and has no option against that. So this corrects the options of
+ * each connector that the credentials make for our own channel. Node.js then checks the certificate against `host`.
  */
-export function serverNameOptions(address: string): ChannelOptions {
-  const host = hostOf(address)
-  if (isIP(host) === 0 || Number.parseInt(process.versions.node, 10) < STRICT_NODE) return {}
-  return { 'grpc.ssl_target_name_override': `${host}.` }
+export function withValidServerName(given: ChannelCredentials): ChannelCredentials {
+  const own: ChannelCredentials = Object.create(given)
+  own._createSecureConnector = (target, options, callCredentials) => {
+    const connector = given._createSecureConnector(target, options, callCredentials)
+    const { connectionOptions: tls } = connector as { connectionOptions?: ConnectionOptions }
+    const name = tls?.servername?.replace(/\.$/, '')
+    if (tls !== undefined && name !== undefined)
+      tls.servername = isIP(name) === 0 ? name : undefined
+    return connector
+  }
+  return own
 }

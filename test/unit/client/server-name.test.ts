@@ -8,11 +8,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { createServer } from 'node:tls'
-import { credentials } from '@grpc/grpc-js'
+import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
 import { makeTrialCertificates } from '../../../src/cli/dev/trial-certificates.ts'
 import { trialPaths } from '../../../src/cli/dev/trial-paths.ts'
 import { type AccessOptions, credentialsOf } from '../../../src/client/credentials.ts'
 import { dial } from '../../../src/client/session/dial.ts'
+import { withValidServerName } from '../../../src/client/session/server-name.ts'
 
 /** Calls a server whose certificate is for `hosts`. It ends each connection, so the call fails in any case. */
 async function handshake(host: string, hosts: string[], access: (ca: Buffer) => AccessOptions) {
@@ -50,15 +51,12 @@ const ways: Record<string, (ca: Buffer) => AccessOptions> = {
   }),
 }
 
-// On an older Node.js these tests claim version 25. test/package/install.test.ts runs them on a real one that is newer.
-if (Number.parseInt(process.versions.node, 10) < 25)
-  Object.defineProperty(process.versions, 'node', { value: '25.0.0' })
-
+// test/package/install.test.ts runs these tests on the newest Node.js too.
 for (const [way, access] of Object.entries(ways)) {
-  test(`${way}: a host name is the server name, and an IP address is not sent as one`, async () => {
+  test(`${way}: a host name is the server name, and an IP address sends none`, async () => {
     const hosts = ['localhost', '127.0.0.1']
     assert.deepEqual((await handshake('localhost', hosts, access)).names, ['localhost'])
-    assert.deepEqual((await handshake('127.0.0.1', hosts, access)).names, ['127.0.0.1.'])
+    assert.deepEqual((await handshake('127.0.0.1', hosts, access)).names, [false])
   })
 
   test(`${way}: the certificate must still name the IP address`, async () => {
@@ -67,3 +65,14 @@ for (const [way, access] of Object.entries(ways)) {
     assert.match(error, /IP: 127\.0\.0\.1 is not in the cert/)
   })
 }
+
+test('an IPv6 address sends no name and is checked, and a name loses its final dot', () => {
+  const given = credentials.createSsl()
+  const optionsOf = (own: ChannelCredentials, path: string) =>
+    own._createSecureConnector({ scheme: 'dns', path }, {}).connectionOptions
+  const { host, servername } = optionsOf(withValidServerName(given), '[::1]:7101')
+  assert.deepEqual([host, servername], ['::1', undefined])
+  assert.equal(optionsOf(withValidServerName(given), 'n1.example.:7101').servername, 'n1.example')
+  // The application may use its credentials for other channels.
+  assert.equal(optionsOf(given, '[::1]:7101').servername, '::1')
+})
