@@ -1,6 +1,6 @@
 // The client of a cluster: typed methods, any command, consumers and subscriptions, over one connection to each node.
 
-import { wrongWords } from './arguments.ts'
+import { checkWhole, wrongWords } from './arguments.ts'
 import { routingOf } from './command-routing.ts'
 import { type ConsumeOptions, Consumer } from './consume/consumer.ts'
 import type { Entry, Fields, FieldsOf } from './entry.ts'
@@ -12,7 +12,9 @@ import type { JobHandler } from './jobs/job.ts'
 import { JobCalls } from './jobs/job-calls.ts'
 import { Locator } from './jobs/locator.ts'
 import { NodeTurns } from './jobs/node-search.ts'
+import { Partitioner } from './jobs/partitioner.ts'
 import { Queue, type QueueHost, type QueueOptions } from './jobs/queue.ts'
+import { ScheduleSender } from './jobs/schedule-sender.ts'
 import type { WorkOptions } from './jobs/work-options.ts'
 import { Worker } from './jobs/worker.ts'
 import { slotOfKey } from './key-slot.ts'
@@ -21,7 +23,7 @@ import { Relay, type RelayOptions } from './relay.ts'
 import { type RequestOptions, Requests } from './request/requests.ts'
 import type { ClusterMap } from './routes/cluster-map.ts'
 import { SeedSurvey } from './routes/seed-survey.ts'
-import { Call, type Word } from './session/call.ts'
+import { Call, copyOf, type Word } from './session/call.ts'
 import { Dispatcher, type Stats } from './session/dispatcher.ts'
 import type { Value } from './session/value.ts'
 import type { ChannelName, SubscribeOptions } from './subscribe/options.ts'
@@ -44,11 +46,20 @@ import { SortedSets } from './typed/sorted-sets.ts'
 import { Streams } from './typed/streams.ts'
 import { Strings } from './typed/strings.ts'
 import { optionsOfUrl } from './url.ts'
+import { afterResults, Writes } from './writes.ts'
 
 const CONNECT_POLL_MS = 10
 const CONNECT_STALL_MS = 50
 /** How long the first node has to answer before all seeds are asked. */
 const ALONE_MS = 200
+const FLUSH_MS = 10_000
+/** The longest delay of a timer. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+export type ClientCloseOptions = {
+  /** How long the adds and appends that have begun may go on. With 0 they fail at once, without a warning. Default: 10,000. */
+  readonly flushMs?: number
+}
 
 export class Client implements Executor {
   readonly streams: Streams
@@ -64,10 +75,13 @@ export class Client implements Executor {
   readonly #clusterMap: ClusterMap
   readonly #requests: Requests
   readonly #readers = new Set<{ stop(): Promise<void> }>()
+  readonly #subscriptions = new Set<Subscription>()
+  readonly #writes = new Writes()
   readonly #workers = new Set<Worker>()
   readonly #workerTurns = new NodeTurns()
   readonly #jobs: QueueHost
   #isClosed = false
+  #hasGivenUp = false
 
   /** Made by `connect`. */
   constructor(settings: ClientSettings) {
@@ -87,7 +101,7 @@ export class Client implements Executor {
     }
     topology.start()
     const { propagator, isNamed, producerId } = settings
-    this.streams = new Streams(this, lanes, propagator, isNamed ? producerId : null)
+    this.streams = new Streams(this, lanes, this.#writes, propagator, isNamed ? producerId : null)
     this.groups = new Groups(this)
     this.lists = new Lists(this)
     this.keys = new Keys(this)
@@ -98,8 +112,10 @@ export class Client implements Executor {
     this.#requests = new Requests(this, this.streams, settings)
     const calls = new JobCalls(this.#clusterMap, settings, name => locator.keysOf(name).length > 0)
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
-    const adder = new Adder(lanes, locator, settings, () => this.#dispatcher.open)
-    const version = new ClusterVersion(this, lanes)
+    const version = new ClusterVersion(options => this.#submit(['PING'], options, true), lanes)
+    const partitioner = new Partitioner(locator, settings, lanes, new ScheduleSender(calls))
+    const open = (): number => this.#dispatcher.open
+    const adder = new Adder({ partitioner, locator, version, writes: this.#writes, open }, settings)
     const hasMiddleware = settings.middleware.add !== null
     this.#jobs = { client: this, propagator, hasMiddleware, adder, calls, locator, version }
   }
@@ -139,17 +155,27 @@ export class Client implements Executor {
 
   /** Sends any command, with options. */
   execute(args: readonly Word[], options: ExecuteOptions = {}): Promise<Value> {
+    return this.#submit(args, options, false)
+  }
+
+  #submit(args: readonly Word[], options: ExecuteOptions, isForAdd: boolean): Promise<Value> {
     warnOfUnknownOptions(args[0], options)
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
     const routing = routingOf(args)
     const slot = slotOfKey(options.key === undefined ? routing.key : options.key)
-    const call = new Call(args, options.as ?? 'text', slot, routing.reads, routing.blocks)
+    const call = new Call(
+      args.map(copyOf),
+      options.as ?? 'text',
+      slot,
+      routing.reads,
+      routing.blocks,
+    )
     call.isBulky = routing.isBulky
     call.isMarked = options.marked !== false && !routing.reads
     call.lifetime = options.deadlineMs ?? this.#settings.deadlineMs
     call.signal = options.signal ?? null
-    return this.#dispatcher.submit(call)
+    return this.#dispatcher.submit(call, isForAdd)
   }
 
   /** A queue of jobs with JSON data. It sends nothing until a job is added or a worker starts. */
@@ -191,6 +217,7 @@ export class Client implements Executor {
     const ended = (): void => queueMicrotask(() => this.#readers.delete(consumer))
     const consumer = new Consumer(this, this.#clusterMap, this.#settings, options, ended)
     this.#readers.add(consumer)
+    if (this.#writes.isClosed) void consumer.stop()
     return consumer
   }
 
@@ -215,9 +242,10 @@ export class Client implements Executor {
    * Subscribes to channels, patterns and sharded channels. Returns new messages, and gaps where messages are missing.
    */
   subscribe(options: SubscribeOptions): Subscription {
-    const ended = (): void => queueMicrotask(() => this.#readers.delete(subscription))
+    const ended = (): void => queueMicrotask(() => this.#subscriptions.delete(subscription))
     const subscription = new Subscription(this.#clusterMap, this.#settings, options, ended)
-    this.#readers.add(subscription)
+    this.#subscriptions.add(subscription)
+    if (this.#writes.isClosed) void subscription.stop()
     return subscription
   }
 
@@ -245,17 +273,59 @@ export class Client implements Executor {
   }
 
   /**
-   * Closes the workers, which waits for their jobs. Then stops subscriptions, relays and consumers, which settles their
-   * acks. Calls and requests without an answer fail.
+   * Resolves when the adds and appends that began before this call have ended. It never rejects, since each of them
+   * reports its own failure.
    */
-  async close(): Promise<void> {
+  flush(): Promise<void> {
+    return this.#writes.flush()
+  }
+
+  /**
+   * Closes the workers, which waits for their jobs, and stops relays and consumers, which settles their acks. Then it
+   * refuses new calls, ends waits and reads, and gives the adds and appends that have begun `flushMs` to finish.
+   */
+  async close(options?: ClientCloseOptions): Promise<void> {
+    // As a listener it is given other arguments, such as the name of a signal.
+    const flushMs = options?.flushMs ?? FLUSH_MS
+    if (flushMs !== Infinity) checkWhole('flushMs', flushMs)
     this.#isClosed = true
+    // Handlers and the loops of consumers may use the client until they have ended.
     if (this.#workers.size > 0) await Promise.all([...this.#workers].map(worker => worker.close()))
-    await Promise.all([...this.#readers].map(reader => reader.stop()))
-    await this.#requests.close()
+    for (const subscription of this.#subscriptions) void subscription.stop()
+    if (this.#readers.size > 0) await Promise.all([...this.#readers].map(reader => reader.stop()))
+    const writes = this.#writes
+    const requests = this.#requests.close()
+    writes.isClosed = true
+    this.#jobs.calls.drain()
+    this.#dispatcher.drain()
+    const isFlushing = writes.open > 0 && flushMs > 0
+    await Promise.all([requests, isFlushing && within(flushMs, writes.flush())])
+    this.#jobs.adder.close()
     this.#jobs.calls.close()
     this.#dispatcher.close()
+    if (isFlushing) await this.#warnOfGivenUp()
   }
+
+  /** A program that has not kept the promises of its calls learns of their failure only here. */
+  async #warnOfGivenUp(): Promise<void> {
+    await afterResults()
+    const count = this.#writes.givenUp + this.#writes.open
+    if (count === 0 || this.#hasGivenUp) return
+    this.#hasGivenUp = true
+    const text = `close has given up ${count} of the adds and appends that were under way, so they may not be stored`
+    process.emitWarning(text, { code: 'SLOTCAST_CLOSE' })
+    // Node.js prints it in the next tick, and the program may exit as soon as `close` resolves.
+    await afterResults()
+  }
+}
+
+async function within(limitMs: number, work: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined
+  await new Promise(resolve => {
+    timer = setTimeout(resolve, Math.min(limitMs, TIMER_MS_MAX))
+    void work.then(resolve)
+  })
+  clearTimeout(timer)
 }
 
 function withUrl(url: string, options: ClientOptions): ClientOptions {

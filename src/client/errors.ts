@@ -126,10 +126,14 @@ export class UsageError extends SlotcastError {
   }
 }
 
+/** Marks the errors by which a handler decides its job's outcome. Unlike a class, all copies of the library share it. */
+export const VERDICT = Symbol.for('slotcast.verdict')
+
 /** Thrown by the handler of a job that another attempt would not help. The job becomes a dead letter at once. */
 export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError'
 }
+Object.defineProperty(UnrecoverableError.prototype, VERDICT, { value: 'unrecoverable' })
 
 /** `wait` or `run` has no result. After `timeout` the job may still run, and after `dropped` it is done. */
 export class JobError extends SlotcastError {

@@ -1,7 +1,7 @@
 // What `slotcast/client` gives to applications.
 
 // biome-ignore-start lint/performance/noBarrelFile: the entry point of the package
-export { Client, connect } from './client.ts'
+export { Client, type ClientCloseOptions, connect } from './client.ts'
 export { type ConsumeEvent, type ConsumeOptions, Consumer } from './consume/consumer.ts'
 export { Delivery, type NackMode, type NackOptions } from './consume/delivery.ts'
 export { Entry, type Fields, type FieldsOf } from './entry.ts'

@@ -38,6 +38,13 @@ export class OptionNames<Options> {
       if (!this.#known.includes(name)) throw new UsageError(this.#complaint(name, advice))
   }
 
+  /** Checks and copies the options of a call that reads them after a wait, when the caller may have changed them. */
+  take<Given extends Options>(options: Given): Given {
+    this.check(options)
+    const given = this.#known.map(name => [name, options[name as keyof Given]])
+    return Object.fromEntries(given.filter(([, value]) => value !== undefined))
+  }
+
   /** For functions that programs may already call with unknown options. Each name is reported once. */
   warn(options: Options): void {
     if (typeof options !== 'object') return

@@ -80,7 +80,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
       throw new UsageError('producer.epoch must be 1 to 2^32 - 1')
   }
   return {
-    seeds,
+    seeds: [...seeds],
     credentials: inDatabase(credentialsOf(options), options.database ?? 0),
     producerId: producer?.id ?? randomBytes(RANDOM_ID_BYTES).toString('base64url'),
     producerEpoch: producer?.epoch ?? 1,
@@ -115,6 +115,9 @@ function checkSeeds(seeds: readonly string[]): void {
   for (const seed of seeds) {
     if (/^(?:slotcast|redis)s?:\/\//i.test(seed))
       throw new UsageError('a seed is host:port; give a URL as the first argument of connect')
+    // Errors and warnings name the seeds.
+    if (/@/.test(seed))
+      throw new UsageError('a seed is host:port; give the login as username and password')
     if (!(portOf(seed) >= 1 && portOf(seed) <= PORT_MAX))
       throw new UsageError(`seed ${seed} is not host:port`)
   }

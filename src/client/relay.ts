@@ -69,7 +69,7 @@ export class Relay {
       throw new UsageError('a relay needs two different streams, and a group with a name')
     this.#executor = executor
     this.#groups = new Groups(executor)
-    this.#options = options
+    this.#options = { ...options, from, to }
     this.#group = group
     // A round has a call, and so a listener, for each entry.
     setMaxListeners(COUNT, this.#abort.signal)

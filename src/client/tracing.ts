@@ -17,9 +17,8 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { parseTraceParent } from '../base/tracing.ts'
-import { RetryLater } from './jobs/job.ts'
 import type { Middleware } from './jobs/middleware.ts'
-import { failureOf, isThrown } from './jobs/thrown.ts'
+import { shownFailureOf, verdictOf } from './jobs/thrown.ts'
 import { OptionNames } from './option-names.ts'
 import type { Carrier } from './propagator.ts'
 
@@ -82,7 +81,7 @@ async function within(
   try {
     await context.with(current, work, undefined, current)
   } catch (error) {
-    if (!isThrown(error, RetryLater)) record(span, error)
+    if (typeof verdictOf(error) !== 'number') record(span, error)
     throw error
   } finally {
     span.end()
@@ -92,12 +91,13 @@ async function within(
 /** `recordException` would leave out the causes, and may throw for what is no Error. */
 function record(span: Span, error: unknown): void {
   if (!span.isRecording()) return
-  const failure = failureOf(error)
-  span.setStatus({ code: SpanStatusCode.ERROR, message: failure.message })
+  const failure = shownFailureOf(error)
+  const message = failure.message || failure.type
+  span.setStatus({ code: SpanStatusCode.ERROR, message })
   span.setAttribute('error.type', failure.type)
   span.addEvent('exception', {
     'exception.type': failure.type,
-    'exception.message': failure.message,
+    'exception.message': message,
     'exception.stacktrace': String(failure),
   })
 }

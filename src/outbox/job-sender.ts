@@ -64,7 +64,7 @@ export class JobSender {
     const client = this.#client
     this.#client = null
     await client?.then(
-      connected => connected.close(),
+      connected => connected.close({ flushMs: 0 }),
       () => {},
     )
   }

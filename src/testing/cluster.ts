@@ -86,7 +86,7 @@ export class TestCluster {
   }
 
   async #stop(): Promise<void> {
-    await Promise.allSettled(this.#clients.map(client => client.close()))
+    await Promise.allSettled(this.#clients.map(client => client.close({ flushMs: 0 })))
     await this.#dev.stop()
     // It is left if `slotcast dev` itself was killed.
     rmSync(this.dataDir, { recursive: true, force: true, maxRetries: 5 })

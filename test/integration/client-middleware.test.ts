@@ -217,6 +217,33 @@ test('each attempt runs in a child of the span that has added its job', LIMIT, a
   assert.equal(parentOf(spans('process traced')[3]), undefined)
 })
 
+test('spans and logs name only the type of an error that may quote the data', LIMIT, async t => {
+  const logged = t.mock.method(console, 'error', () => {})
+  const client = await clientWith([tracing({ tracerProvider })])
+  const validate = data => {
+    if (data === 'throw 4242') throw new RangeError(data)
+    return data === 'valid' ? { value: data } : { issues: [{ message: `received ${data}` }] }
+  }
+  const queue = client.queue('cards', { schema: { '~standard': { validate } } })
+  for (const data of ['"4242"', '"throw 4242"', 'card 4242', '"valid"'])
+    await plain.streams.append('cards', { data })
+  queue.work(() => queue.addMany([{ data: '4242' }]), { maxDeliveries: 1 })
+  await eventually(async () => (await queue.deadLetters()).length === 4)
+  const shown = spans('process cards').map(({ status, attributes, events }) => [
+    status,
+    attributes['error.type'],
+    events.map(each => each.attributes),
+  ])
+  assert.deepEqual(
+    shown.map(([, type]) => type),
+    ['UnrecoverableError', 'RangeError', 'UnrecoverableError', 'AddManyError'],
+  )
+  const lines = logged.mock.calls.map(call => call.arguments[2])
+  assert.doesNotMatch(JSON.stringify([shown, lines]), /4242/)
+  assert.equal(lines.length, 4)
+  for (const { failure } of await queue.deadLetters()) assert.match(failure.message, /4242/)
+})
+
 test('the context is written once and last, and not into a schedule', LIMIT, async () => {
   const propagator = {
     fields: () => ['traceparent'],
@@ -269,7 +296,9 @@ test('a dead job has its error and its attempts everywhere, and each is logged',
     [1, 2].map(() => [job.failure, job.attempts]),
   )
   assert.deepEqual(
-    logged.mock.calls.map(call => call.arguments[2]?.cause?.message).filter(Boolean),
+    logged.mock.calls
+      .map(call => /Caused by: Error: (.*)/.exec(call.arguments[2])?.[1])
+      .filter(Boolean),
     ['connection reset', 'connection reset'],
   )
 })

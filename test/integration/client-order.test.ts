@@ -161,3 +161,47 @@ test(
       }
     }),
 )
+
+test(
+  'in a cluster of release 0.4, ordered jobs find their partitions in few commits',
+  { ...WITHIN, skip },
+  () =>
+    LocalCluster.run({ nodes: 1, main: programIn(released) }, async old => {
+      const seeds = [old.grpcAddress(1)]
+      const [reader, client] = [
+        await connect({ seeds, ...PATIENT }),
+        await connect({ seeds, ...PATIENT }),
+      ]
+      try {
+        await reader.queue('orders', { partitions: 4 }).configure({})
+        const queue = client.queue('orders')
+        const ids = await Promise.all(
+          numbers(600).map(n => queue.add(n, { order: `${Math.floor(n / 3)}` })),
+        )
+        // The entries of one commit have the same time.
+        const commits = new Set(ids.map(id => id.replace(/-\d+/, ''))).size
+        assert.ok(
+          commits <= 60 && client.stats.sent <= 610,
+          `${commits} commits, ${client.stats.sent} commands`,
+        )
+        const stored = await Array.fromAsync(queue.list('waiting'))
+        for (const [order, jobs] of Object.entries(Object.groupBy(stored, job => job.order)))
+          assert.deepEqual(
+            jobs.map(job => job.data),
+            [0, 1, 2].map(n => 3 * order + n),
+          )
+
+        assert.equal(await queue.cancel(await queue.add(0, { delayMs: 1e6 })), true)
+        const worker = queue.work(() => Promise.reject(new Error('no')), {
+          maxDeliveries: 1,
+          concurrency: 50,
+          onFailure() {},
+        })
+        await eventually(async () => (await queue.describe()).counts.dead === 600)
+        assert.equal(await queue.redrive(), 600)
+        await worker.close()
+      } finally {
+        await Promise.all([client.close(), reader.close()])
+      }
+    }),
+)

@@ -113,7 +113,7 @@ test('a producer that is killed and begins anew with its id never duplicates', a
   for (const each of lost) each.catch(() => {})
   while (known < 100) await new Promise(resolve => setImmediate(resolve))
   // As a kill: what was sent is not heard of again.
-  await first.close()
+  await first.close({ flushMs: 0 })
   const results = await Promise.allSettled(lost)
   const unknown = results.findIndex(({ status }) => status === 'rejected')
   assert.ok(unknown >= 0, 'something was on its way')

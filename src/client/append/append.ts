@@ -1,11 +1,13 @@
 // One entry on its way to a stream.
 
-import type { Call, Word } from '../session/call.ts'
+import { type Call, copyOf, type Word } from '../session/call.ts'
 import type { Timed } from '../session/deadlines.ts'
 import { PackedFields } from './packed-fields.ts'
 
 /** Gets the outcome of an append, once. */
 export interface Receiver {
+  /** It looks for partitions after WRONGTYPE, and then adds the entry again. */
+  readonly isJob?: boolean
   /** @param id null: XADD has added nothing, because of NOMKSTREAM or ACK */
   stored(id: string | null, isDuplicate: boolean): void
   failed(error: Error): void
@@ -88,8 +90,4 @@ export class Append extends PackedFields implements Timed<Append> {
 
 function isBytes(word: Word): word is Uint8Array {
   return typeof word === 'object'
-}
-
-function copyOf(word: Word): Word {
-  return isBytes(word) ? Buffer.from(word) : word
 }

@@ -56,7 +56,34 @@ export class Lane {
     const next = waiting.peek()
     if (next === undefined) return null
     if (next instanceof Call) return waiting.shift() as Call
-    return this.#mustWait(next, version) ? null : this.#takeBatch(next, version >= BATCH_LEVEL)
+    if (!this.#mustWait(next, version)) return this.#takeBatch(next, version >= BATCH_LEVEL)
+    const waitsForOrder =
+      version !== UNKNOWN_VERSION && version < BATCH_LEVEL && next.order !== undefined
+    return waitsForOrder && this.#passWaitingOrders() ? this.take(version) : null
+  }
+
+  /**
+   * Without batches, a job waits until the last one of its `order` is stored. This moves the other jobs ahead of it, up
+   * to the first append or command that is no job.
+   *
+   * @returns whether there were any
+   */
+  #passWaitingOrders(): boolean {
+    const busy = new Set(this.#orders)
+    const free: Append[] = []
+    const held: (Append | Call)[] = []
+    let isBarred = false
+    for (const each of this.waiting.drain()) {
+      if (each.isSettled) continue
+      isBarred ||= each instanceof Call || each.receiver.isJob !== true
+      if (isBarred || each instanceof Call || busy.has(each.order as string)) held.push(each)
+      else {
+        free.push(each)
+        if (each.order !== undefined) busy.add(each.order)
+      }
+    }
+    for (const each of [...free, ...held]) this.waiting.push(each)
+    return free.length > 0
   }
 
   /** `batch` has a result, or was given up. */

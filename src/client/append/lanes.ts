@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
 import { BATCH_LEVEL } from '../../base/level.ts'
 import { wrongAppend } from '../arguments.ts'
-import { AbortedError, ClosedError, type SlotcastError } from '../errors.ts'
+import { AbortedError, ClosedError, ReplyError, type SlotcastError } from '../errors.ts'
 import { Call, NO_SLOT, unproven, type Word } from '../session/call.ts'
 import { Deadlines } from '../session/deadlines.ts'
 import { atEndOfTurn, endTurnWith } from '../session/end-of-turn.ts'
@@ -167,6 +167,7 @@ export class Lanes implements Appender {
     call.reject = error => {
       for (const append of batch.appends) this.#settle(append, error, false)
       this.#remove(lane, batch, false)
+      if (error instanceof ReplyError && error.code === 'WRONGTYPE') this.#missName(lane, error)
     }
     return call
   }
@@ -193,6 +194,15 @@ export class Lanes implements Appender {
     later.push(lane.waiting.toArray())
     for (const each of later.flat())
       if (each instanceof Append && !each.isSettled && needsStream(each)) this.#leave(each, null)
+  }
+
+  /** The name may be that of a partitioned queue. The jobs that wait would each need a round trip to learn that. */
+  #missName(lane: Lane, error: ReplyError): void {
+    for (const each of lane.waiting.toArray()) {
+      // Another command may change the key.
+      if (each instanceof Call) return
+      if (each.receiver.isJob && !each.isSettled) this.#leave(each, error)
+    }
   }
 
   #remove(lane: Lane, batch: Batch, isAnswered: boolean): void {

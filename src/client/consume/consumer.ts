@@ -72,7 +72,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   ) {
     this.#client = client
     this.#settings = settings
-    this.#options = options
+    this.#options = { ...options, group: options.group, consumer: options.consumer }
     this.#plan = planOf(options)
     this.#ended = ended
     const priorities = new Map(Object.entries(options.priorities ?? {}))

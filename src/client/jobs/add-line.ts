@@ -1,97 +1,163 @@
-// Takes new jobs through the middleware, and sends those of a queue in the order of their calls, however long the
-// middleware takes for each.
+// Sends the jobs of a queue in the order of their calls, however long the schema and the middleware take for each.
 
 import { getOrMake } from '../../base/get-or-make.ts'
-import { AbortedError } from '../errors.ts'
-import type { CallOptions } from '../executor.ts'
+import { AbortedError, ClosedError, DeadlineError } from '../errors.ts'
 import { Fifo } from '../session/fifo.ts'
 import { watchWait } from './locator.ts'
 import type { Chain } from './middleware.ts'
 import { type AddedJob, type OutgoingJob, type PreparedJob, withFields } from './new-job.ts'
-import { reasonOf } from './payload.ts'
+import { shownReasonOf } from './thrown.ts'
 
 /** @param waitedMs how much of its deadline the job has used */
-type Send = (job: PreparedJob, waitedMs: number) => Promise<AddedJob>
+export type Send = (job: PreparedJob, waitedMs: number) => Promise<AddedJob>
 
-/** The place of a job in its line. */
-type Turn = {
-  /** null: its middleware has not called `next` yet. */
+export type Patience = {
+  readonly deadlineMs: number
+  /** The deadline starts again whenever an earlier `addMany` gets on. */
+  readonly restarts: boolean
+  readonly signal: AbortSignal | undefined
+}
+
+type Line = {
+  readonly queue: string
+  readonly turns: Fifo<Turn>
+  /** When an `addMany` at its head last got on, by `performance.now()`. */
+  movedAt: number
+  isAdvancing: boolean
+}
+
+/** The place of an `add`, or of a whole `addMany`, in the line of its queue. */
+export type Turn = {
+  readonly line: Line
+  /** Sends the job that is ready, and waits only for earlier turns. */
   send: (() => void) | null
-  /** It was sent or given up. */
+  /** Fails the job that has not been sent. */
+  giveUp: ((error: unknown) => void) | null
   isOver: boolean
 }
 
 export class AddLine {
-  readonly #chain: Chain<OutgoingJob, AddedJob>
-  readonly #deadlineMs: number
+  /** How many turns are not over. */
+  length = 0
+  readonly #chain: Chain<OutgoingJob, AddedJob> | null
   /** Only queues with unsent jobs have a line. */
-  readonly #lines = new Map<string, Fifo<Turn>>()
+  readonly #lines = new Map<string, Line>()
 
-  constructor(chain: Chain<OutgoingJob, AddedJob>, deadlineMs: number) {
+  constructor(chain: Chain<OutgoingJob, AddedJob> | null) {
     this.#chain = chain
-    this.#deadlineMs = deadlineMs
   }
 
-  /** Settles when the middleware has ended, or when the deadline or the signal comes before the job is sent. */
-  add(job: PreparedJob, { deadlineMs, signal }: CallOptions, send: Send): Promise<AddedJob> {
-    const queue = job.to.name
-    const outgoing = job.outgoing as OutgoingJob
-    const since = performance.now()
-    const turn: Turn = { send: null, isOver: false }
-    getOrMake(this.#lines, queue, () => new Fifo<Turn>()).push(turn)
+  /** Whether a valid job can be sent at once, in its turn or without one. */
+  isClear(queue: string, turn: Turn | null): boolean {
+    if (this.#chain !== null) return false
+    return this.length === 0 || this.#lines.get(queue)?.turns.peek() === (turn ?? undefined)
+  }
+
+  /** Later jobs of the queue wait until the caller leaves. */
+  enter(queue: string): Turn {
+    const begin = (): Line => ({ queue, turns: new Fifo(), movedAt: 0, isAdvancing: false })
+    const line = getOrMake(this.#lines, queue, begin)
+    const turn = { line, send: null, giveUp: null, isOver: false }
+    line.turns.push(turn)
+    this.length += 1
+    return turn
+  }
+
+  leave(turn: Turn): void {
+    if (turn.isOver) return
+    turn.isOver = true
+    this.length -= 1
+    this.#advance(turn.line)
+  }
+
+  /**
+   * Takes a job through its middleware once it is `checked`, and sends it in its turn. Settles when the middleware has
+   * ended, or when the deadline or the signal comes before the job is sent.
+   */
+  add(
+    job: PreparedJob,
+    checked: Promise<unknown> | null,
+    turn: Turn,
+    { deadlineMs, restarts, signal }: Patience,
+    send: Send,
+  ): Promise<AddedJob> {
+    const calledAt = performance.now()
+    const since = (): number => (restarts ? Math.max(calledAt, turn.line.movedAt) : calledAt)
     return new Promise((resolve, reject) => {
       let sent: Promise<AddedJob> | null = null
-      let unwatch = (): void => {}
-      let refusal: unknown
+      let refusal: { readonly error: unknown } | null = null
       let refuse: ((error: unknown) => void) | null = null
-      const giveUp = (error: unknown): void => {
-        turn.isOver = true
-        refusal = error
+      let unwatch = (): void => {}
+      const stopWaiting = (): void => {
+        turn.send = null
+        turn.giveUp = null
         unwatch()
+      }
+      const giveUp = (error: unknown): void => {
+        if (refusal !== null) return
+        refusal = { error }
+        stopWaiting()
         refuse?.(error)
         reject(error)
-        this.#advance(queue)
       }
-      const core = (): Promise<AddedJob> =>
+      const core = (full: PreparedJob): Promise<AddedJob> =>
         new Promise((pass, fail) => {
-          if (turn.isOver) throw refusal
-          const full = withFields(job, outgoing.fields)
+          if (refusal !== null) throw refusal.error
           refuse = fail
           turn.send = () => {
-            unwatch()
-            sent = send(full, performance.now() - since)
+            stopWaiting()
+            sent = send(full, performance.now() - since())
             pass(sent)
           }
-          this.#advance(queue)
+          this.#advance(turn.line)
         })
-      this.#chain(outgoing, core).then(resolve, error => {
+      const begin = (): Promise<AddedJob> => {
+        const { outgoing } = job
+        if (outgoing === null || this.#chain === null || refusal !== null) return core(job)
+        return this.#chain(outgoing, () => core(withFields(job, outgoing.fields)))
+      }
+      const watch = (from: number): void => {
+        const why = `a schema has not answered or a middleware has not called next, for this job of ${job.to.name} or an earlier one, or an earlier addMany is still under way`
+        unwatch = watchWait(why, from + deadlineMs, signal, error => {
+          if (!(error instanceof DeadlineError && since() > from)) return giveUp(error)
+          unwatch()
+          watch(since())
+        })
+      }
+      turn.giveUp = giveUp
+      if (signal?.aborted) giveUp(new AbortedError(signal.reason))
+      void (checked === null ? begin() : checked.then(begin)).then(resolve, error => {
         if (sent === null) giveUp(error)
         else resolve(despite(error, sent))
       })
-      if (turn.isOver) return
-      if (signal?.aborted) return giveUp(new AbortedError(signal.reason))
-      const why = `a middleware has not called next for this job of ${queue}, or for an earlier one`
-      unwatch = watchWait(why, since + (deadlineMs ?? this.#deadlineMs), signal, giveUp)
+      if (sent === null && refusal === null) watch(calledAt)
     })
   }
 
-  #advance(queue: string): void {
-    const line = this.#lines.get(queue)
-    for (let turn = line?.peek(); turn !== undefined; turn = line?.peek()) {
-      if (!turn.isOver && turn.send === null) return
-      line?.shift()
-      if (turn.isOver) continue
-      turn.isOver = true
-      turn.send?.()
+  /** Fails the jobs that have not been sent. */
+  close(): void {
+    for (const { turns } of this.#lines.values())
+      for (const turn of turns.toArray()) turn.giveUp?.(new ClosedError())
+  }
+
+  #advance(line: Line): void {
+    // A turn leaves while it sends, and a recursion would be as deep as the line is long.
+    if (line.isAdvancing) return
+    line.isAdvancing = true
+    const { turns } = line
+    for (let turn = turns.peek(); turn?.isOver || turn?.send; turn = turns.peek()) {
+      if (turn.isOver) turns.shift()
+      else turn.send?.()
     }
-    this.#lines.delete(queue)
+    line.isAdvancing = false
+    if (turns.length === 0) this.#lines.delete(line.queue)
   }
 }
 
 /** A caller who gets an error may add the job again. So a stored job succeeds, whatever its middleware throws. */
 async function despite(error: unknown, sent: Promise<AddedJob>): Promise<AddedJob> {
   const added = await sent.catch(() => Promise.reject(error))
-  const text = `job ${JSON.stringify(added.id)} was added, but a middleware has thrown: ${reasonOf(error)}`
+  const text = `job ${JSON.stringify(added.id)} was added, but a middleware has thrown: ${shownReasonOf(error)}`
   process.emitWarning(text, { code: 'SLOTCAST_MIDDLEWARE' })
   return added
 }

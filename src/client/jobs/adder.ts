@@ -1,18 +1,27 @@
 // Adds jobs as appends, which are stored once and in the order of their calls.
 
-import type { Appender, AppendLimits } from '../append/append.ts'
+import { types } from 'node:util'
+import type { AppendLimits } from '../append/append.ts'
 import { afterSending, paceResult, SLICE_RESULTS } from '../append/result-pacer.ts'
-import { AbortedError, SlotcastError } from '../errors.ts'
+import {
+  AbortedError,
+  ClosedError,
+  DeadlineError,
+  QueueFullError,
+  SlotcastError,
+} from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
 import { Fifo } from '../session/fifo.ts'
 import { WINDOW_WEIGHT } from '../session/window.ts'
-import { AddLine } from './add-line.ts'
+import type { Writes } from '../writes.ts'
+import { AddLine, type Send, type Turn } from './add-line.ts'
+import type { ClusterVersion } from './cluster-version.ts'
 import type { Locator } from './locator.ts'
 import type { AddedJob, PreparedJob } from './new-job.ts'
-import { type Add, type JobCaller, Partitioner } from './partitioner.ts'
-import { reasonOf } from './payload.ts'
-import { isThrown } from './thrown.ts'
+import type { Add, JobCaller, Partitioner } from './partitioner.ts'
+import { QUOTES_DATA, quotingData, reasonOf, validate } from './payload.ts'
+import { isThrown, propertyOf } from './thrown.ts'
 
 /** The most data that one `addMany` has on its way. One job may exceed it. */
 const OPEN_LENGTH_MAX = 4 * 1024 * 1024
@@ -25,6 +34,8 @@ export class AddManyError extends SlotcastError {
   override readonly name = 'AddManyError'
   /** One for each job up to the last that was sent, in their order. The jobs after those were not added. */
   readonly outcomes: readonly (AddedJob | Error)[]
+  /** The index of the job at which it has stopped. If that job is invalid, no later one was sent. */
+  readonly position: number
 
   constructor(outcomes: readonly (AddedJob | Error)[], cause: unknown) {
     const added = outcomes.filter(each => !(each instanceof Error)).length
@@ -35,72 +46,189 @@ export class AddManyError extends SlotcastError {
       cause,
     )
     this.outcomes = outcomes
+    const failed = outcomes.indexOf(cause as Error)
+    this.position = failed < 0 ? outcomes.length : failed
+    if (propertyOf(cause, QUOTES_DATA) === true) quotingData(this)
   }
 }
 
-export class Adder {
-  readonly #locator: Locator
-  readonly #partitioner: Partitioner
-  readonly #hasRoom: () => boolean
-  /** null: no middleware wraps adding. */
-  readonly #line: AddLine | null
+type Parts = {
+  readonly partitioner: Partitioner
+  readonly locator: Locator
+  readonly version: ClusterVersion
+  readonly writes: Writes
+  /** How many calls of the client have no result. */
+  open(): number
+}
 
-  /** @param open how many calls of the client have no result */
-  constructor(appender: Appender, locator: Locator, settings: ClientSettings, open: () => number) {
-    this.#locator = locator
-    this.#partitioner = new Partitioner(locator, settings, appender)
-    const chain = settings.middleware.add
-    this.#line = chain && new AddLine(chain, settings.deadlineMs)
-    // The other half is left to the application's other calls.
-    this.#hasRoom = () => open() + this.#partitioner.held < settings.maxQueued / 2
+type Pending = PreparedJob | Promise<PreparedJob>
+
+export class Adder {
+  readonly #parts: Parts
+  readonly #settings: ClientSettings
+  readonly #line: AddLine
+  readonly #runs = new Set<Run>()
+
+  constructor(parts: Parts, settings: ClientSettings) {
+    this.#parts = parts
+    this.#settings = settings
+    this.#line = new AddLine(settings.middleware.add)
   }
 
+  /** @throws what a synchronous check of the job throws */
   add(job: PreparedJob, options: CallOptions): Promise<AddedJob> {
     const { deadlineMs, signal } = options
-    if (this.#line === null) return this.#send(job, deadlineMs, signal)
-    return this.#line.add(job, options, (full, waitedMs) =>
-      this.#send(full, deadlineMs && Math.max(1, Math.ceil(deadlineMs - waitedMs)), signal),
-    )
+    const { writes } = this.#parts
+    const line = this.#line
+    if (writes.isClosed) throw new ClosedError()
+    if (line.length >= this.#settings.maxQueued) throw new QueueFullError(this.#settings.maxQueued)
+    const checked = this.#check(job, options)
+    if (checked === null && line.isClear(job.to.name, null))
+      return this.#send(job, deadlineMs, signal, writes)
+    const turn = line.enter(job.to.name)
+    const limitMs = deadlineMs ?? this.#settings.deadlineMs
+    const patience = { deadlineMs: limitMs, restarts: deadlineMs === undefined, signal }
+    const cohort = writes.begin()
+    const added = line.add(job, checked, turn, patience, (full, waitedMs) => {
+      const isOpenEnded = deadlineMs === undefined && job.order !== undefined
+      const leftMs = isOpenEnded ? undefined : Math.max(1, Math.ceil(limitMs - waitedMs))
+      const sent = this.#send(full, leftMs, signal, null)
+      line.leave(turn)
+      return sent
+    })
+    added.catch(() => line.leave(turn))
+    return writes.endWith(cohort, added)
   }
 
-  #send(job: PreparedJob, deadlineMs?: number, signal?: AbortSignal): Promise<AddedJob> {
+  /** Checks the data and the cluster's version. @returns a promise only if that takes time */
+  #check({ json, to, newest }: PreparedJob, options: CallOptions): Promise<unknown> | null {
+    const { version } = this.#parts
+    const valid = to.schema === null ? null : validate(json, to.schema)
+    if (newest === null || version.isKnown(newest.since)) return valid
+    return Promise.all([valid, version.require(newest.key, options, newest.since)])
+  }
+
+  /** @param writes null: the caller counts the job */
+  #send(
+    job: PreparedJob,
+    deadlineMs: number | undefined,
+    signal: AbortSignal | undefined,
+    writes: Writes | null,
+  ): Promise<AddedJob> {
     // A long line of one `order` fails only if it stands still, since a failure would leave a gap in it.
     const progress = job.order !== undefined && deadlineMs === undefined ? { at: 0 } : undefined
+    const cohort = writes?.begin()
     return new Promise((resolve, reject) => {
-      const settle = (outcome: AddedJob | Error): void =>
-        'entryId' in outcome ? paceResult(resolve, outcome) : paceResult(reject, outcome)
-      this.#partitioner.add(job, { deadlineMs, signal, progress }, { settle })
+      const settle = (outcome: AddedJob | Error): void => {
+        if (cohort !== undefined) writes?.end(cohort, outcome)
+        if ('entryId' in outcome) paceResult(resolve, outcome)
+        else paceResult(reject, outcome)
+      }
+      this.#parts.partitioner.add(job, { deadlineMs, signal, progress }, { settle })
     })
   }
 
   /** The signal only stops further jobs, so that it leaves none in doubt. */
   async addMany<T>(
+    queue: string,
     jobs: Iterable<T> | AsyncIterable<T>,
     options: CallOptions,
-    prepare: (job: T) => PreparedJob | Promise<PreparedJob>,
+    prepare: (job: T) => PreparedJob,
   ): Promise<AddedJob[]> {
-    const run = new Run(this.#partitioner, options.deadlineMs, options.signal)
-    const line = this.#line
-    const mustWait = ({ to }: PreparedJob): boolean =>
-      run.takesMore() && (run.isFull(this.#locator.keysOf(to.name).length) || !this.#hasRoom())
-    const addLater = async (prepared: PreparedJob | Promise<PreparedJob>): Promise<void> => {
-      const job = await prepared
-      if (run.endsSlice) await afterSending()
-      while (mustWait(job)) await run.change()
-      if (line === null) run.add(job)
-      else if (run.takesMore()) await run.addThrough(line, job, options)
+    const { writes, partitioner } = this.#parts
+    if (writes.isClosed) throw new AddManyError([], new ClosedError())
+    const pendingOf = (each: T): Pending =>
+      isPromise<T>(each) ? each.then(prepare) : prepare(each)
+    const run = new Run(partitioner, options.deadlineMs, options.signal)
+    const cohort = writes.begin()
+    this.#runs.add(run)
+    // The caller may change a collection and its items as soon as this call returns.
+    const copy =
+      Array.isArray(jobs) || types.isSet(jobs) ? copyOf(jobs as Iterable<T>, pendingOf) : null
+    const fed =
+      copy === null
+        ? this.#feed(run, queue, jobs, pendingOf, options)
+        : this.#feed(run, queue, copy, each => each, options, true)
+    try {
+      const added = await run.end(fed)
+      writes.end(cohort)
+      return added
+    } catch (error) {
+      const { outcomes, cause } = error as AddManyError
+      const added = outcomes.filter(each => 'entryId' in each).length
+      writes.end(cohort, cause, Math.max(1, (copy ?? outcomes).length - added))
+      throw error
+    } finally {
+      this.#runs.delete(run)
     }
+  }
+
+  /**
+   * Gives the jobs to `run` as fast as there is room. Never fails.
+   *
+   * @param isCopy later calls wait for all of the jobs. Otherwise they pass whenever the run waits for room or for
+   *   its next job, since it may never end.
+   */
+  async #feed<T>(
+    run: Run,
+    queue: string,
+    jobs: Iterable<T> | AsyncIterable<T>,
+    pendingOf: (each: T) => Pending,
+    options: CallOptions,
+    isCopy = false,
+  ): Promise<void> {
+    const { locator, partitioner, open } = this.#parts
+    const { deadlineMs = this.#settings.deadlineMs, signal } = options
+    const line = this.#line
+    let turn: Turn | null = null
+    const leave = (): void => {
+      if (turn !== null) line.leave(turn)
+      turn = null
+    }
+    // The other half is left to the application's other calls.
+    const isCrowded = (): boolean => open() + partitioner.held >= this.#settings.maxQueued / 2
+    const mustWait = (): boolean =>
+      run.takesMore() && (run.isFull(locator.keysOf(queue).length) || isCrowded())
     /** @returns a promise only if the job has to wait, since an `await` costs as much as the rest */
+    const addNow = (job: PreparedJob): Promise<void> | null => {
+      if (!run.takesMore()) return null
+      const checked = this.#check(job, options)
+      if (checked === null && line.isClear(queue, turn)) {
+        run.add(job)
+        return null
+      }
+      turn ??= line.enter(queue)
+      const own = turn
+      return run.addThrough(send =>
+        line.add(job, checked, own, { deadlineMs, restarts: true, signal }, (full, waitedMs) => {
+          own.line.movedAt = performance.now()
+          return send(full, waitedMs)
+        }),
+      )
+    }
+    const addLater = async (pending: Pending): Promise<void> => {
+      if (isCopy) turn ??= line.enter(queue)
+      else leave()
+      const job = await pending
+      if (run.endsSlice) await afterSending()
+      const endsAt = performance.now() + (options.deadlineMs ?? Infinity)
+      while (mustWait()) {
+        if (run.isIdle && performance.now() >= endsAt)
+          throw new DeadlineError('the deadline passed: other calls have left the client no room')
+        await run.change()
+      }
+      if (turn !== null && line.isClear(queue, turn)) turn.line.movedAt = performance.now()
+      await addNow(job)
+    }
     const add = (each: T): Promise<void> | null => {
-      const job = isPromise<T>(each) ? each.then(prepare) : prepare(each)
-      if (line !== null || 'then' in job || run.endsSlice || mustWait(job)) return addLater(job)
-      run.add(job)
-      return null
+      const job = pendingOf(each)
+      return 'then' in job || run.endsSlice || mustWait() ? addLater(job) : addNow(job)
     }
     try {
       if (Symbol.asyncIterator in Object(jobs))
         for await (const each of jobs) {
           await add(each)
+          leave()
           if (!run.goesOn) break
         }
       else
@@ -112,8 +240,31 @@ export class Adder {
     } catch (error) {
       run.stop(error, Infinity)
     }
-    return await run.end()
+    leave()
   }
+
+  /** Fails the jobs that have not been sent. */
+  close(): void {
+    for (const run of this.#runs) run.close()
+    this.#line.close()
+    this.#parts.partitioner.close()
+  }
+}
+
+/** Prepares jobs up to the first invalid one, which becomes a rejected promise. */
+function copyOf<T>(jobs: Iterable<T>, pendingOf: (each: T) => Pending): Pending[] {
+  const all: Pending[] = []
+  const keep = (job: Pending): void => {
+    // The run may stop before it gets to this job.
+    if ('then' in job) job.catch(() => {})
+    all.push(job)
+  }
+  try {
+    for (const each of jobs) keep(pendingOf(each))
+  } catch (error) {
+    keep(Promise.reject(error))
+  }
+  return all
 }
 
 /** The jobs of one `addMany`. */
@@ -130,7 +281,9 @@ class Run implements JobCaller {
   readonly #causes: unknown[] = []
   /** How many jobs at the end were taken back. */
   #withdrawn = 0
-  #wake: (() => void) | null = null
+  readonly #waiters: (() => void)[] = []
+  /** Ends the wait for further jobs. */
+  #cut: () => void = () => {}
 
   constructor(partitioner: Partitioner, deadlineMs?: number, signal?: AbortSignal) {
     this.#partitioner = partitioner
@@ -141,6 +294,10 @@ class Run implements JobCaller {
 
   get goesOn(): boolean {
     return this.#causes.length === 0
+  }
+
+  get isIdle(): boolean {
+    return this.#open.length === 0
   }
 
   /** Whether the jobs so far should leave before the next one, so that the cluster works while more are made. */
@@ -170,7 +327,7 @@ class Run implements JobCaller {
   }
 
   /** Resolves once the job is sent. It stays open until its middleware has ended, so the bounds cover that too. */
-  addThrough(line: AddLine, job: PreparedJob, options: CallOptions): Promise<void> {
+  addThrough(pass: (send: Send) => Promise<AddedJob>): Promise<void> {
     return new Promise((taken, refused) => {
       let add: Add | null = null
       const send = (full: PreparedJob): Promise<AddedJob> =>
@@ -186,7 +343,7 @@ class Run implements JobCaller {
           if (add === null) reject(new AbortedError(this.#causes[0]))
           else taken()
         })
-      line.add(job, options, send).then(
+      pass(send).then(
         added => this.settle(added, add as Add),
         error => {
           if (add === null) refused(error)
@@ -199,8 +356,7 @@ class Run implements JobCaller {
   settle(outcome: AddedJob | Error, { position }: Add): void {
     this.#outcomes[position] = outcome
     if (!('entryId' in outcome)) this.stop(outcome, position + 1)
-    this.#wake?.()
-    this.#wake = null
+    while (this.#waiters.length > 0) this.#waiters.pop()?.()
   }
 
   /** Sends no more jobs, and takes back those from `position` on that it can. */
@@ -216,13 +372,23 @@ class Run implements JobCaller {
     if (this.#collect()) return
     await new Promise<void>(resolve => {
       if (this.#open.length === 0) setTimeout(resolve, CROWDED_MS)
-      else this.#wake = resolve
+      else this.#waiters.push(resolve)
     })
     this.#collect()
   }
 
-  /** Waits for all outcomes. @throws AddManyError */
-  async end(): Promise<AddedJob[]> {
+  /** The client has closed, so the run does not wait for an iterable that has no next job yet. */
+  close(): void {
+    this.stop(new ClosedError(), Infinity)
+    this.#cut()
+  }
+
+  /** Waits until the run is `fed`, and then for all outcomes. @throws AddManyError */
+  async end(fed: Promise<void>): Promise<AddedJob[]> {
+    await new Promise<void>(resolve => {
+      this.#cut = resolve
+      void fed.then(resolve)
+    })
     while (this.#open.length > 0) await this.change()
     this.#signal?.removeEventListener('abort', this.#abort)
     const outcomes = this.#outcomes as AddedJob[]

@@ -3,28 +3,44 @@
 import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import type { Appender } from '../append/append.ts'
 import { ReplyError } from '../errors.ts'
-import type { CallOptions, Executor } from '../executor.ts'
+import type { CallOptions } from '../executor.ts'
+
+type Ping = (options: CallOptions) => Promise<unknown>
 
 export class ClusterVersion {
-  readonly #executor: Executor
+  readonly #ping: Ping
   readonly #told: Pick<Appender, 'clusterVersion'>
 
-  constructor(executor: Executor, told: Pick<Appender, 'clusterVersion'>) {
-    this.#executor = executor
+  constructor(ping: Ping, told: Pick<Appender, 'clusterVersion'>) {
+    this.#ping = ping
     this.#told = told
   }
 
-  /** @throws ReplyError unless the cluster has the version that `feature` needs */
-  async require(feature: string, { deadlineMs, signal }: CallOptions): Promise<void> {
-    if (this.#told.clusterVersion >= SHARED_QUEUES_LEVEL) return
+  /** Whether a node has already told this version, or a higher one. */
+  isKnown(version: number): boolean {
+    return this.#told.clusterVersion >= version
+  }
+
+  /** Asks a node unless the answer is known. */
+  async has(version: number, { deadlineMs, signal }: CallOptions): Promise<boolean> {
+    if (this.isKnown(version)) return true
     // Every answer tells the version, even a refusal.
-    await this.#executor
-      .execute(['PING'], { ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) })
-      .catch(error => {
+    await this.#ping({ ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) }).catch(
+      error => {
         if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
-      })
-    if (this.#told.clusterVersion >= SHARED_QUEUES_LEVEL) return
-    const need = `cluster version ${SHARED_QUEUES_LEVEL} (release 0.5) or later`
-    throw new ReplyError(`ERR ${feature} needs ${need}; upgrade all nodes`, false, 'NOT_UPGRADED')
+      },
+    )
+    return this.isKnown(version)
+  }
+
+  /** @throws ReplyError unless the cluster has the version that `feature` needs */
+  async require(
+    feature: string,
+    options: CallOptions,
+    version: number = SHARED_QUEUES_LEVEL,
+  ): Promise<void> {
+    if (await this.has(version, options)) return
+    const text = `ERR ${feature} needs cluster version ${version} or later; upgrade all nodes`
+    throw new ReplyError(text, false, 'NOT_UPGRADED')
   }
 }

@@ -1,7 +1,9 @@
 // Reads and redrives the dead letters of a queue, over all its partitions.
 
+import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { entryIn, splitEntry } from '../../base/partitions.ts'
 import { JobServiceService as service } from '../../gen/slotcast/v1/job_service.ts'
+import { checkWhole } from '../arguments.ts'
 import { Entry } from '../entry.ts'
 import { ReplyError, UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
@@ -31,89 +33,84 @@ type Host = {
 }
 
 export async function deadLettersOf(
-  { client: { groups }, locator }: Host,
+  host: Host,
   queue: string,
-  { group = GROUP, ...options }: DeadLetterOptions,
+  { group = GROUP, count = PAGE_LETTERS, after, ...call }: DeadLetterOptions,
 ): Promise<(DeadLetter & JobStory)[]> {
-  try {
-    return await groups.deadLetters(queue, group, options).catch(ifUnused(group, []))
-  } catch (error) {
-    if (!isWrongType(error)) throw error
-    return await readInTurn(groups, await locator.locate(queue, { wrongType: error }, options), {
-      ...options,
-      group,
-    })
-  }
-}
-
-async function readInTurn(
-  groups: Groups,
-  keys: readonly string[],
-  { count = PAGE_LETTERS, after, group = GROUP, ...call }: DeadLetterOptions,
-): Promise<(DeadLetter & JobStory)[]> {
-  const from = splitEntry(after ?? '0-0@0')
-  if (from.index === null || from.index >= keys.length)
-    throw new UsageError(
-      'after must be the id of a dead letter, which ends with @ and its partition',
-    )
+  const from = splitEntry(after ?? '0-0')
   const all: (DeadLetter & JobStory)[] = []
-  for (let index = from.index; index < keys.length && all.length < count; index += 1) {
-    const page = {
-      ...call,
-      count: count - all.length,
-      after: index === from.index ? from.entry : '0-0',
+  await inEachStream(host, queue, group, call, async (key, index, streams) => {
+    if (index !== null && after !== undefined && (from.index ?? streams) >= streams)
+      throw new UsageError(
+        'after must be the id of a dead letter, which ends with @ and its partition',
+      )
+    if (index !== null && index < (from.index ?? 0)) return
+    const start = index === null ? after : index === from.index ? from.entry : undefined
+    const page = { ...call, count, after: start ?? '0-0' }
+    while (all.length < count) {
+      const letters = await host.client.groups.deadLetters(key, group, page)
+      // Other queues and groups may share the stream.
+      for (const letter of letters.filter(each => each.key === key && each.group === group)) {
+        const entry = new Entry(entryIn(index, letter.entry.id), letter.entry.fields)
+        all.push({ ...letter, id: entryIn(index, letter.id), entry })
+      }
+      if (letters.length < page.count) return
+      page.after = (letters.at(-1) as DeadLetter).id
+      page.count = Math.max(count - all.length, PAGE_LETTERS)
     }
-    const letters = await groups
-      .deadLetters(keys[index] as string, group, page)
-      .catch(ifUnused(group, []))
-    for (const letter of letters) {
-      const entry = new Entry(entryIn(index, letter.entry.id), letter.entry.fields)
-      all.push({ ...letter, id: entryIn(index, letter.id), entry })
-    }
-  }
-  return all
+  })
+  return all.slice(0, count)
 }
 
 export async function redrive(
   host: Host,
   queue: string,
-  { group = GROUP, ...options }: RedriveOptions,
+  { group = GROUP, count, ...call }: RedriveOptions,
 ): Promise<number> {
-  try {
-    return await host.client.groups.redrive(queue, group, options).catch(ifUnused(group, 0))
-  } catch (error) {
-    if (!isWrongType(error)) throw error
-    await host.locator.locate(queue, { wrongType: error }, options)
-  }
-  const { calls } = host
-  if (group !== GROUP)
-    await host.version.require('a redrive of a further group with partitions', options)
-  const { counts, deadOfGroups } = await calls.repeating(
-    service.describe,
-    { queue, allowPartial: false },
-    options,
-  )
-  const dead = group === GROUP ? counts?.dead : deadOfGroups[group]
-  if (group !== GROUP && !Object.hasOwn(deadOfGroups, group))
-    throw new ReplyError(`NOGROUP the queue ${queue} has no group ${group}`)
-  // No more than there are now, so that the call ends although jobs fail again.
-  const most = Math.min(Number(dead ?? 0), options.count ?? Infinity)
+  checkWhole('count', count)
   let done = 0
-  while (done < most) {
-    const request = { queue, group, count: Math.min(most - done, REDRIVE_COUNT_MAX) }
-    const { count } = await calls.once(service.redrive, request, options)
-    if (count === 0) break
-    done += count
+  const left = (): number => (count ?? Number.MAX_SAFE_INTEGER) - done
+  try {
+    // Older nodes would ignore the token, and return jobs that have died again.
+    if (await host.version.has(SHARED_QUEUES_LEVEL, call)) {
+      for (let pageToken = ''; left() > 0; ) {
+        const request = { queue, group, count: Math.min(left(), REDRIVE_COUNT_MAX), pageToken }
+        const page = await host.calls.once(service.redrive, request, call)
+        done += page.count
+        pageToken = page.nextPageToken
+        if (pageToken === '') break
+      }
+      return done
+    }
+  } catch (error) {
+    if (done > 0 || !(error instanceof ReplyError && error.code === 'NOPERM')) throw error
   }
+  await inEachStream(host, queue, group, call, async key => {
+    done += await host.client.groups.redrive(key, group, { ...call, count: left() })
+  })
   return done
 }
 
-/** A queue has no `workers` until its first worker starts. Any other group that is missing may be misspelt. */
-function ifUnused<T>(group: string, nothing: T): (error: unknown) => T {
-  return error => {
+/** Visits the queue's own stream, whose index is null. If that meets WRONGTYPE, it visits the partitions in turn. */
+async function inEachStream(
+  { locator }: Host,
+  queue: string,
+  group: string,
+  call: CallOptions,
+  visit: (key: string, index: number | null, streams: number) => Promise<void>,
+): Promise<void> {
+  // A queue has no `workers` until its first worker starts. Any other group that is missing may be misspelt.
+  const unlessUnused = (error: unknown): void => {
     const isMissing =
       error instanceof ReplyError && ['NOGROUP', 'NO_SUCH_KEY'].includes(error.reason)
-    if (isMissing && group === GROUP) return nothing
-    throw error
+    if (!isMissing || group !== GROUP) throw error
+  }
+  try {
+    await visit(queue, null, 1).catch(unlessUnused)
+  } catch (error) {
+    if (!isWrongType(error)) throw error
+    const keys = await locator.locate(queue, { wrongType: error }, call)
+    for (const [index, key] of keys.entries())
+      await visit(key, index, keys.length).catch(unlessUnused)
   }
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { clientErrorOf } from '../../base/errors.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
+import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
 import {
   AbortedError,
   ClosedError,
@@ -18,6 +19,8 @@ import { NodeSearch, NodeTurns } from './node-search.ts'
 
 /** How often open calls are checked for their deadlines, signals and silent nodes. */
 const CHECK_MS = 50
+/** Adds that have begun need these calls, so they go on after `drain`. */
+const FOR_ADDS: readonly string[] = [JobServiceService.locate.path, JobServiceService.add.path]
 
 type OfQueue = { readonly queue: string }
 type Line = { readonly connection: Connection; calls: number; probe: { cancel(): void } | null }
@@ -47,6 +50,7 @@ export class JobCalls {
   /** Idle ones do not keep the process alive. */
   readonly #lines = new Map<string, Line>()
   #open = 0
+  #isDraining = false
   #isClosed = false
 
   constructor(
@@ -71,6 +75,11 @@ export class JobCalls {
   /** @throws InDoubtError rather than repeat what may have been done */
   once<Q extends OfQueue, A>(method: Method<Q, A>, request: Q, options: CallOptions): Promise<A> {
     return this.#call({ method, request, options, isRepeatable: false })
+  }
+
+  /** Ends and refuses the calls that no add needs. */
+  drain(): void {
+    this.#isDraining = true
   }
 
   close(): void {
@@ -118,8 +127,9 @@ export class JobCalls {
   }
 
   /** Why the call is given up; null: it goes on. */
-  #endOf<Q, A>({ options: { signal }, endsAt, lastError }: Call<Q, A>): Error | null {
-    if (this.#isClosed) return new ClosedError()
+  #endOf<Q, A>({ method, options: { signal }, endsAt, lastError }: Call<Q, A>): Error | null {
+    if (this.#isClosed || (this.#isDraining && !FOR_ADDS.includes(method.path)))
+      return new ClosedError()
     if (signal?.aborted) return new AbortedError(signal.reason)
     if (performance.now() < endsAt) return null
     const why = lastError?.message ?? 'no answer came'

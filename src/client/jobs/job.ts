@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { limits } from '../../base/limits.ts'
-import { UsageError } from '../errors.ts'
+import { UsageError, VERDICT } from '../errors.ts'
 import type { Attempt } from './attempt.ts'
 import { jsonBytesOf } from './payload.ts'
 
@@ -86,3 +86,4 @@ export class RetryLater extends Error {
     this.delayMs = Math.ceil(delayMs)
   }
 }
+Object.defineProperty(RetryLater.prototype, VERDICT, { value: 'later' })

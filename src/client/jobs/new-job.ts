@@ -1,13 +1,23 @@
 // A job to add: its options, and its arguments of XADD.
 
+import {
+  type EntryOptions,
+  FURTHER_FIELDS_MAX,
+  JOB_OPTIONS,
+  type JobOption,
+  OWN_FIELDS,
+} from '../../base/job-options.ts'
+import { OOM_RETRY_LEVEL } from '../../base/level.ts'
+import { NewJob as JobMessage } from '../../gen/slotcast/v1/job.ts'
 import { checkFlag, checkText, checkWhole } from '../arguments.ts'
+import { durationOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import { addContextWords, carrierOf, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import { type AppendOptions, addDeliveryWords, PLAIN_HEAD } from '../typed/append-options.ts'
-import { encode, type Schema } from './payload.ts'
+import { JsonText, jsonOf, type Schema } from './payload.ts'
 import { SETTING_HINTS } from './queue-settings.ts'
 
 /** Jobs wait in another stream, whose IDs may equal those of the queue. */
@@ -16,23 +26,16 @@ export const LATER = 'later:'
 /** The value of `XADD JOB` that asks for one day from when the job is due. Older clusters take it as a time. */
 const REMEMBER_DEFAULT = 86_400_001
 
-/** Workers get no more. A job's `order` counts as one. */
-const FIELDS_MAX = 64
-const OWN_FIELDS = ['data', 'id', 'order', 'timeout-ms', 'keep-result']
+/** The cluster version of release 0.4, which is the oldest that has jobs. */
+export const JOBS_VERSION = OOM_RETRY_LEVEL
+
 const TRACE_FIELDS = ['traceparent', 'tracestate', 'baggage']
 
-type JobOptions = Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
-  /** A job with an `id` that the queue remembers is not added again. Not with `every`. */
-  readonly id?: string
-  /** Jobs with the same value run one at a time, in the order of their arrival. */
-  readonly order?: string
-  /** An attempt fails after this time. Default: that of the queue. */
-  readonly timeoutMs?: number
-  /** Stores the handler's result for `get` and `wait`. Only with `id`. */
-  readonly keepResult?: boolean
-  /** Leaves out an arrival while the last one waits. Only with `every`. */
-  readonly skipIfWaiting?: boolean
-}
+type JobOptions = EntryOptions &
+  Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
+    /** Leaves out an arrival while the last one waits. Only with `every`. */
+    readonly skipIfWaiting?: boolean
+  }
 
 export type AddOptions = CallOptions & JobOptions
 export type NewJob<Input = unknown> = JobOptions & { readonly data: Input }
@@ -78,6 +81,12 @@ export type PreparedJob = {
   readonly head: readonly Word[]
   readonly fields: readonly Word[]
   readonly dataLength: number
+  /** Its data, which the schema has yet to check. */
+  readonly json: string
+  /** The given option that needs the highest cluster version, if that is above JOBS_VERSION. */
+  readonly newest: JobOption | null
+  /** A recurring job as JobService.Add takes it; null for any other. */
+  readonly schedule: JobMessage | null
   /** null: no middleware wraps adding. */
   readonly outgoing: OutgoingJob | null
 }
@@ -100,46 +109,110 @@ const EVERY_NAMES = new OptionNames<Required<JobOptions>['every']>('every', {
   rule: true,
 })
 
-/** @returns a promise only if the schema is asynchronous @throws UsageError */
-export function prepare(
-  to: Destination,
-  data: unknown,
-  options: JobOptions,
-): PreparedJob | Promise<PreparedJob> {
-  check(options)
-  const json = encode(data, to.schema)
-  if (typeof json === 'string') return withJson(to, data, json, options)
-  return json.then(text => withJson(to, data, text, options))
-}
+/** The names of the options that are fields of the entry, for `OptionNames`. */
+export const ENTRY_NAMES = Object.fromEntries(JOB_OPTIONS.map(({ key }) => [key, true])) as Record<
+  keyof EntryOptions,
+  true
+>
 
-function withJson(to: Destination, data: unknown, json: string, options: JobOptions): PreparedJob {
-  const { id, order, delayMs, at, every, timeoutMs, keepResult } = options
+/** Takes all that is stored from `data` and `options` at once, since the caller may change them. @throws UsageError */
+export function prepare(to: Destination, data: unknown, options: JobOptions): PreparedJob {
+  const { id, order, delayMs, at, every } = options
+  const fields: Word[] = ['data', '']
+  const newest = addOptionWords(fields, options)
+  checkRecurrence(options)
+  const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
+  fields[1] = json
   const isLater = (delayMs ?? at ?? every) !== undefined
   const head = isLater ? laterHeadOf(to, options) : id === undefined ? PLAIN_HEAD : onceHeadOf(to)
-  const fields: Word[] = id === undefined ? ['data', json] : ['data', json, 'id', id]
-  if (order !== undefined) fields.push('order', order)
-  if (timeoutMs !== undefined) fields.push('timeout-ms', timeoutMs)
-  if (keepResult) fields.push('keep-result', 1)
-  const outgoing = to.hasMiddleware ? outgoingOf(to, data, options) : null
+  const outgoing = to.hasMiddleware ? outgoingOf(to, data, json, options) : null
   // Another context would be other fields, which replace the schedule.
   if (every === undefined && outgoing === null) addContextWords(fields, to.propagator)
-  const partitionBy = order ?? id ?? every?.name
-  const prefix = isLater ? LATER : ''
-  return { to, id, order, partitionBy, prefix, head, fields, dataLength: json.length, outgoing }
+  return {
+    to,
+    id,
+    order,
+    partitionBy: every?.name ?? order ?? id,
+    prefix: isLater ? LATER : '',
+    head,
+    fields,
+    dataLength: json.length,
+    json,
+    newest,
+    schedule: every === undefined ? null : scheduleMessageOf(json, every, options),
+    outgoing,
+  }
+}
+
+/** Checks the options that are fields of the entry, and adds them. @returns as `PreparedJob.newest` */
+function addOptionWords(fields: Word[], options: EntryOptions): JobOption | null {
+  let newest: JobOption | null = null
+  for (const option of JOB_OPTIONS) {
+    const { key, kind, needs } = option
+    const value = options[key]
+    if (value === undefined) continue
+    if (kind === 'text') checkText(key, value as string)
+    else if (kind === 'duration') checkWhole(key, value as number, 1)
+    else checkFlag(key, value as boolean)
+    if (value === false) continue
+    if (needs !== null && !options[needs])
+      throw new UsageError(`${key} needs ${/^[aeiou]/.test(needs) ? 'an' : 'a'} ${needs}`)
+    fields.push(option.field, value === true ? 1 : value)
+    if (option.since > (newest?.since ?? JOBS_VERSION)) newest = option
+  }
+  return newest
+}
+
+function scheduleMessageOf(
+  json: string,
+  { name, rule }: Required<JobOptions>['every'],
+  options: JobOptions,
+): JobMessage {
+  const own = JOB_OPTIONS.map(({ key, kind }) => {
+    const value = options[key]
+    if (kind !== 'duration' || value === undefined) return [key, value]
+    return [key.replace(/Ms$/, ''), durationOf(value as number)]
+  })
+  const repeat = /^\d{1,15}$/.test(String(rule))
+    ? ({ $case: 'interval', value: durationOf(Number(rule)) } as const)
+    : ({ $case: 'cron', value: String(rule) } as const)
+  return JobMessage.fromPartial({
+    ...Object.fromEntries(own),
+    data: Buffer.from(json),
+    when: { $case: 'every', value: { name: Buffer.from(name), rule: repeat } },
+    skipIfWaiting: options.skipIfWaiting,
+  })
 }
 
 /** It is frozen, since a change to its data or options would have no effect. */
-function outgoingOf(to: Destination, data: unknown, given: JobOptions): OutgoingJob {
+function outgoingOf(to: Destination, data: unknown, json: string, given: JobOptions): OutgoingJob {
   const { data: _, ...options } = given as NewJob
-  const fields = carrierOf(to.propagator)
-  return Object.freeze({ queue: to.name, data, options: Object.freeze(options), fields })
+  if (options.every !== undefined) options.every = { ...options.every }
+  if (typeof options.at === 'object') options.at = new Date(options.at)
+  return Object.freeze({
+    queue: to.name,
+    // Middleware may run after the caller has changed the data, and must not make fields from that.
+    get data() {
+      return typeof data !== 'object' || hasJson(data, json) ? data : JSON.parse(json)
+    },
+    options: Object.freeze(options),
+    fields: carrierOf(to.propagator),
+  })
+}
+
+function hasJson(data: unknown, json: string): boolean {
+  try {
+    return JSON.stringify(data) === json
+  } catch {
+    return false
+  }
 }
 
 /** The job with the fields that its middleware has set. @throws UsageError */
 export function withFields(job: PreparedJob, given: OutgoingJob['fields']): PreparedJob {
   const names = Object.keys(given)
-  if (names.length + Number(job.order !== undefined) > FIELDS_MAX)
-    throw new UsageError(`a job has at most ${FIELDS_MAX} further fields, including its order`)
+  if (names.length > FURTHER_FIELDS_MAX)
+    throw new UsageError(`a job has at most ${FURTHER_FIELDS_MAX} further fields`)
   // Nodes look for the trace context among the last fields.
   names.sort((a, b) => TRACE_FIELDS.indexOf(a) - TRACE_FIELDS.indexOf(b))
   const fields = [...job.fields]
@@ -155,8 +228,7 @@ export function withFields(job: PreparedJob, given: OutgoingJob['fields']): Prep
     dataLength += name.length + value.length
   }
   // Other fields would replace the schedule.
-  const isRecurring = job.outgoing?.options.every !== undefined
-  return isRecurring ? job : { ...job, fields, dataLength }
+  return job.schedule === null ? { ...job, fields, dataLength } : job
 }
 
 /** Jobs that share this array join a batch without a comparison of their words. */
@@ -183,13 +255,8 @@ export function rememberWordOf({ rememberIdsMs }: Destination): number {
   return rememberIdsMs === REMEMBER_DEFAULT ? REMEMBER_DEFAULT - 1 : rememberIdsMs
 }
 
-function check({ id, order, every, timeoutMs, keepResult, skipIfWaiting }: JobOptions): void {
-  checkText('id', id)
-  checkText('order', order)
-  checkWhole('timeoutMs', timeoutMs, 1)
-  checkFlag('keepResult', keepResult)
+function checkRecurrence({ id, every, skipIfWaiting }: JobOptions): void {
   checkFlag('skipIfWaiting', skipIfWaiting)
-  if (keepResult && id === undefined) throw new UsageError('keepResult needs an id')
   if (skipIfWaiting && every === undefined) throw new UsageError('skipIfWaiting needs every')
   if (every === undefined) return
   EVERY_NAMES.check(every)

@@ -5,20 +5,18 @@
 
 import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
-import { OOM_RETRY_LEVEL } from '../../base/level.ts'
 import { entryIn } from '../../base/partitions.ts'
 import type { Append, Appender, AppendLimits, Receiver } from '../append/append.ts'
-import { AbortedError, DeadlineError, QueueFullError, ReplyError } from '../errors.ts'
+import { AbortedError, ClosedError, DeadlineError, QueueFullError, ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
 import type { Word } from '../session/call.ts'
 import { PLAIN_HEAD } from '../typed/append-options.ts'
 import { isWrongType, type Locator, type Question, watchLookUp } from './locator.ts'
-import type { AddedJob, PreparedJob } from './new-job.ts'
+import { type AddedJob, JOBS_VERSION, type PreparedJob } from './new-job.ts'
+import type { ScheduleSender } from './schedule-sender.ts'
 
 const LOOK_UPS_MAX = 3
 const PLAIN_IN_PARTITION = ['NOMKSTREAM', ...PLAIN_HEAD]
-/** The cluster version of release 0.4. */
-const JOBS_VERSION = OOM_RETRY_LEVEL
 
 type Limits = Pick<ClientSettings, 'deadlineMs' | 'maxQueued'>
 type Answered = (add: Add, outcome: string | null | Error, isDuplicate: boolean) => void
@@ -59,6 +57,10 @@ export class Add implements Receiver {
     this.#answered = answered
   }
 
+  get isJob(): boolean {
+    return true
+  }
+
   stored(id: string | null, isDuplicate: boolean): void {
     this.#answered(this, id, isDuplicate)
   }
@@ -87,12 +89,14 @@ export class Partitioner {
   readonly #locator: Locator
   readonly #limits: Limits
   readonly #appender: Appender
+  readonly #schedules: ScheduleSender
   /** The routes of each queue that have jobs, oldest first. */
   readonly #routes = new Map<string, Route[]>()
   #number = 0
   #held = 0
 
-  constructor(locator: Locator, limits: Limits, appender: Appender) {
+  constructor(locator: Locator, limits: Limits, appender: Appender, schedules: ScheduleSender) {
+    this.#schedules = schedules
     this.#locator = locator
     this.#limits = limits
     this.#appender = appender
@@ -121,6 +125,12 @@ export class Partitioner {
     this.#release(add.route, add)
     add.end(error)
     return true
+  }
+
+  /** Fails the jobs that wait here. */
+  close(): void {
+    for (const route of [...this.#routes.values()].flat())
+      for (const add of route.held.keys()) this.withdraw(add, new ClosedError())
   }
 
   #place(add: Add): void {
@@ -168,6 +178,16 @@ export class Partitioner {
   #attempt(route: Route, add: Add): void {
     const { to, head, fields, order } = add.job
     const key = route.keys[route.index]
+    if (key !== undefined && add.job.schedule) {
+      add.append = null
+      this.#schedules.add(add.job, add.endsAt, add.limits.signal).then(
+        entryId => add.end({ id: entryId, entryId, duplicate: false }),
+        error => add.end(error),
+      )
+      // A route without jobs has to go.
+      this.#advance(route)
+      return
+    }
     const words = key === undefined ? head : headInPartition(head)
     route.sent += 1
     add.append = this.#appender.append(key ?? to.name, words, fields, add.limits, add, order)

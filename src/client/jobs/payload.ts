@@ -5,6 +5,8 @@ import { inspect, types } from 'node:util'
 import { UnrecoverableError, UsageError } from '../errors.ts'
 
 const ISSUES_SHOWN = 3
+/** It is global, since `tracing` may come from another copy of the library. */
+export const QUOTES_DATA = Symbol.for('slotcast.quotesData')
 
 type Issue = {
   readonly message: string
@@ -32,20 +34,14 @@ export class JsonText {
 }
 
 /**
- * The JSON of `data`. The schema checks what a worker will read, which differs from `data` if that has a Date.
+ * Checks what a worker will read, which differs from the caller's data if that has a Date.
  *
- * @returns a promise only if the schema is asynchronous, so that jobs otherwise keep the order of their calls
- * @throws UsageError
+ * @returns a promise only if the schema is asynchronous
+ * @throws UsageError; whatever the schema throws
  */
-export function encode(data: unknown, schema: Schema<unknown> | null): string | Promise<string> {
-  const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
-  if (schema === null) return json
-  const judge = ({ issues }: Verdict<unknown>): string => {
-    if (issues) throw new UsageError(complaintOf(issues))
-    return json
-  }
-  const verdict = schema['~standard'].validate(JSON.parse(json))
-  return 'then' in verdict ? verdict.then(judge) : judge(verdict)
+export function validate(json: string, schema: Schema<unknown>): Promise<unknown> | null {
+  const value = judged(JSON.parse(json), schema, UsageError)
+  return value instanceof Promise ? value : null
 }
 
 /** @throws UsageError */
@@ -94,11 +90,11 @@ function lossOf(value: unknown): string | null {
 
 function parse(bytes: Buffer | string): unknown {
   if (typeof bytes !== 'string' && !isUtf8(bytes))
-    throw new UnrecoverableError('data is not JSON: it is not UTF-8')
+    throw quotingData(new UnrecoverableError('data is not JSON: it is not UTF-8'))
   try {
     return JSON.parse(bytes.toString())
   } catch (error) {
-    throw new UnrecoverableError(`data is not JSON: ${reasonOf(error)}`)
+    throw quotingData(new UnrecoverableError(`data is not JSON: ${reasonOf(error)}`))
   }
 }
 
@@ -117,13 +113,34 @@ export function storedValueOf(bytes: Buffer | undefined): unknown {
  */
 export function decode(bytes: Buffer | string, schema: Schema<unknown> | null): unknown {
   const data = parse(bytes)
-  if (schema === null) return data
+  return schema === null ? data : judged(data, schema, UnrecoverableError)
+}
+
+/** The schema's output, or a promise of it. */
+function judged(
+  data: unknown,
+  schema: Schema<unknown>,
+  Refusal: new (text: string) => Error,
+): unknown {
   const judge = (verdict: Verdict<unknown>): unknown => {
-    if (verdict.issues) throw new UnrecoverableError(complaintOf(verdict.issues))
+    if (verdict.issues) throw new Refusal(complaintOf(verdict.issues))
     return verdict.value
   }
-  const verdict = schema['~standard'].validate(data)
-  return 'then' in verdict ? Promise.resolve(verdict).then(judge) : judge(verdict)
+  const fail = (error: unknown): never => {
+    throw quotingData(error)
+  }
+  try {
+    const verdict = schema['~standard'].validate(data)
+    return 'then' in verdict ? Promise.resolve(verdict).then(judge).catch(fail) : judge(verdict)
+  } catch (error) {
+    return fail(error)
+  }
+}
+
+/** Marks an error whose message may quote a job's data, so that logs and spans show only its type. */
+export function quotingData(error: unknown): unknown {
+  const markable = Object.isExtensible(error) ? error : new Error(reasonOf(error), { cause: error })
+  return Object.defineProperty(markable, QUOTES_DATA, { value: true })
 }
 
 /** The text of anything that can be thrown. */

@@ -10,7 +10,7 @@ import {
 } from '../../gen/slotcast/v1/job_service.ts'
 import { checkFlag, checkText, checkWhole, kindOf } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
-import { UsageError } from '../errors.ts'
+import { ReplyError, UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Propagator } from '../propagator.ts'
@@ -36,6 +36,7 @@ import {
   type AddedJob,
   type AddOptions,
   type Destination,
+  ENTRY_NAMES,
   JOB_HINTS,
   LATER,
   type NewJob,
@@ -103,8 +104,8 @@ const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
   rememberIdsMs: true,
   partitions: true,
 })
-const ONCE = { id: true, order: true, delayMs: true, at: true, timeoutMs: true } as const
-const JOB = { ...ONCE, every: true, skipIfWaiting: true, keepResult: true } as const
+const { keepResult: _, ...ONCE } = { ...ENTRY_NAMES, delayMs: true, at: true } as const
+const JOB = { ...ONCE, ...ENTRY_NAMES, every: true, skipIfWaiting: true } as const
 const ADD_NAMES = new OptionNames<AddOptions>('add', { ...JOB, ...CALL }, JOB_HINTS)
 const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
 const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
@@ -194,13 +195,12 @@ export class Queue<Data = unknown, Input = Data> {
   async add(data: Input, options: AddOptions = {}, ...more: never[]): Promise<string> {
     if (more.length > 0) throw new UsageError(`add takes data and options. ${NAMELESS}`)
     ADD_NAMES.check(options, typeof data === 'string' ? NAMELESS : undefined)
-    const job = prepare(this.#destination, data, options)
-    return (await this.#host.adder.add('then' in job ? await job : job, options)).entryId
+    return (await this.#host.adder.add(prepare(this.#destination, data, options), options)).entryId
   }
 
   /**
-   * Adds any number of jobs, each exactly once, and those of one `order` in their order. It takes them only as fast as
-   * the cluster does.
+   * Adds any number of jobs, each exactly once, and those of one `order` in their order. It copies an array or a Set at
+   * once, and reads any other iterable only as fast as the cluster takes the jobs.
    *
    * @param options `deadlineMs` applies to each job
    * @throws AddManyError, which tells the jobs that were added
@@ -209,10 +209,10 @@ export class Queue<Data = unknown, Input = Data> {
     jobs: Iterable<NewJob<Input>> | AsyncIterable<NewJob<Input>>,
     options: CallOptions = {},
   ): Promise<AddedJob[]> {
-    CALL_NAMES.check(options)
+    const call = CALL_NAMES.take(options)
     if (!(Symbol.iterator in Object(jobs) || Symbol.asyncIterator in Object(jobs)))
       throw new UsageError('addMany takes an iterable of { data, ...options }')
-    return await this.#host.adder.addMany(jobs, options, job => {
+    return await this.#host.adder.addMany(this.name, jobs, call, job => {
       if (typeof job !== 'object' || job === null)
         throw new UsageError(
           `a job of addMany must be an object such as { data }, not ${kindOf(job)}`,
@@ -223,8 +223,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Adds a job, and returns its handler's result. @throws JobError; the errors of `add` */
-  async run<Result = unknown>(data: Input, options: RunOptions = {}): Promise<Result> {
-    RUN_NAMES.check(options)
+  async run<Result = unknown>(data: Input, given: RunOptions = {}): Promise<Result> {
+    const options = RUN_NAMES.take(given)
     const { id = randomUUID(), waitMs = RUN_WAIT_MS } = options
     checkWhole('waitMs', waitMs)
     const own = options.id === undefined && { rememberIdsMs: waitMs + RUN_SPARE_MS }
@@ -233,21 +233,21 @@ export class Queue<Data = unknown, Input = Data> {
       id,
       keepResult: true,
     })
-    await this.#host.adder.add('then' in job ? await job : job, options)
+    await this.#host.adder.add(job, options)
     return (await resultOf(this.#host.calls, this.name, id, { ...options, waitMs })) as Result
   }
 
   /** Waits until a job is done. @returns its result, if that was kept @throws JobError */
-  async wait<Result = unknown>(job: JobName, options: WaitOptions = {}): Promise<Result> {
-    WAIT_NAMES.check(options)
+  async wait<Result = unknown>(job: JobName, given: WaitOptions = {}): Promise<Result> {
+    const options = WAIT_NAMES.take(given)
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
     const { by } = (await this.#select(job, { ...options, group: GROUP })).job
     return (await resultOf(this.#host.calls, this.name, by.value, options)) as Result
   }
 
   /** @returns undefined: the queue does not know what became of it */
-  async get(job: JobName, options: GroupOptions = {}): Promise<(JobStatus & JobStory) | undefined> {
-    GROUP_NAMES.check(options)
+  async get(job: JobName, given: GroupOptions = {}): Promise<(JobStatus & JobStory) | undefined> {
+    const options = GROUP_NAMES.take(given)
     const found = await this.#get(await this.#select(job, options), options)
     return found && statusOf(found)
   }
@@ -258,9 +258,12 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   async #select(name: JobName, options: GroupOptions): Promise<JobRequest> {
+    // The caller may change the object while this waits.
+    const own =
+      typeof name === 'object' && name !== null ? { ...name, entryId: name.entryId } : name
     const group = await this.#furtherGroup(groupOf(name, options.group), options)
     const requestOf = (job: Selector): JobRequest => ({ queue: this.name, job, group })
-    const selector = await selectorOf(name, byId => this.#get(requestOf(byId), options))
+    const selector = await selectorOf(own, byId => this.#get(requestOf(byId), options))
     await this.#declare(options)
     return requestOf(selector)
   }
@@ -273,9 +276,17 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** The jobs in a state, fetched page by page. Of those that are done, only jobs with an `id` are known. */
-  async *list(
+  list(
     state: JobState,
     options: ListOptions = {},
+  ): AsyncGenerator<JobStatus & JobStory, void, void> {
+    // A generator would read the options only at its first `next`.
+    return this.#listIn(state, options?.constructor === Object ? { ...options } : options)
+  }
+
+  async *#listIn(
+    state: JobState,
+    options: ListOptions,
   ): AsyncGenerator<JobStatus & JobStory, void, void> {
     const which = { $case: 'state', value: stateNumberOf(state) } as const
     LIST_NAMES.check(options)
@@ -289,8 +300,8 @@ export class Queue<Data = unknown, Input = Data> {
     for await (const job of this.#list({ which, group, newestFirst }, options)) yield statusOf(job)
   }
 
-  async schedules(options: CallOptions = {}): Promise<Schedule[]> {
-    CALL_NAMES.check(options)
+  async schedules(given: CallOptions = {}): Promise<Schedule[]> {
+    const options = CALL_NAMES.take(given)
     const all: Schedule[] = []
     for await (const job of this.#list({ which: { $case: 'schedules', value: true } }, options))
       all.push(scheduleOf(job))
@@ -311,8 +322,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Lets a dead or delayed job run now. @returns false: it is neither */
-  async retry(job: JobName, options: GroupOptions = {}): Promise<boolean> {
-    GROUP_NAMES.check(options)
+  async retry(job: JobName, given: GroupOptions = {}): Promise<boolean> {
+    const options = GROUP_NAMES.take(given)
     const request = await this.#select(job, options)
     return (await this.#host.calls.once(service.retry, request, options)).retried
   }
@@ -323,15 +334,15 @@ export class Queue<Data = unknown, Input = Data> {
    *
    * @returns false: it is unknown
    */
-  async remove(job: JobName, options: GroupOptions = {}): Promise<boolean> {
-    GROUP_NAMES.check(options)
+  async remove(job: JobName, given: GroupOptions = {}): Promise<boolean> {
+    const options = GROUP_NAMES.take(given)
     return await this.#remove(await this.#select(job, options), options)
   }
 
   /** Ends a recurring job. @returns false: none has this name */
-  async removeSchedule(name: string, options: CallOptions = {}): Promise<boolean> {
+  async removeSchedule(name: string, given: CallOptions = {}): Promise<boolean> {
     checkText('the name of a schedule', name ?? '')
-    CALL_NAMES.check(options)
+    const options = CALL_NAMES.take(given)
     await this.#declare(options)
     return await this.#remove({ job: { by: { $case: 'schedule', value: name } } }, options)
   }
@@ -339,22 +350,23 @@ export class Queue<Data = unknown, Input = Data> {
   async #remove(
     which: Pick<JobServiceRemoveRequest, 'job' | 'group'>,
     options: CallOptions,
+    beforeArrival = false,
   ): Promise<boolean> {
-    const request = { queue: this.name, ...which, beforeArrival: false }
+    const request = { queue: this.name, ...which, beforeArrival }
     return (await this.#host.calls.once(service.remove, request, options)).removed
   }
 
   /** Stores settings, which a worker then changes only by explicit options. Absent ones stay as they are. */
-  async configure(settings: QueueSettings, options: CallOptions = {}): Promise<void> {
+  async configure(settings: QueueSettings, given: CallOptions = {}): Promise<void> {
     CONFIGURE_NAMES.check(settings)
-    CALL_NAMES.check(options)
+    const options = CALL_NAMES.take(given)
     const { name: queue, partitions } = this
     const request = { queue, partitions, settings: settingsMessageOf(settings) }
     await this.#host.calls.repeating(service.configure, request, options)
   }
 
-  async describe(options: CallOptions = {}): Promise<Required<QueueDescription>> {
-    CALL_NAMES.check(options)
+  async describe(given: CallOptions = {}): Promise<Required<QueueDescription>> {
+    const options = CALL_NAMES.take(given)
     await this.#declare(options)
     const request = { queue: this.name, allowPartial: false }
     return descriptionOf(await this.#host.calls.repeating(service.describe, request, options))
@@ -366,8 +378,8 @@ export class Queue<Data = unknown, Input = Data> {
    * @param added what `add` returned
    * @returns false: it is not delayed. `remove` also stops a job that has arrived or runs.
    */
-  async cancel(added: string, options: CallOptions = {}): Promise<boolean> {
-    CALL_NAMES.check(options)
+  async cancel(added: string, given: CallOptions = {}): Promise<boolean> {
+    const options = CALL_NAMES.take(given)
     if (await this.#cancel(added, options)) return true
     if (!hasExplainedCancel)
       process.emitWarning(
@@ -384,16 +396,19 @@ export class Queue<Data = unknown, Input = Data> {
       throw new UsageError(
         'cancel takes the ID that add has returned; remove takes an id, and removeSchedule a name',
       )
-    if (this.partitions !== undefined) await this.#declare(options)
+    await this.#declare(options)
     if (!entry.startsWith(LATER)) return false
+    try {
+      return await this.#remove({ job: { by: { $case: 'entry', value: added } } }, options, true)
+    } catch (error) {
+      // The user may have only the right to XDEL, or the nodes may have no JobService.
+      if (!(error instanceof ReplyError)) throw error
+    }
     const { client, locator } = this.#host
-    const cancelIn = async (key: string | undefined): Promise<boolean> =>
+    const key = index === null ? this.name : (await locator.locate(this.name, {}, options))[index]
+    return (
       key !== undefined && (await client.streams.cancel(key, entry.slice(LATER.length), options))
-    if (index === null) return await cancelIn(this.name)
-    const known = locator.keysOf(this.name)[index]
-    if (await cancelIn(known)) return true
-    const present = (await locator.locate(this.name, {}, options))[index]
-    return present !== known && (await cancelIn(present))
+    )
   }
 
   /** Starts a worker, which calls `handler` for each job until it is closed. */
@@ -402,8 +417,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** The jobs that have failed for good, as `groups.deadLetters` returns them, with their data. */
-  async deadLetters(options: DeadLetterOptions = {}): Promise<(DeadJob & JobStory)[]> {
-    DEAD_LETTER_NAMES.check(options)
+  async deadLetters(given: DeadLetterOptions = {}): Promise<(DeadJob & JobStory)[]> {
+    const options = DEAD_LETTER_NAMES.take(given)
     checkText('group', options.group)
     await this.#declare(options)
     const letters = await deadLettersOf(this.#host, this.name, options)
@@ -411,16 +426,16 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Returns dead letters to the queue, as `groups.redrive` does. @returns how many */
-  async redrive(options: RedriveOptions = {}): Promise<number> {
-    REDRIVE_NAMES.check(options)
+  async redrive(given: RedriveOptions = {}): Promise<number> {
+    const options = REDRIVE_NAMES.take(given)
     checkText('group', options.group)
     await this.#declare(options)
     return await redrive(this.#host, this.name, options)
   }
 
   /** Lets a group go on with the jobs kept since `time`, a date or Unix ms. A missing group is created. */
-  async seek(group: string, time: Date | number, options: CallOptions = {}): Promise<void> {
-    CALL_NAMES.check(options)
+  async seek(group: string, time: Date | number, given: CallOptions = {}): Promise<void> {
+    const options = CALL_NAMES.take(given)
     checkText('group', group ?? '')
     const ms = time?.valueOf() ?? Number.NaN
     checkWhole('time', ms)
@@ -430,8 +445,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Deletes a group other than `workers`. @returns false: there was none */
-  async deleteGroup(group: string, options: CallOptions = {}): Promise<boolean> {
-    CALL_NAMES.check(options)
+  async deleteGroup(group: string, given: CallOptions = {}): Promise<boolean> {
+    const options = CALL_NAMES.take(given)
     checkText('group', group ?? '')
     await this.#declare(options)
     const request = { queue: this.name, group, partitions: this.partitions }
@@ -439,8 +454,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Deletes the queue with all its jobs and ids. Repeat it after an error. @returns false: there was none */
-  async delete(options: CallOptions = {}): Promise<boolean> {
-    CALL_NAMES.check(options)
+  async delete(given: CallOptions = {}): Promise<boolean> {
+    const options = CALL_NAMES.take(given)
     const request = { queue: this.name, partitions: this.partitions }
     // A repetition could delete a new queue of the same name.
     const { deleted } = await this.#host.calls.once(service.delete, request, options)

@@ -1,28 +1,83 @@
 // Reads what a handler has thrown, which may be any value.
 
+import { limits } from '../../base/limits.ts'
+import { VERDICT } from '../errors.ts'
 import { JobFailure, type JobFailureCause } from './failure.ts'
-import { reasonOf } from './payload.ts'
+import { QUOTES_DATA, reasonOf } from './payload.ts'
 
 /** These limits only bound a frame. The broker decides what it keeps. */
 const CAUSES_MAX = 8
 const TEXT_LENGTH_MAX = 8_000
+/** A getter can make causes without end. */
+const VISITS_MAX = 16_384
 const CUT_MARK = '\n[… cut …]\n'
 const FRAME = /^[ \t]+at /m
 
 /** Describes anything that can be thrown, and never throws. */
 export function failureOf(error: unknown): JobFailure {
-  const chain = [error]
-  for (const each of chain)
-    for (const cause of causesOf(each))
-      if (chain.length <= CAUSES_MAX + 1 && !chain.includes(cause)) chain.push(cause)
-  let truncated = chain.length > CAUSES_MAX + 1
+  return describe(error, () => false)
+}
+
+/** The failure for logs and spans, which people read who may not see a job's data or an error's properties. */
+export function shownFailureOf(error: unknown): JobFailure {
+  return describe(error, isWithheld)
+}
+
+/** `reasonOf` for logs. */
+export function shownReasonOf(error: unknown): string {
+  return isWithheld(error) ? typeOf(error) : reasonOf(error)
+}
+
+/** An object without a message could be described only by its properties. */
+function isWithheld(error: unknown): boolean {
+  if (propertyOf(error, QUOTES_DATA) === true) return true
+  return Object(error) === error && textAt(error, 'message') === undefined
+}
+
+/**
+ * What a handler has asked for by its error. A group of errors asks for something only if all its members do.
+ *
+ * @returns a number: the delay of `RetryLater`; null: it is an ordinary failure
+ */
+export function verdictOf(error: unknown): number | 'unrecoverable' | null {
+  const all = new Set([error])
+  let delayMs: number | null = null
+  let isUnrecoverable = false
+  for (const each of all) {
+    const verdict = propertyOf(each, VERDICT)
+    const asked = verdict === 'later' ? propertyOf(each, 'delayMs') : undefined
+    if (verdict === 'unrecoverable') isUnrecoverable = true
+    else if (typeof asked === 'number' && asked >= 0 && asked <= limits.durationMsMax)
+      delayMs = Math.max(delayMs ?? 0, asked)
+    else {
+      const members = membersOf(each)
+      for (const member of members) all.add(member)
+      if (members.length === 0 || all.size > VISITS_MAX) return null
+    }
+  }
+  return isUnrecoverable ? 'unrecoverable' : delayMs
+}
+
+/** @param hasOnlyType whether to leave out the texts and the causes of an error */
+function describe(error: unknown, hasOnlyType: (error: unknown) => boolean): JobFailure {
+  const all = new Set([error])
+  for (const each of all)
+    if (all.size < VISITS_MAX && !hasOnlyType(each))
+      for (const cause of [propertyOf(each, 'cause'), ...membersOf(each)])
+        if (cause !== undefined && cause !== null) all.add(cause)
+  const chain = [...all]
+  // The root of a chain says most, so the middle goes.
+  const excess = Math.max(0, chain.length - 1 - CAUSES_MAX)
+  chain.splice(1 + CAUSES_MAX / 2, excess)
+  let truncated = excess > 0
   const cut = (text: string): string => {
     if (text.length <= TEXT_LENGTH_MAX) return text
     truncated = true
     const half = Math.floor((TEXT_LENGTH_MAX - CUT_MARK.length) / 2)
     return text.slice(0, half) + CUT_MARK + text.slice(-half)
   }
-  const [first, ...causes] = chain.slice(0, CAUSES_MAX + 1).map(each => {
+  const [first, ...causes] = chain.map(each => {
+    if (hasOnlyType(each)) return { type: cut(typeOf(each)), message: '', stack: '' }
     const message = textAt(each, 'message') ?? reasonOf(each)
     const stack = framesOf(textAt(each, 'stack') ?? '', message)
     return { type: cut(typeOf(each)), message: cut(message), stack: cut(stack) }
@@ -36,8 +91,8 @@ export function isThrown<T>(error: unknown, type: new (...args: never[]) => T): 
 }
 
 /** A property of a thrown value; undefined if its getter throws. */
-export function propertyOf(error: unknown, name: string): unknown {
-  return tried(() => (error as Record<string, unknown> | null | undefined)?.[name])
+export function propertyOf(error: unknown, name: string | symbol): unknown {
+  return tried(() => (error as Record<typeof name, unknown> | null | undefined)?.[name])
 }
 
 function tried<T>(read: () => T): T | undefined {
@@ -53,12 +108,13 @@ function textAt(error: unknown, name: string): string | undefined {
   return typeof value === 'string' ? value : undefined
 }
 
-function causesOf(error: unknown): unknown[] {
-  const isGroup = isThrown(error, AggregateError) || textAt(error, 'name') === 'AggregateError'
-  const members =
-    isGroup && tried(() => [...(error as AggregateError).errors.slice(0, CAUSES_MAX + 1)])
-  const all: unknown[] = [propertyOf(error, 'cause'), ...(members || [])]
-  return all.filter(each => each !== undefined && each !== null)
+/** The errors of `Promise.any`, or those of a block with `using` and of its disposal. */
+function membersOf(error: unknown): unknown[] {
+  const name = textAt(error, 'name')
+  if (name === 'SuppressedError')
+    return [propertyOf(error, 'suppressed'), propertyOf(error, 'error')]
+  if (name !== 'AggregateError' && !isThrown(error, AggregateError)) return []
+  return tried(() => [...(error as AggregateError).errors.slice(0, VISITS_MAX)]) ?? []
 }
 
 /** A subclass of Error that sets no `name` inherits `Error`, so its class says more. */

@@ -1,21 +1,29 @@
 // Runs a handler for the jobs that a node sends. The node keeps to the concurrency, and renews the leases.
 
+import { AsyncResource } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { checkWhole } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { Entry } from '../entry.ts'
-import { UnrecoverableError, UsageError } from '../errors.ts'
+import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
 import { contextOf } from '../propagator.ts'
 import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
 import type { JobFailure } from './failure.ts'
-import { GROUP, Job, type JobHandler, RetryLater } from './job.ts'
+import { GROUP, Job, type JobHandler } from './job.ts'
 import { dataOf } from './leased-job.ts'
-import { decode, jsonBytesOf, reasonOf, type Schema, storedValueOf } from './payload.ts'
-import { failureOf, isThrown, propertyOf } from './thrown.ts'
+import {
+  decode,
+  jsonBytesOf,
+  QUOTES_DATA,
+  reasonOf,
+  type Schema,
+  storedValueOf,
+} from './payload.ts'
+import { failureOf, propertyOf, shownFailureOf, shownReasonOf, verdictOf } from './thrown.ts'
 import { type LinkSource, WorkLink, warn } from './work-link.ts'
 import { openOf, type WorkOptions } from './work-options.ts'
 
@@ -30,7 +38,8 @@ const RESULT_BYTES_MAX = 1024 * 1024
 const REASON_LENGTH_MAX = 256
 /** The errors of bugs, whose texts say little alone. */
 const BUG = /^(?:Type|Range|Reference|Syntax|URI)Error$/
-const INSPECTED_CAUSES = 2
+/** The type of the asynchronous resources that hold the contexts of jobs. */
+const SCOPE = 'SlotcastJob'
 const DONE: Outcome = { $case: 'done', value: Buffer.alloc(0) }
 
 export type CloseOptions = {
@@ -60,6 +69,8 @@ export class Worker {
   readonly #group: string
   readonly #onFailure: WorkOptions['onFailure']
   readonly #link: WorkLink
+  /** The asynchronous context in which the worker was started. Each job begins with a copy of it. */
+  readonly #scope = new AsyncResource(SCOPE)
   readonly #steps = new Fifo<Step>()
   /** Each running attempt knows its index in this array, which is much cheaper than a Set. */
   readonly #running: Attempt[] = []
@@ -82,12 +93,11 @@ export class Worker {
     this.#schemas = new Map(queues.map(({ name, schema }) => [name, schema]))
     if (this.#schemas.size < queues.length) throw new UsageError('a queue is given twice')
     this.#link = new WorkLink(source, openOf(queues, options), {
-      arrived: attempts => void this.#takeTurns(attempts),
+      arrived: attempts => this.#start(attempts),
       ended: fault => this.#unlinked(fault),
     })
     this.#settings = source.settings
-    const chain = source.settings.middleware.handle
-    this.#handler = chain === null ? handler : job => chain(job, () => handler(job))
+    this.#handler = handler
     this.#group = options.group ?? GROUP
     this.#onFailure = options.onFailure
     this.#ended = this.#awaitEnd().then(ended)
@@ -135,19 +145,23 @@ export class Worker {
     this.#wake()
   }
 
-  #begin(attempt: Attempt): void {
-    if (this.#isClosing || attempt.isCancelled) attempt.end(RELEASED)
-    else this.#validate(attempt)
+  #begin(step: Step): void {
+    if (typeof step === 'function') step()
+    else if (this.#isClosing || step.isCancelled) step.end(RELEASED)
+    else this.#validate(step)
   }
 
-  async #takeTurns(steps: readonly Step[]): Promise<void> {
+  #start(steps: readonly Step[]): void {
     for (const step of steps) this.#steps.push(step)
-    if (this.#isStarting) return
+    if (!this.#isStarting) void this.#scope.runInAsyncScope(this.#takeTurns, this)
+  }
+
+  async #takeTurns(): Promise<void> {
     this.#isStarting = true
     let since = performance.now()
     for (let step = this.#steps.shift(); step; step = this.#steps.shift()) {
-      if (typeof step === 'function') step()
-      else this.#begin(step)
+      // What a handler sets by `enterWith` ends with this scope.
+      new AsyncResource(SCOPE).runInAsyncScope(this.#begin, this, step)
       // The handler may compute only after its first `await`.
       await Promise.resolve()
       if (performance.now() - since < BURST_MS) continue
@@ -165,7 +179,7 @@ export class Worker {
       const value = decode(dataOf(leased), this.#schemas.get(leased.queue) ?? null)
       if (!(value instanceof Promise)) void this.#run(attempt, value)
       // Handlers whose validations end together would run back to back, and each would seem to take the time of all.
-      else value.then(valid => this.#takeTurns([() => void this.#run(attempt, valid)]), fail)
+      else value.then(valid => this.#start([() => void this.#run(attempt, valid)]), fail)
     } catch (error) {
       fail(error)
     }
@@ -182,26 +196,40 @@ export class Worker {
   }
 
   async #run(attempt: Attempt, value: unknown): Promise<void> {
+    const chain = this.#settings.middleware.handle
     let job: Job<unknown> | null = null
+    // `onFailure` and the log get the context that middleware has given the handler.
+    let inner = null as AsyncResource | null
     try {
-      job = new Job(attempt, value, this.#contextOf(attempt), this.#group)
+      const begun = new Job(attempt, value, this.#contextOf(attempt), this.#group)
+      job = begun
       attempt.start()
-      const result = await this.#handler(job)
+      const result = await (chain === null
+        ? this.#handler(begun)
+        : chain(begun, () => {
+            try {
+              return this.#handler(begun)
+            } finally {
+              inner = new AsyncResource(SCOPE)
+            }
+          }))
       const isKept = attempt.leased.keepResult && result !== undefined
       this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
     } catch (error) {
-      this.#fail(attempt, error, job)
+      if (inner === null) this.#fail(attempt, error, job)
+      else inner.runInAsyncScope(this.#fail, this, attempt, error, job)
     }
   }
 
   #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {
-    if (isThrown(error, RetryLater)) {
-      this.#end(attempt, { $case: 'released', value: durationOf(error.delayMs) })
+    const verdict = verdictOf(error)
+    if (typeof verdict === 'number') {
+      this.#end(attempt, { $case: 'released', value: durationOf(verdict) })
       return
     }
-    const failure = failureOf(error)
-    this.#end(attempt, outcomeOf(error), failure)
-    void this.#report(error, failure, attempt, job)
+    const $case = verdict === null ? 'failed' : 'rejected'
+    this.#end(attempt, { $case, value: shortReasonOf(error) }, failureOf(error))
+    void this.#report(error, attempt, job)
   }
 
   #end(attempt: Attempt, outcome: Outcome, failure?: JobFailure): void {
@@ -223,29 +251,26 @@ export class Worker {
   }
 
   /** A broken log must not end the other jobs. */
-  async #report(
-    error: unknown,
-    failure: JobFailure,
-    attempt: Attempt,
-    job: Job<unknown> | null,
-  ): Promise<void> {
+  async #report(error: unknown, attempt: Attempt, job: Job<unknown> | null): Promise<void> {
     try {
       if (job !== null && this.#onFailure !== undefined) {
         await this.#onFailure(error, job)
         return
       }
     } catch (second) {
-      warn(`onFailure has thrown: ${reasonOf(second)}`)
+      warn(`onFailure has thrown: ${shownReasonOf(second)}`)
     }
     if (attempt.isCancelled && isAbort(error, attempt.signal)) return
-    const log = (what: unknown): void =>
-      console.error('slotcast: %s has failed:', attempt.title, what)
-    // Node.js also prints an error's properties, but it has no limit on texts, and leaves out deep causes.
-    const isPlain = !failure.truncated && failure.causes.length <= INSPECTED_CAUSES
+    // Node.js would print all properties of the error, such as the headers of a request.
+    const failure = String(shownFailureOf(error))
+    const isInvalid = job === null && propertyOf(error, QUOTES_DATA) === true
+    const text = isInvalid
+      ? `its data is invalid (${failure}); its stored failure says why`
+      : failure
     try {
-      log(job === null ? reasonOf(error) : isPlain ? error : String(failure))
+      console.error('slotcast: %s has failed:', attempt.title, text)
     } catch {
-      warn(`${attempt.title} has failed: ${failure}`)
+      warn(`${attempt.title} has failed: ${text}`)
     }
   }
 
@@ -278,12 +303,11 @@ function doneWith(attempt: Attempt, result: unknown): Outcome {
   }
 }
 
-function outcomeOf(error: unknown): Outcome {
+function shortReasonOf(error: unknown): string {
   const name = propertyOf(error, 'name')
   const text = reasonOf(error)
   const needsType = typeof name === 'string' && BUG.test(name) && text !== name
-  const value = (needsType ? `${name}: ${text}` : text).slice(0, REASON_LENGTH_MAX)
-  return { $case: isThrown(error, UnrecoverableError) ? 'rejected' : 'failed', value }
+  return (needsType ? `${name}: ${text}` : text).slice(0, REASON_LENGTH_MAX)
 }
 
 /** Whether a handler has only obeyed its signal. */

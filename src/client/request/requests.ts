@@ -15,7 +15,7 @@ import {
 import type { Executor } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
-import type { Word } from '../session/call.ts'
+import { copyOf, type Word } from '../session/call.ts'
 import type { Streams } from '../typed/streams.ts'
 import { CORRELATION_ID, REPLY_TO } from './reply.ts'
 import { ReplyStream, type ReplyStreamHost } from './reply-stream.ts'
@@ -63,7 +63,7 @@ export class Requests implements ReplyStreamHost {
     const { timeoutMs = Math.min(Math.ceil(this.#settings.deadlineMs), TIMEOUT_MS_MAX) } = options
     const { signal } = options
     this.#check(timeoutMs, signal)
-    const own = wordsOf(fields)
+    const own = wordsOf(fields).map(copyOf)
     this.#count += 1
     const id = String(this.#count)
     const open: Open = { state: 'unsent', resolve: () => {}, reject: () => {} }
@@ -72,7 +72,7 @@ export class Requests implements ReplyStreamHost {
     const abort = (): void => open.reject(abortOf(open, signal?.reason))
     signal?.addEventListener('abort', abort, { once: true })
     this.#open.set(id, open)
-    this.#append(key, id, own, performance.now() + timeoutMs).catch(open.reject)
+    this.#append(copyOf(key), id, own, performance.now() + timeoutMs).catch(open.reject)
     try {
       return await reply
     } finally {

@@ -8,11 +8,32 @@ import type { Value } from './value.ts'
 /** An argument of a command. Text is sent in UTF-8, numbers in decimal. */
 export type Word = string | Uint8Array | number | bigint
 
+/** The caller may reuse its bytes as soon as its call returns. */
+export function copyOf(word: Word): Word {
+  return ArrayBuffer.isView(word) ? Buffer.from(word) : word
+}
+
 /** Form of the byte strings in the answer. */
 export type As = 'text' | 'bytes'
 
 /** No key: any node answers. */
 export const NO_SLOT = -1
+
+/** A time by both clocks: one stands still while the machine sleeps, and the other can be set back. */
+export type Moment = { readonly steady: number; readonly wall: number }
+
+/** A shard remembers a silent producer for ten minutes. One of them is left for clocks and for the way there. */
+const REPEAT_WITHIN_MS = 9 * 60_000
+
+export function momentNow(): Moment {
+  return { steady: performance.now(), wall: Date.now() }
+}
+
+/** Whether the call may have been done so long ago that its shard would not recognize a repetition. */
+export function isTooOldToRepeat({ isDoubtful, reads, undoneAt }: Call, now: Moment): boolean {
+  if (!isDoubtful || reads || undoneAt === null) return false
+  return Math.max(now.steady - undoneAt.steady, now.wall - undoneAt.wall) > REPEAT_WITHIN_MS
+}
 
 /** The appends that a call carries (append/batch.ts). */
 export interface CallBatch {
@@ -56,6 +77,8 @@ export class Call implements Timed<Call> {
   isSent = false
   /** An attempt ended without an answer, so it may have been done. */
   isDoubtful = false
+  /** It was not done before this time. Null: it has not been sent. */
+  undoneAt: Moment | null = null
   isSettled = false
   /** Rises with each attempt of any call of the client; 0: it has made none. */
   attempt = 0

@@ -75,12 +75,15 @@ export class Dispatcher implements NodeHost, LaneHost {
   readonly #windows = new Windows(this.cache, call => this.#route(call))
   readonly #inFlight = new InFlight()
   readonly #listeners = new Set<() => void>()
+  /** The open calls that read or block, which `drain` ends. */
+  readonly #waits = new Set<Call>()
   readonly #bulkyId: string
   #open = 0
   #order = 0
   #sequence = 0
   #attempts = 0
   #isReleasing = false
+  #isDraining = false
   #isClosed = false
   #idleTimer: NodeJS.Timeout | undefined
   #isDisconnected = false
@@ -114,11 +117,12 @@ export class Dispatcher implements NodeHost, LaneHost {
     return () => this.#listeners.delete(listener)
   }
 
-  submit(call: Call): Promise<Value> {
+  /** @param isForAdd an add that has begun may need it, so it goes on after `drain` */
+  submit(call: Call, isForAdd = false): Promise<Value> {
     return new Promise((resolve, reject) => {
       call.resolve = resolve
       call.reject = reject
-      this.#submit(call)
+      this.#submit(call, isForAdd)
     })
   }
 
@@ -142,6 +146,12 @@ export class Dispatcher implements NodeHost, LaneHost {
     this.topology.start()
   }
 
+  /** Refuses further commands, and ends those that read or block. Appends go on. */
+  drain(): void {
+    this.#isDraining = true
+    for (const call of this.#waits) this.fail(call, unproven(call) ?? new ClosedError())
+  }
+
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -154,9 +164,9 @@ export class Dispatcher implements NodeHost, LaneHost {
       for (const call of line) this.fail(call, unproven(call) ?? new ClosedError())
   }
 
-  #submit(call: Call): void {
+  #submit(call: Call, isForAdd: boolean): void {
     const { signal } = call
-    const refusal = this.accept(signal)
+    const refusal = this.#isDraining && !isForAdd ? new ClosedError() : this.accept(signal)
     if (refusal !== null) {
       call.reject(refusal)
       return
@@ -164,6 +174,7 @@ export class Dispatcher implements NodeHost, LaneHost {
     const now = performance.now()
     this.#open += 1
     this.#deadlines.add(call, now)
+    if ((call.reads || call.blocks) && !isForAdd) this.#waits.add(call)
     if (signal !== null) {
       call.onAbort = () => this.fail(call, unproven(call) ?? new AbortedError(signal.reason))
       signal.addEventListener('abort', call.onAbort, { once: true })
@@ -443,6 +454,7 @@ export class Dispatcher implements NodeHost, LaneHost {
   #settle(call: Call): void {
     call.isSettled = true
     if (call.batch === null) this.#open -= 1
+    if (call.reads || call.blocks) this.#waits.delete(call)
     this.#deadlines.remove(call)
     if (call.onAbort !== null) call.signal?.removeEventListener('abort', call.onAbort)
     this.#inFlight.remove(call)

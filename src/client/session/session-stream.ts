@@ -7,7 +7,16 @@
 import type { ClientDuplexStream } from '@grpc/grpc-js'
 import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
-import { type As, bytesHint, Call, NO_SLOT } from './call.ts'
+import {
+  type As,
+  bytesHint,
+  Call,
+  isTooOldToRepeat,
+  type Moment,
+  momentNow,
+  NO_SLOT,
+  unproven,
+} from './call.ts'
 import type { CallEvents, Connection } from './connection.ts'
 import { atEndOfTurn } from './end-of-turn.ts'
 import { Fifo } from './fifo.ts'
@@ -41,6 +50,8 @@ export interface SessionHost {
   answered(call: Call, value: Value): void
   redirected(call: Call, redirect: Redirect): void
   failed(call: Call, error: ErrorMessage): void
+  /** Gives a call up. */
+  fail(call: Call, error: Error): void
   /** The config epoch of the node's map. */
   onEpoch(epoch: number): void
   /** Gets the cluster version of each frame before its answers, for as long as it needs one. */
@@ -157,7 +168,8 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     const { maxInFlight } = this.#limits
     const writer = this.#writer
     let calls = 0
-    if (this.#inFlight === 0) this.#owedSince = performance.now()
+    const now = momentNow()
+    if (this.#inFlight === 0) this.#owedSince = now.steady
     while (this.#waiting.length > 0 && this.#inFlight < maxInFlight && !this.#isFull) {
       if (this.#isOver || this.#connection.isBroken) return
       const call = this.#waiting.peek() as Call
@@ -169,13 +181,18 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
       }
       this.#waiting.shift()
       if (call.isSettled) continue
-      this.#add(call)
+      if (isTooOldToRepeat(call, now)) {
+        this.#host.fail(call, unproven(call) as Error)
+        continue
+      }
+      this.#add(call, now)
       calls += 1
     }
     if (calls > 0) this.#write()
   }
 
-  #add(call: Call): void {
+  #add(call: Call, now: Moment): void {
+    if (!call.isDoubtful) call.undoneAt = now
     const tag = this.#freeTags.pop() ?? this.#sent.length
     this.#sent[tag] = call
     this.#inFlight += 1
@@ -249,6 +266,9 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     this.#inFlight -= 1
     if (call === this.#ping) {
       this.#ping = null
+      // A call may block for hours. It was still waiting when the PING left, or its answer would have come first.
+      for (const each of this.#sent)
+        if (each?.blocks && !each.isDoubtful) each.undoneAt = call.undoneAt
       return null
     }
     return call.isSettled ? null : call
@@ -275,7 +295,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
       })
     } else if (silent > limitMs / 2 && !isAsked) {
       this.#ping = new Call(['PING'], 'text', NO_SLOT, true, false)
-      this.#add(this.#ping)
+      this.#add(this.#ping, momentNow())
       this.#write()
     }
   }

@@ -5,7 +5,7 @@ import { type Entry, entriesOf, itemsOf, namedOf, streamsOf } from '../entry.ts'
 import { ReplyError } from '../errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
 import type { JobStory } from '../jobs/failure.ts'
-import type { Word } from '../session/call.ts'
+import { copyOf, type Word } from '../session/call.ts'
 import { type DeadLetter, deadLetterOf } from './dead-letter.ts'
 import {
   type GroupDescription,
@@ -61,9 +61,10 @@ export class Groups {
     options: CallOptions & { readonly reset?: boolean; readonly createFrom?: string | null } = {},
   ): Promise<void> {
     const { reset = false, createFrom = '0' } = options
-    const args = ['XGROUP', 'CFGSET', key, group, ...groupSettingWords(settings, reset)]
-    if (createFrom !== null) await this.create(key, group, createFrom, options)
-    await this.#executor.execute(args, options)
+    const args = ['XGROUP', 'CFGSET', key, group, ...groupSettingWords(settings, reset)].map(copyOf)
+    const call = { ...options }
+    if (createFrom !== null) await this.create(key, group, createFrom, call)
+    await this.#executor.execute(args, call)
   }
 
   /** The settings of a group, and how many entries it has in each state. */
@@ -123,14 +124,16 @@ export class Groups {
     options: CallOptions & { readonly count?: number } = {},
   ): Promise<number> {
     checkWhole('count', options.count)
-    const { dead } = await this.describe(key, group, options)
-    const most = Math.min(dead, options.count ?? dead)
+    const call = { ...options }
+    const head = ['XGROUP', 'REDRIVE', key, group, 'COUNT'].map(copyOf)
+    const { dead } = await this.describe(key, group, call)
+    const most = Math.min(dead, call.count ?? dead)
     let done = 0
     // A command also returns 0 if its part of the stream has only the dead letters of other groups.
     let searches = Math.ceil(dead / REDRIVE_SEARCHED)
     while (done < most && searches > 0) {
-      const args = ['XGROUP', 'REDRIVE', key, group, 'COUNT', Math.min(REDRIVE_COUNT, most - done)]
-      const count = Number(await this.#executor.execute(args, options))
+      const args = [...head, Math.min(REDRIVE_COUNT, most - done)]
+      const count = Number(await this.#executor.execute(args, call))
       if (count === 0) searches -= 1
       done += count
     }

@@ -4,11 +4,12 @@ import type { Appender, Receiver } from '../append/append.ts'
 import { paceResult } from '../append/result-pacer.ts'
 import { checkFields } from '../arguments.ts'
 import { type Entry, entriesOf, type Fields, type FieldsOf, wordsOf } from '../entry.ts'
-import { UsageError } from '../errors.ts'
+import { ClosedError, UsageError } from '../errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
 import { addContextWords, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
+import type { Cohort, Writes } from '../writes.ts'
 import { type Ack, type AppendOptions, addDeliveryWords, PLAIN_HEAD } from './append-options.ts'
 import { warnOfUnknownOptions } from './command-options.ts'
 import { companionKeyOf } from './companion-key.ts'
@@ -29,6 +30,7 @@ type AnyAppendOptions = AppendOptions & { readonly acks?: readonly Ack[] }
 export class Streams {
   readonly #executor: Executor
   readonly #appender: Appender
+  readonly #writes: Writes
   readonly #propagator: Propagator | null
   /** null: the producer has no permanent id. */
   readonly #producerId: string | null
@@ -36,6 +38,7 @@ export class Streams {
   constructor(
     executor: Executor,
     appender: Appender,
+    writes: Writes,
     propagator: Propagator | null,
     producerId: string | null,
   ) {
@@ -43,6 +46,7 @@ export class Streams {
     this.#propagator = propagator
     this.#producerId = producerId
     this.#appender = appender
+    this.#writes = writes
   }
 
   /**
@@ -74,12 +78,16 @@ export class Streams {
     const head = options === NO_OPTIONS ? PLAIN_HEAD : this.#headOf(options)
     const words = fieldWordsOf(fields)
     addContextWords(words, this.#propagator)
+    const writes = this.#writes
+    if (writes.isClosed) return Promise.reject(new ClosedError())
     // The node refuses an entry without fields, and would refuse its whole batch.
-    if (words.length === 0 || isForOneCommand(options))
-      return this.#executor.execute(['XADD', key, ...head, ...words], options) as Promise<string>
+    if (words.length === 0 || isForOneCommand(options)) {
+      const id = this.#executor.execute(['XADD', key, ...head, ...words], options)
+      return writes.endWith(writes.begin(), id as Promise<string>)
+    }
     if (options !== NO_OPTIONS) warnOfUnknownOptions('XADD', options)
     return new Promise((resolve, reject) => {
-      this.#appender.append(key, head, words, options, new PromisedId(resolve, reject))
+      this.#appender.append(key, head, words, options, new PromisedId(resolve, reject, writes))
     })
   }
 
@@ -180,17 +188,27 @@ export class Streams {
 class PromisedId implements Receiver {
   readonly #resolve: (id: string | null) => void
   readonly #reject: (error: Error) => void
+  readonly #writes: Writes
+  readonly #cohort: Cohort
 
-  constructor(resolve: (id: string | null) => void, reject: (error: Error) => void) {
+  constructor(
+    resolve: (id: string | null) => void,
+    reject: (error: Error) => void,
+    writes: Writes,
+  ) {
+    this.#writes = writes
+    this.#cohort = writes.begin()
     this.#resolve = resolve
     this.#reject = reject
   }
 
   stored(id: string | null): void {
+    this.#writes.end(this.#cohort)
     paceResult(this.#resolve, id)
   }
 
   failed(error: Error): void {
+    this.#writes.end(this.#cohort, error)
     paceResult(this.#reject, error)
   }
 }

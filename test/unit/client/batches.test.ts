@@ -1,7 +1,7 @@
 // Batches of appends and jobs, against a node whose answers each test gives in the order that it chooses.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
 import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
@@ -252,17 +252,116 @@ scenario('a late append names the refusal of its predecessor', async ({ client, 
   await assert.rejects(late, { code: 'DEADLINE', message: /OOM full/ })
 })
 
-scenario('close fails unsent appends, and leaves sent ones in doubt', async scene => {
+scenario(
+  'a close without time fails unsent appends, and leaves sent ones in doubt',
+  async scene => {
+    const { client, take, append } = scene
+    const sent = numbers(4_096).map(n => append(n))
+    await take(8)
+    const unsent = [append('in the window')]
+    await nextTurn()
+    unsent.push(append('in the lane'))
+    await client.close({ flushMs: 0 })
+    assert.deepEqual(new Set(await Promise.all(sent)), new Set(['INDOUBT']))
+    assert.deepEqual(await Promise.all([...unsent, append('after')]), [
+      'CLOSED',
+      'CLOSED',
+      'CLOSED',
+    ])
+  },
+)
+
+scenario('close ends reads at once, and counts the writes that it gives up', async scene => {
   const { client, take, append } = scene
-  const sent = numbers(4_096).map(n => append(n))
-  await take(8)
-  const unsent = [append('in the window')]
-  await nextTurn()
-  unsent.push(append('in the lane'))
-  await client.close()
-  assert.deepEqual(new Set(await Promise.all(sent)), new Set(['INDOUBT']))
-  assert.deepEqual(await Promise.all([...unsent, append('after')]), ['CLOSED', 'CLOSED', 'CLOSED'])
+  const warnings = []
+  const note = ({ code, message }) => code === 'SLOTCAST_CLOSE' && warnings.push(message)
+  process.on('warning', note)
+  const never = () => new Promise(() => {})
+  const hanging = client.queue('h', { schema: { '~standard': { validate: never } } })
+  async function* stalled() {
+    yield { data: await never() }
+  }
+  const stored = append('a')
+  const read = outcomeOf(client.command('GET', 'k'))
+  const lost = [
+    hanging.add(1),
+    hanging.addMany([{ data: 1 }, { data: 2 }]),
+    hanging.addMany(stalled()),
+  ]
+  const outcomes = Promise.all([client.queue('q').add(1), ...lost].map(outcomeOf))
+  const calls = await take(3)
+  const closed = client.close({ flushMs: 1_000 })
+  calls.find(call => call.text === 'XADD s * f a').reply('1-0')
+  const refused = [append('b'), client.queue('q').add(2), client.command('SET', 'k', 1)]
+  const atOnce = Promise.all([read, ...refused.map(outcomeOf)])
+  assert.deepEqual(await Promise.race([atOnce, nextTurn()]), Array(4).fill('CLOSED'))
+  await closed
+  process.off('warning', note)
+  assert.deepEqual(
+    [await stored, await outcomes],
+    ['1-0', ['INDOUBT', 'CLOSED', 'ADDMANY', 'ADDMANY']],
+  )
+  assert.match(warnings.join('\n'), /^close has given up 5 of .*$/)
 })
+
+scenario('flush waits for earlier writes, even failing ones, and for no later one', async scene => {
+  const { client, take, settle, append } = scene
+  const log = []
+  void append('a').then(outcome => log.push(outcome))
+  const [first] = await take(1)
+  const flushes = [client.flush(), client.flush()].map(each => each.then(() => log.push('flushed')))
+  void append('b')
+  await take(1)
+  await settle()
+  assert.deepEqual(log, [])
+  first.refuse({ code: 'NOPERM', text: 'NOPERM no' })
+  await Promise.all(flushes)
+  assert.deepEqual(log, ['NOPERM', 'flushed', 'flushed'])
+})
+
+for (const [clock, owner] of Object.entries({ wall: Date, steady: performance }))
+  scenario(
+    `a doubtful write is not repeated after ten minutes of the ${clock} clock`,
+    async scene => {
+      const { client, take, append } = scene
+      const long = { deadlineMs: 86_400_000 }
+      const all = [append('a', long), outcomeOf(client.execute(['INCR', 'n'], long))]
+      const refused = outcomeOf(client.execute(['INCR', 'm'], long))
+      const calls = await take(3)
+      const now = owner.now.bind(owner)
+      const paused = mock.method(owner, 'now', () => now() + 600_000)
+      try {
+        for (const call of calls) call.refuse(call.text === 'INCR m' ? OOM : IN_DOUBT)
+        assert.deepEqual(await Promise.all(all), ['INDOUBT', 'INDOUBT'])
+        const later = append('b')
+        for (const call of await take(2)) call.reply(call.text === 'INCR m' ? 1 : '1-0')
+        assert.deepEqual([await refused, await later], [1, '1-0'])
+      } finally {
+        paused.mock.restore()
+      }
+    },
+    { silenceMs: 86_400_000 },
+  )
+
+scenario(
+  'in an older cluster, a job that waits for its order holds up no others',
+  async ({ client, take }) => {
+    const orders = ['a', 'a', 'b', 'b', undefined]
+    for (const [data, order] of orders.entries())
+      void outcomeOf(client.queue('q').add(data, { order }))
+    void outcomeOf(client.command('XLEN', 'q'))
+    const first = await take(3)
+    assert.deepEqual(
+      first.map(({ argv }) => String(argv[4])),
+      ['0', '2', '4'],
+    )
+    first[1].reply('1-0')
+    assert.deepEqual(textsOf(await take(1)), ['XADD q * data 3 order b'])
+    first[0].reply('1-1')
+    assert.deepEqual(textsOf(await take(2)), ['XADD q * data 1 order a', 'XLEN q'])
+  },
+  { version: 0 },
+)
 
 scenario(
   'the first append asks for the version, and other commands keep their places',

@@ -283,7 +283,7 @@ export class PlayedCluster {
     try {
       await scenario(cluster)
     } finally {
-      await Promise.all(cluster.#clients.map(client => client.close()))
+      await Promise.all(cluster.#clients.map(client => client.close({ flushMs: 0 })))
       for (const node of cluster.nodes) node.kill()
     }
   }

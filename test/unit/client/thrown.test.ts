@@ -4,7 +4,9 @@ import assert from 'node:assert/strict'
 import { isUtf8 } from 'node:buffer'
 import { test } from 'node:test'
 import { Entry } from '../../../src/client/entry.ts'
-import { failureOf } from '../../../src/client/jobs/thrown.ts'
+import { UnrecoverableError } from '../../../src/client/errors.ts'
+import { RetryLater } from '../../../src/client/jobs/job.ts'
+import { failureOf, shownFailureOf, verdictOf } from '../../../src/client/jobs/thrown.ts'
 import { deadLetterOf } from '../../../src/client/typed/dead-letter.ts'
 import { JobFailure } from '../../../src/gen/slotcast/v1/job.ts'
 
@@ -43,6 +45,63 @@ test('cycles end, and long chains and texts are cut', () => {
   const long = failureOf(new Error(`head${'x'.repeat(50e6)}tail`))
   assert.ok(long.message.length <= 8_000)
   assert.match(String(long), /^Error: headx+\n.*cut.*\nx+tail\n {4}at .*\(truncated\)$/s)
+})
+
+test('a long chain keeps its root, and an endless one ends', () => {
+  let chain = new Error('0')
+  for (let i = 1; i <= 10; i += 1) chain = new Error(`${i}`, { cause: chain })
+  assert.equal(
+    failureOf(chain)
+      .causes.map(each => each.message)
+      .join(' '),
+    '9 8 7 6 3 2 1 0',
+  )
+  const endless = () => ({
+    message: 'link',
+    get cause() {
+      return endless()
+    },
+  })
+  assert.equal(failureOf(endless()).causes.length, 8)
+})
+
+test('an error that a disposal has suppressed is listed', async () => {
+  const charge = async () => {
+    await using _ = { [Symbol.asyncDispose]: () => Promise.reject(new Error('cannot close')) }
+    throw new Error('card declined')
+  }
+  const { causes } = failureOf(await charge().catch(error => error))
+  assert.deepEqual(
+    causes.map(each => each.message),
+    ['card declined', 'cannot close'],
+  )
+})
+
+test('a group of errors asks for something only if all its members do', () => {
+  const [soon, late, fatal] = [new RetryLater(5), new RetryLater(90), new UnrecoverableError()]
+  const group = (...members) => new AggregateError(members)
+  const loop = group()
+  loop.errors.push(loop)
+  const cases = [
+    [group(soon, group(late), soon), 90],
+    [new SuppressedError(soon, late), 90],
+    [group(soon, fatal), 'unrecoverable'],
+    [group(fatal, new Error()), null],
+    [group(soon, group()), null],
+    [loop, null],
+    [new Error('translated', { cause: fatal }), null],
+    [{ name: 'RetryLater', delayMs: 1 }, null],
+  ]
+  assert.deepEqual(
+    cases.map(([error]) => verdictOf(error)),
+    cases.map(([, verdict]) => verdict),
+  )
+})
+
+test('logs and spans show no properties, also of a cause that is no error', () => {
+  const error = new Error('503', { cause: { headers: { authorization: 'token' } } })
+  assert.match(String(shownFailureOf(error)), /^Error: 503\n.*\nCaused by: Object$/s)
+  assert.equal(String(shownFailureOf({ token: 1 })), 'Object')
 })
 
 test('any value is described, and is valid UTF-8 on the wire', () => {
