@@ -82,3 +82,20 @@ test('a cancel spares the job of another queue that shares the stream of delayed
   assert.equal(site.call('cancel', { by: 'entry', name: entry }), false)
   assert.equal(site.call('cancel', { queue: '{q}', by: 'entry', name: entry }), true)
 })
+
+for (const partitions of [undefined, 4])
+  test(`a seek runs each retried job once, with ${partitions ?? 'no'} partitions`, () => {
+    const site = new Site('replay')
+    site.call('configure', { partitions, settings: { retentionMs: 3_600_000 } })
+    const runs = halfMended(site, 'workers')
+    site.put(numbered(COUNT))
+    site.pass(1_000)
+    for (const _ of ['half die again', 'and again']) {
+      site.call('redrive', { count: 1_000 })
+      site.pass(1_000)
+    }
+    runs.fill(1)
+    site.call('seek', { group: 'workers', time: 0 })
+    site.pass(2_000)
+    assert.deepEqual([...new Set(runs)], [2])
+  })

@@ -17,6 +17,7 @@ import { joinSettings, joinUnsettled } from './groups/group-join.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { WORKERS } from './jobs/format.ts'
 import { type QueueState, queueStateOf, WORKER_SETTINGS } from './jobs/queue-state.ts'
+import { takeRetries } from './jobs/replay.ts'
 import { type JoinFacts, type JoinPlan, joinFactsOf, obstacleToWork } from './join-plan.ts'
 import { clipped, type IdRange, isSkipped, skipsWithin } from './lineage.ts'
 import type { Stream } from './stream.ts'
@@ -138,6 +139,7 @@ export class Join {
     }
     if (old.queue !== null) this.#joinQueue(old.queue)
     live.trail ??= old.trail
+    takeRetries(live, old)
   }
 
   /** What was configured returns in place of the defaults of the worker that has made the queue again. */

@@ -19,7 +19,10 @@ export type Lineage = {
   readonly isTimed: boolean
   /** XTRIM has removed the entries up to this ID, whether the managed groups had finished them or not. */
   readonly trimmedTo: StreamId
-  /** By group, rising: what it had read before a join set it back. It passes over these entries. */
+  /**
+   * By group, rising: the entries that it passes over. It had read them before a join set it back, or its replay gets
+   * their jobs from other entries (jobs/replay.ts).
+   */
   readonly skips: ReadonlyMap<string, readonly IdRange[]>
 }
 
@@ -71,6 +74,31 @@ export function clipped<T extends IdRange>(ranges: readonly T[], bounds: IdRange
       last: earlierId(range.last, bounds.last),
     }))
     .filter(({ after, last }) => compareIds(after, last) < 0)
+}
+
+/** Whether the group may pass over the entry `id` or a later one. */
+export function skipsReach({ skips }: Lineage, group: string, id: StreamId): boolean {
+  const last = skips.size === 0 ? undefined : skips.get(group)?.at(-1)?.last
+  return last !== undefined && compareIds(last, id) >= 0
+}
+
+/** Adds ranges in any order, and forgets those that end at or before the group's position `lastId`. */
+export function addSkips(
+  stream: HasLineage,
+  group: string,
+  lastId: StreamId,
+  more: readonly IdRange[],
+): void {
+  if (more.length === 0) return
+  const { lineage } = stream
+  const all = (lineage.skips.get(group) ?? []).filter(({ last }) => compareIds(last, lastId) > 0)
+  const ranges: IdRange[] = []
+  for (const range of all.concat(more).sort((a, b) => compareIds(a.after, b.after))) {
+    const before = ranges.at(-1)
+    if (before === undefined || compareIds(before.last, range.after) < 0) ranges.push(range)
+    else ranges[ranges.length - 1] = { after: before.after, last: laterId(before.last, range.last) }
+  }
+  stream.lineage = { ...lineage, skips: new Map(lineage.skips).set(group, ranges) }
 }
 
 /** @param group null: all groups */

@@ -10,6 +10,7 @@ import type { DeliveryStep } from './delivery/step.ts'
 import { NO_LIMIT, NO_RETENTION, type Retention } from './delivery/stream-delivery.ts'
 import type { Group } from './groups/group.ts'
 import { hasTombstoneFrom } from './groups/lag.ts'
+import { takeRetries } from './jobs/replay.ts'
 import { Runs } from './runs.ts'
 import { Stream } from './stream.ts'
 import { compareIds, type Half, half, previousId, type StreamId } from './stream-id.ts'
@@ -102,6 +103,7 @@ export function merge(step: DeliveryStep, old: Stream): boolean {
   redrives.dropBefore(front.firstId())
   redrives.dropAfter(front.topId())
   if (redrives.size > 0) deliveryOf(stream).redrives.prepend(redrives)
+  takeRetries(stream, old)
   state.touch(key)
   groupsChanged(step)
   return true

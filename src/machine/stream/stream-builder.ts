@@ -107,7 +107,7 @@ export class StreamBuilder implements Builder<Stream> {
   }
 
   #readTrail(reader: Reader): string | null {
-    const trail = Trail.read(reader, this.#trail)
+    const trail = Trail.read(reader, this.#trail, this.level)
     if (typeof trail === 'string') return trail
     this.#trail = trail
     return null
@@ -206,6 +206,7 @@ export class StreamBuilder implements Builder<Stream> {
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)
     stream.delivery?.redrives.dropAfter(facts.lastId)
+    stream.trail?.retries.dropAfter(facts.lastId)
     return stream
   }
 }

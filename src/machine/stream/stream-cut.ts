@@ -50,7 +50,7 @@ type Cuttable = Head & {
   readonly idempotence: { cut(): Cut } | null
   readonly delivery: { cut(): Cut } | null
   readonly queue: { cut(level: Level): Cut } | null
-  readonly trail: { cut(): Cut } | null
+  readonly trail: { cut(level: Level): Cut } | null
   readonly lineage: Lineage
   readonly groups: Groups
 }
@@ -189,7 +189,7 @@ export class StreamCut implements Cut, GroupGuard {
   *#write(stream: Cuttable, level: Level): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded, lineage } = stream
     const queue = level >= JOBS_LEVEL ? stream.queue?.cut(level) : undefined
-    const trail = level >= SHARED_QUEUES_LEVEL ? stream.trail?.cut() : undefined
+    const trail = level >= SHARED_QUEUES_LEVEL ? stream.trail?.cut(level) : undefined
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)

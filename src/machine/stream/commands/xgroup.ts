@@ -28,7 +28,8 @@ import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { forecastChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
-import { forgetSkips } from '../lineage.ts'
+import { skipsOfNewGroup, skipsOfSeek } from '../jobs/replay.ts'
+import { addSkips, forgetSkips } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import type { Half } from '../stream-id.ts'
 import { badSubcommand, keyRequired, locatedGroup, spareIndex } from './group-lookup.ts'
@@ -110,7 +111,9 @@ function applyCreate(
     ? state.shared.growth.tryTake(HOLDER_BYTES + name.length)
     : null
   if (full !== null) return full
-  stream.groups.add(name, new Group(given ?? stream.lastId, capped(entriesRead, stream)))
+  const from = given ?? stream.lastId
+  stream.groups.add(name, new Group(from, capped(entriesRead, stream)))
+  addSkips(stream, name, from, skipsOfNewGroup({ state, stream }, name, from))
   state.queues?.change(key)
   groupsChanged(stepOn(state, key, stream, at))
   state.notify(EVENT.STREAM, 'xgroup-create', key)
@@ -124,8 +127,11 @@ function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: Appl
   const id = argv.is(4, '$') ? found.stream.lastId : parseOpenId(argv, 4)
   if (id === null) return invalidStreamId
   const step = stepOn(state, argv.latin1(2), found.stream, at)
-  forgetSkips(found.stream, argv.latin1(3))
+  const name = argv.latin1(3)
+  const skips = skipsOfSeek(step, name, found.group, id)
+  forgetSkips(found.stream, name)
   seek(step, found.group, id)
+  addSkips(found.stream, name, id, skips)
   found.group.entriesRead = capped(entriesRead, found.stream)
   groupsChanged(step)
   state.notify(EVENT.STREAM, 'xgroup-setid', argv.latin1(2))

@@ -62,6 +62,7 @@ export const xsetid = command('xsetid', {
     if (compareIds(args.id, stream.lastId) < 0) {
       stream.setBacks += 1
       stream.delivery?.setBack(args.id)
+      stream.trail?.retries.dropAfter(args.id)
       forgetSkips(stream, null)
       if (!stream.isPlain) state.alarms.advance(args.key, 0)
     }

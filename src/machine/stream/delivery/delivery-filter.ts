@@ -6,7 +6,7 @@ import { halfSip } from '../../encoding/half-sip.ts'
 import { UNLIMITED } from '../../glob-piece.ts'
 import type { BlockCursor, BlockSlice } from '../block.ts'
 import type { Group } from '../groups/group.ts'
-import { isSkipped } from '../lineage.ts'
+import { isSkipped, skipsReach } from '../lineage.ts'
 import type { StreamId } from '../stream-id.ts'
 import { hasExpired } from './due-entries.ts'
 import type { Lanes } from './lanes.ts'
@@ -41,7 +41,7 @@ export class DeliveryFilter {
   passesWhole(slice: BlockSlice): boolean {
     const { lineage, delivery } = this.#step.stream
     const { management } = this.#group
-    if (this.#noAck || lineage.skips.has(this.#name)) return false
+    if (this.#noAck || skipsReach(lineage, this.#name, slice)) return false
     if (delivery !== null && (delivery.redrives.reaches(slice) || delivery.ends.hasAnyOf(slice)))
       return false
     if (management === null) return true

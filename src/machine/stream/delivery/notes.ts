@@ -7,6 +7,8 @@ import { Argv } from '../../../base/argv.ts'
 import { isTextAt } from '../../../base/ascii.ts'
 import { integerOf } from '../../integers.ts'
 import type { BlockSlice } from '../block.ts'
+import { parseId } from '../id-text.ts'
+import type { StreamId } from '../stream-id.ts'
 
 /** Words in `bytes`: word i is from bounds[2i] to bounds[2i + 1]. */
 export type EntryFields = { readonly bytes: Uint8Array; readonly bounds: readonly number[] }
@@ -127,6 +129,11 @@ export function readNotes(entry: EntryFields): Noted | null {
   const notes = new Map<string, string>()
   for (let i = first; i < last; i += PAIR) notes.set(wordAt(entry, i), wordAt(entry, i + 2))
   return { own: { bytes, bounds: bounds.slice(0, first) }, notes }
+}
+
+/** The note `name` as an ID; null: there is none, or it is something else. */
+export function idOf(notes: Notes, name: string): StreamId | null {
+  return parseId(Argv.of(notes.get(name) ?? ''), 0)
 }
 
 /** The note `name` as a number from 0 to `max`; null: there is none, or it is something else. */

@@ -10,7 +10,7 @@ import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.
 import { deadLetterKeyOf } from './companions.ts'
 import { deliveryOf } from './due-entries.ts'
 import { PENDING_BYTES } from './growth.ts'
-import { type EntryFields, readNotes } from './notes.ts'
+import { type EntryFields, idOf, type Notes, readNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
 import { type DeliveryStep, stepOn } from './step.ts'
 import { append, idsExhausted, movedBytes, remove } from './target.ts'
@@ -24,7 +24,11 @@ const tooManyRedrives = fail(
   `ERR a group of this stream has not read its last ${limits.redrivesMax} redrives yet`,
 )
 
-type Letter = { readonly id: StreamId; readonly own: EntryFields }
+type Letter = {
+  readonly id: StreamId
+  readonly own: EntryFields
+  readonly notes: Notes | undefined
+}
 
 /** The letters above `after` and up to `last`. A search moves `after` past those that it has looked at. */
 export type LetterRange = { after: StreamId; readonly last: StreamId }
@@ -48,7 +52,7 @@ function lettersIn(
     range.after = id
     const noted = readNotes({ bytes: entry.bytes, bounds: entry.bounds() })
     if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name)
-      letters.push({ id, own: noted.own })
+      letters.push({ id, ...noted })
     searched += 1
     bytes += entry.wordBytes + entry.wordCount
     isCut = letters.length >= count || searched >= SEARCHED_MAX || bytes >= MOVED_BYTES_MAX
@@ -118,20 +122,24 @@ export function redrive(
   const after = stream.lastId
   const top = stream.topId()
   let moved = 0
+  let isInReplay = false
   // A run of redriven entries keeps the name of its group.
   const refusal = state.shared.growth.tryTake(PENDING_BYTES + name.length)
   if (refusal !== null) return refusal
   const letters = 'count' in wanted ? findLetters(dead, key, name, group, wanted) : [wanted]
-  for (const { id, own } of letters) {
+  for (const { id, own, notes } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
     const entryId = append(step, own)
-    moveJob(step, { kind: 'retry', groupName: name, entry: own, from: id, entryId })
+    const diedAs = notes === undefined ? null : idOf(notes, '@id')
+    moveJob(step, { kind: 'retry', groupName: name, entry: own, from: id, entryId, diedAs })
+    isInReplay ||= diedAs !== null && compareIds(diedAs, group.lastId) > 0
     remove(source, id)
     moved += 1
   }
   if (moved === 0) return 0
   deliveryOf(stream).redrives.add({ after, last: stream.lastId, group: name })
+  if (isInReplay) moveJob(step, { kind: 'retries-in-replay', groupName: name, group })
   moveOthersOn(stream, name, top)
   trimAndReschedule(source)
   trimAndReschedule(step)

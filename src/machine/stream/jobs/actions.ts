@@ -130,7 +130,11 @@ export function retryJob(
   if (group === null) return noWorkers
   const step = stepAt(queue, 'queue', at)
   if (job.location === 'dead') {
-    const moved = redrive(step, queue.groupName, group, { id: entryId, own: fields })
+    const moved = redrive(step, queue.groupName, group, {
+      id: entryId,
+      own: fields,
+      notes: job.notes,
+    })
     return isError(moved) ? moved : moved > 0
   }
   giveBack(step, group, entryId, job.deliveries, at.now, 0)

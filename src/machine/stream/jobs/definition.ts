@@ -24,6 +24,7 @@ import { retentionWith } from '../delivery/retention.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import { NO_LIMIT, type Retention } from '../delivery/stream-delivery.ts'
 import { Group } from '../groups/group.ts'
+import { addSkips } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { JOB_FIELDS, OPTION_BITS, WORKERS } from './format.ts'
@@ -37,6 +38,7 @@ import {
   WORKER_DEFAULTS,
 } from './queue-settings.ts'
 import { queueStateOf } from './queue-state.ts'
+import { skipsOfNewGroup } from './replay.ts'
 import { moveJob } from './transitions.ts'
 
 /** The settings of a group that make up each option, in the order of its numbers. */
@@ -156,6 +158,7 @@ function applyChange(step: DeliveryStep, change: QueueChange): number | ErrorRep
   for (const each of change.groups) {
     if (!stream.groups.has(each.name)) {
       stream.groups.add(each.name, each.group)
+      addSkips(stream, each.name, MIN_ID, skipsOfNewGroup(step, each.name, MIN_ID))
       state.notify(EVENT.STREAM, 'xgroup-create', key)
     }
     if (each.name === WORKERS && each.group.management === null) stream.queue?.unpinGroup()

@@ -1,11 +1,10 @@
 // Follows a job from an entry that it has left to the one that it has now. It changes nothing, so forecasts use it too.
 
-import { Argv } from '../../../base/argv.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
-import { readNotes } from '../delivery/notes.ts'
-import { parseId } from '../id-text.ts'
+import { idOf, readNotes } from '../delivery/notes.ts'
 import { finishedTo } from '../join-plan.ts'
+import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
 import { WORKERS } from './format.ts'
@@ -46,7 +45,7 @@ function stepFrom(
   const dead = inspectStreamAt(state, key, 'dead')
   const own = inspectStreamAt(state, key, location)
   // The entry of a dead job may stay in the queue, for other groups or as history.
-  const isLeft = location === 'queue' && queue !== null && hasPassed(queue, entryId)
+  const isLeft = location === 'queue' && queue !== null && hasLeft(queue, entryId)
   if (!isLeft && own?.has(entryId)) return null
   const trail = queue?.trail
   const next =
@@ -58,6 +57,15 @@ function stepFrom(
     return queue !== null && mayBeForgotten(queue, dead, location, entryId) ? lostTrack : null
   if ('kind' in next) return next
   return { location: location === 'queue' ? 'dead' : 'queue', entryId: next }
+}
+
+/** A replay passes over an entry whose job it gets from another one (replay.ts). */
+function hasLeft(queue: Stream, id: StreamId): boolean {
+  const hasRetries = (queue.trail?.retries.size ?? 0) > 0
+  if (hasPassed(queue, id)) return true
+  return (
+    hasRetries && isSkipped(queue.lineage, WORKERS, id) && !queue.groups.get(WORKERS)?.refersTo(id)
+  )
 }
 
 /** Whether the group is past the entry `id`, in whichever way it ended. This moves the group's cursor. */
@@ -84,7 +92,7 @@ export function searchLetters(
   dead.range(from, to, LETTERS_MAX + 1, false, (id, bytes, bounds) => {
     const notes = readNotes({ bytes, bounds })?.notes
     const isOurs = notes?.get('@key') === key && notes.get('@group') === name
-    const origin = isOurs ? parseId(Argv.of(notes.get('@id') ?? ''), 0) : null
+    const origin = isOurs ? idOf(notes, '@id') : null
     if (origin !== null && equalIds(origin, entryId)) found = id
     else if (lettersSeen >= LETTERS_MAX || bytesSeen >= LETTER_BYTES_MAX) found = lostTrack
     lettersSeen += 1

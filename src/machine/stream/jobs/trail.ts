@@ -3,8 +3,10 @@
 //
 //   head  := 0, ID `lettersFrom`, for each origin: IDs `lowest`, `highest` and `latest` of its gap
 //   steps := 1 + number of the origin, rows
+//   retries := 4, rows                 (from FENCE_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
+import { FENCE_LEVEL, LEVELS, type Level } from '../../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfRows, readId, readRows, writeId } from '../../encoding/tagged-parts.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
@@ -18,6 +20,7 @@ import {
   nextId,
   type StreamId,
 } from '../stream-id.ts'
+import { RETRY_WORDS, Retries } from './retries.ts'
 
 /** The streams that a job can leave, by their numbers in snapshots. */
 const ORIGINS = ['queue', 'later', 'dead'] as const
@@ -32,6 +35,7 @@ const COMPANION_ID = ID_WORDS
 const WORDS = 2 * ID_WORDS
 const OVERHEAD_BYTES = 768
 const HEAD = 0
+const RETRIES = 4
 
 /** The steps that were forgotten began from `lowest` to `highest`, and none ended after `latest`. */
 export type Gap = Readonly<Record<'lowest' | 'highest' | 'latest', StreamId>>
@@ -44,6 +48,7 @@ function companionIdIn(rows: Rows): StreamId {
 export class Trail {
   /** The deaths of all dead letters from this ID on are known. Earlier letters have to be searched. */
   lettersFrom: StreamId = MAX_ID
+  retries = new Retries()
   #steps = { queue: new Rows(WORDS), later: new Rows(WORDS), dead: new Rows(WORDS) }
   #gaps: Record<Origin, Gap> = { queue: NO_GAP, later: NO_GAP, dead: NO_GAP }
 
@@ -120,35 +125,42 @@ export class Trail {
 
   memoryBytes(): number {
     const { queue, later, dead } = this.#steps
-    return OVERHEAD_BYTES + rowsBytes(queue.size + later.size + dead.size, WORDS)
+    const steps = rowsBytes(queue.size + later.size + dead.size, WORDS)
+    return OVERHEAD_BYTES + steps + this.retries.memoryBytes()
   }
 
   copy(): Trail {
     const copy = new Trail()
     copy.lettersFrom = this.lettersFrom
+    copy.retries = this.retries.copy()
     copy.#gaps = { ...this.#gaps }
     for (const origin of ORIGINS) copy.#steps[origin] = this.#steps[origin].copy()
     return copy
   }
 
-  cut(): Cut {
-    return cutOf(this.#parts())
+  /** @param level of its reader, which gets no newer parts */
+  cut(level: Level = LEVELS.max): Cut {
+    return cutOf(this.#parts(level))
   }
 
-  *#parts(): SnapshotParts {
+  *#parts(level: Level): SnapshotParts {
     const gaps = ORIGINS.map(origin => this.#gaps[origin])
     const head = [this.lettersFrom, ...gaps.flatMap(gap => [gap.lowest, gap.highest, gap.latest])]
     const steps = ORIGINS.map(origin => this.#steps[origin].cut())
+    const retries = this.retries.cut()
     const { writer } = yield
     writer.u8(HEAD)
     for (const id of head) writeId(writer, id)
     for (const [i, rows] of steps.entries()) yield* partsOfRows(HEAD + 1 + i, rows)
+    if (level >= FENCE_LEVEL) yield* partsOfRows(RETRIES, retries)
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
-  static read(reader: Reader, before: Trail | null): Trail | string {
+  static read(reader: Reader, before: Trail | null, level: Level = LEVELS.max): Trail | string {
     const tag = reader.u8()
     if (before === null) return tag === HEAD ? Trail.#readHead(reader) : 'a trail has a head'
+    if (tag === RETRIES && level >= FENCE_LEVEL)
+      return readRows(reader, RETRY_WORDS, (id, words) => before.retries.adopt(id, words)) ?? before
     const origin = ORIGINS[tag - HEAD - 1]
     if (origin === undefined) return 'the steps of a trail have an origin'
     const rows = before.#steps[origin]

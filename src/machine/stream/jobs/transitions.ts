@@ -18,7 +18,12 @@
 // Nothing here asserts the state before an event, because XCLAIM and XGROUP SETID let clients produce any sequence.
 // Trims, XDEL and DEL are no events: the job is then unknown, and its `id` stays taken.
 
-import { FAILURES_LEVEL, JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import {
+  FAILURES_LEVEL,
+  FENCE_LEVEL,
+  JOBS_LEVEL,
+  SHARED_QUEUES_LEVEL,
+} from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
@@ -27,7 +32,8 @@ import { Renewals } from '../delivery/renewals.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
-import { equalIds, type StreamId } from '../stream-id.ts'
+import { addSkips } from '../lineage.ts'
+import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import { doneJobBytes } from './latest-done.ts'
 import { writeRecord } from './queue-keys.ts'
@@ -40,6 +46,7 @@ import {
   newRecord,
   recordKeyOf,
 } from './record.ts'
+import { skipsOfRetries } from './replay.ts'
 import { Trail } from './trail.ts'
 
 /** Latin1 text. `error` says why there is no result. */
@@ -67,7 +74,12 @@ type Death = Pending & {
   readonly letterId: StreamId
   readonly attempt: DeliveryAttempt
 }
-type Retry = Moved & { readonly kind: 'retry'; readonly groupName: string }
+type Retry = Moved & {
+  readonly kind: 'retry'
+  readonly groupName: string
+  /** The entry that the dead letter names as its origin, if any. */
+  readonly diedAs: StreamId | null
+}
 type Add = {
   readonly kind: 'add'
   readonly id: string
@@ -87,6 +99,8 @@ type EntryEvent =
   | (Pending & { readonly kind: 'acks'; readonly count: number })
   | Death
   | Retry
+  /** Follows the retries of one command, if the group was set back and has yet to reach one of the entries that died. */
+  | { readonly kind: 'retries-in-replay'; readonly groupName: string; readonly group: Group }
 
 /** What happens to an `id`. The stream of its queue may not exist. */
 type IdEvent = Add | { readonly kind: 'removal'; readonly id: string }
@@ -140,6 +154,11 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
     case 'retry':
       retry(step, event)
       break
+    case 'retries-in-replay': {
+      const { groupName, group } = event
+      addSkips(step.stream, groupName, group.lastId, skipsOfRetries(step, groupName, group))
+      break
+    }
     case 'removal':
       forget(step, event.id)
   }
@@ -219,7 +238,22 @@ function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: D
 }
 
 function retry(step: DeliveryStep, event: Retry): void {
-  if (event.groupName === WORKERS) enterQueue(step, 'dead', event)
+  const { stream } = step
+  const { groupName, entry, entryId, diedAs } = event
+  if (groupName === WORKERS) enterQueue(step, 'dead', event)
+  stream.trail?.retries.dropBefore(stream.firstId())
+  if (diedAs !== null && mayKeep(step, diedAs, entryId))
+    trailFor(step, entry)?.retries.add({ entryId, earlier: diedAs })
+}
+
+/** Whether the queue may still have the entry `diedAs`, whose retry is `entryId`. */
+function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId): boolean {
+  const { lineage, delivery, groups } = stream
+  // If the stream was made anew with IDs of a client's choice, another job may have the ID in an old letter.
+  const hasUniqueIds = lineage.isTimed || equalIds(lineage.origin, MIN_ID)
+  const keepsNone = delivery?.retention.maxLength === 0 && groups.size === 1
+  if (at.level < FENCE_LEVEL || !hasUniqueIds || keepsNone) return false
+  return compareIds(stream.firstId(), diedAs) <= 0 && compareIds(diedAs, entryId) < 0
 }
 
 function forget({ state, key }: OnQueue, id: string): void {
