@@ -1,6 +1,7 @@
 package slotcast
 
 import (
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -24,7 +25,9 @@ type bufferedFrame struct {
 
 func (codec) Marshal(message any) (_ []byte, err error) {
 	if frame, ok := message.(bufferedFrame); ok {
-		*frame.buffer, err = proto.MarshalOptions{}.MarshalAppend((*frame.buffer)[:0], frame.message)
+		// Grow leaves room to spare, whereas protobuf would replace the buffer for each frame that is a little longer.
+		room := slices.Grow((*frame.buffer)[:0], proto.Size(frame.message))
+		*frame.buffer, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(room, frame.message)
 		return *frame.buffer, err
 	}
 	return proto.Marshal(message.(proto.Message))

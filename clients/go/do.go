@@ -55,8 +55,8 @@ func (c *Client) run(ctx context.Context, cmd command) (reply any, err error) {
 		}
 		defer p.end(mark)
 	}
-	err = c.repeat(ctx, cmd, func(n *node, r *retries) (inDoubt bool, err error) {
-		reply, inDoubt, err = n.execute(ctx, c.lifeOf(cmd), cmd, mark, r.doubtSince)
+	err = c.repeat(ctx, cmd, func(n *node, doubtSince time.Time) (inDoubt bool, err error) {
+		reply, inDoubt, err = n.execute(ctx, c.lifeOf(cmd), cmd, mark, doubtSince)
 		return inDoubt, err
 	})
 	return reply, err
@@ -71,7 +71,9 @@ func (c *Client) lifeOf(cmd command) context.Context {
 }
 
 // repeat makes attempts at the leader of a command's slot, for as long as that is safe and may help.
-func (c *Client) repeat(ctx context.Context, cmd command, try func(*node, *retries) (inDoubt bool, err error)) error {
+func (c *Client) repeat(
+	ctx context.Context, cmd command, try func(n *node, doubtSince time.Time) (inDoubt bool, err error),
+) error {
 	r, life := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}, c.lifeOf(cmd)
 	for {
 		if life.Err() != nil {
@@ -81,7 +83,7 @@ func (c *Client) repeat(ctx context.Context, cmd command, try func(*node, *retri
 		if err != nil {
 			return err
 		}
-		inDoubt, err := try(n, &r)
+		inDoubt, err := try(n, r.doubtSince)
 		if err == nil || isOutcome(err) {
 			return err
 		}

@@ -65,7 +65,7 @@ func (l *lane) sendSchedule() {
 func (c *Client) addSchedule(ctx context.Context, request *pb.JobServiceAddRequest) (id string, err error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	err = c.repeat(ctx, command{slot: everySlot, marked: true, servesAdds: true}, func(n *node, _ *retries) (bool, error) {
+	err = c.repeat(ctx, command{slot: everySlot, marked: true, servesAdds: true}, func(n *node, _ time.Time) (bool, error) {
 		var response pb.JobServiceAddResponse
 		inDoubt, err := n.invoke(ctx, c.cluster.ctx, "Add", request, &response)
 		for _, added := range response.Jobs {
