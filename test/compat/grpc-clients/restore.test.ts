@@ -1,4 +1,4 @@
-// Workers of all clients outlast the loss of their cluster, and a restore that refuses them meanwhile.
+// Workers and producers of all clients outlast the loss of their cluster, and a restore that refuses them meanwhile.
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { fieldOf } from '../../chaos/connection.ts'
+import { upTo, withClient } from '../../integration/backup/queues.ts'
+import { Rig } from '../../integration/backup/rig.ts'
 import { asking, moveSlot, runLines, WITHIN_MS } from '../../support/backup/asking.ts'
 import { jsonOf } from '../../support/backup/command-line.ts'
 import { ONLY_FULL } from '../../support/full.ts'
@@ -82,6 +84,47 @@ test('workers do the jobs of a restored cluster', {
       await loseAndRestore(cluster, programs)
     } finally {
       for (const program of programs) program.signal('SIGKILL')
+    }
+  })
+})
+
+/** @param live the partitions of the queue that another producer makes before the restore; null: it makes none */
+async function addThroughLoss(rig: Rig, program: JobProgram, live: number | null): Promise<void> {
+  const name = `orders-${live}`
+  const elsewhere = (partitions: number) =>
+    withClient(rig, async client => {
+      await client.queue(name, partitions === 0 ? {} : { partitions }).add(0)
+    })
+  await elsewhere(4)
+  await program.add(name, 1)
+  await rig.backUp()
+  await rig.empty()
+  await assert.rejects(program.add(name, 2), /the partitioned queue was deleted/)
+  if (live !== null) await elsewhere(live)
+  await rig.restore('--keys', '*')
+  for (const n of upTo(8)) await program.add(name, n)
+  await withClient(rig, async client => {
+    const { counts } = await client.queue(name).describe()
+    assert.equal(counts.waiting, live === null ? 10 : 11, `${program.name}, ${live}`)
+  })
+}
+
+test('producers of a lost partitioned queue work again, whichever form it has after the restore', {
+  skip: ONLY_FULL,
+  timeout: 600_000,
+}, async t => {
+  const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
+    Object.entries(jobCommands?.() ?? {}),
+  )
+  await LocalCluster.run({ nodes: 1 }, async cluster => {
+    for (const [name, command] of commands) {
+      const program = await JobProgram.start(name, [...command, cluster.grpcAddress(1)])
+      try {
+        for (const live of [null, 0, 6])
+          await addThroughLoss(await Rig.emptied(cluster), program, live)
+      } finally {
+        program.signal('SIGKILL')
+      }
     }
   })
 })

@@ -250,6 +250,24 @@ export const NEW_APPLICATION: Cases = {
     })
   },
 
+  async 'a queue that is too large to be held claims its name at the start'(rig) {
+    const data = 'x'.repeat(1024 * 1024)
+    await withClient(rig, async client => {
+      for (const _ of upTo(72)) await queueOf(client, 4).add(data)
+    })
+    await rig.backUp()
+    await rig.empty()
+    // The first wait comes before the list, and the second after it.
+    assert.ok(await interrupted(rig, 2))
+    await withClient(rig, async client => {
+      await queueOf(client, 0).add('new')
+      assert.equal((await queueOf(client, 0).describe()).counts.waiting, 1)
+      await rig.restore(...ALL)
+      const { partitions, counts } = await queueOf(client, 0).describe()
+      assert.deepEqual([partitions.length, counts.waiting], [4, 73])
+    })
+  },
+
   async 'a worker of a plain queue gets the jobs of old partitions'(_, rig) {
     await lose(rig, 4)
     await withClient(rig, async client => {
