@@ -8,6 +8,7 @@ import { cliPage } from './docs/cli-page.ts'
 import { clientCommands, javaCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
 import { errorsPage } from './docs/errors-page.ts'
+import { javaOptions } from './docs/java-options.ts'
 import { jobOptions } from './docs/job-options.ts'
 
 const pages = [
@@ -22,6 +23,7 @@ const pages = [
   ['src/base/job-options.ts', jobOptions],
   ['src/client/command-table.ts', clientCommands],
   ['clients/java/client/src/main/java/io/slotcast/internal/CommandTable.java', javaCommands],
+  ['clients/java/client/src/main/java/io/slotcast/jobs/EntryOptions.java', javaOptions],
 ]
 
 for (const [path, make] of pages) {

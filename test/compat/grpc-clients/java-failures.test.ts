@@ -20,6 +20,8 @@ const LOGGED_ONCE = [
   /Caused by: java\.io\.IOException: connection reset/g,
   /UnrecoverableException: fails late/g,
   /has failed: FailureChecks\$Unreadable/g,
+  /Caused by: Logging\$Revealing: status 503/g,
+  /becomes a dead letter: its data does not fit java\.lang\.Integer/g,
   /without the result that its producer has asked for.*start the worker with serve/g,
   /its result is null.*must be started with serve/g,
   /job slow .* it has reached its time limit/g,
@@ -52,6 +54,7 @@ test('jobs in Java', options, async t => {
       await t.test(`log once what has happened, ${name} a provider of SLF4J`, async () => {
         const log = await run(command, address, name)
         assert.equal(log.includes('No SLF4J providers'), name === 'without', log)
+        assert.doesNotMatch(log, /SECRET/)
         for (const line of LOGGED_ONCE) assert.equal(log.match(line)?.length, 1, `${line}: ${log}`)
       })
   })

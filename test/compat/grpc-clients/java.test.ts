@@ -1,4 +1,5 @@
-// The client in Java where the contracts do not lead it. The cases are methods of Checks.java and BatchChecks.java.
+// The client in Java where the contracts do not lead it. The cases are methods of Checks.java, BatchChecks.java and
+// CallChecks.java.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -45,12 +46,19 @@ const CASES: Readonly<Record<string, string>> = {
   'batches.underQuota': 'keeps appends and jobs in order under a quota',
   'batches.onFullNode': 'keeps appends and jobs in order on a full node',
   'batches.leavingCallers': 'stores the rest of a batch whose callers cancel',
+  'calls.closeAndFlush': 'stores the adds and appends that have begun before a close or a flush',
+  'calls.reusedValues': 'stores what a call was given, although the caller changes it',
+  'calls.slowMiddleware': 'keeps the order of calls with slow middleware, also on partitions',
+  'calls.invalidJobs': 'stores every job of addMany before an invalid one, and none after it',
+  'calls.redriveOnPartitions': 'retries each dead job once while jobs die again',
 }
 const SLOW_CASES: Readonly<Record<string, string>> = {
   'batches.lateCallers': 'never stores an append that it has called unavailable',
   'batches.longAddMany': 'waits for a quota that its own jobs have used up',
+  'calls.longRedrive': 'retries each of 6,000 dead jobs once',
   'batches.missingPartition': 'adds to a missing partition under a quota',
-  'batches.boundAndClose': 'bounds the appends that wait, and ends them at a close',
+  'batches.boundAndClose':
+    'bounds the appends that wait, and gives them up ten seconds after a close',
 }
 const CERTIFICATES = await makeCertificates()
 
@@ -58,7 +66,7 @@ const CERTIFICATES = await makeCertificates()
 async function startChecks(t: TestContext, cluster: LocalCluster): Promise<Checks> {
   const [file = '', ...args] = javaCommand('Checks')
   const hosts = join(CERTIFICATES.ca, '../hosts')
-  writeFileSync(hosts, '127.0.0.1 localhost my_node\n')
+  writeFileSync(hosts, '127.0.0.1 localhost localhost. my_node\n')
   args.unshift(`-Djdk.net.hosts.file=${hosts}`)
   const seed = await cluster.leaderOf('log')
   args.push(cluster.grpcAddress(seed), `127.0.0.1:${cluster.respPort(seed)}`, CERTIFICATES.ca)
@@ -122,6 +130,8 @@ test('it sends single appends and jobs to a node of 0.4', { skip: java.missing()
   await LocalCluster.run({ nodes: 1, main: programIn(root) }, async cluster => {
     const { check, end } = await startChecks(t, cluster)
     await check('withoutBatches')
+    await check('calls.redriveWithoutPages')
+    await check('calls.manyOrders')
     await end()
   })
 })

@@ -238,6 +238,9 @@ for (const version of variants(['4.2.0', '3.5.16']))
         t.test('runs workers within its middleware, in the trace of their producer', () =>
           passes(launch, 'observed.Observed', alive),
         ),
+        t.test('gives each job its own MDC, and stores its adds when it is closed', () =>
+          passes(launch, 'closing.Closing', alive),
+        ),
         hasJackson3 &&
           t.test('gives each type to its version of Jackson', () =>
             passes(launch, 'mapping.Mapping', alive),

@@ -18,6 +18,7 @@ import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import io.slotcast.jobs.AddOptions;
+import io.slotcast.jobs.JobException;
 import io.slotcast.jobs.RetryLaterException;
 import io.slotcast.jobs.Tracing;
 import io.slotcast.jobs.WorkOptions;
@@ -47,6 +48,7 @@ public final class SpanChecks {
       }
       givenContext(client);
       malformedContext(client);
+      unfitData(client);
     }
   }
 
@@ -97,6 +99,19 @@ public final class SpanChecks {
     client.queue("malformed", Integer.class).work(job -> {});
     until("the job has run", () -> !named("process malformed").isEmpty());
     same(false, named("process malformed").get(0).getParentSpanContext().isValid());
+  }
+
+  private static void unfitData(Slotcast client) {
+    var texts = client.queue("cards", String.class);
+    var numbers = client.queue("cards", Integer.class);
+    String entry = texts.add("SECRET");
+    var reader = client.queue("card-readers", Integer.class);
+    reader.work(job -> numbers.get(entry).orElseThrow().data(), WorkOptions.builder().maxDeliveries(1).build());
+    fails(JobException.class, "SECRET", () -> reader.run(1, Void.class, WAIT));
+    numbers.work(job -> {});
+    fails(JobException.class, "SECRET", () -> texts.run("SECRET", Void.class, WAIT));
+    same("io.slotcast.jobs.DataException", attributesOf(named("process card-readers").get(0)).get("error.type"));
+    same(false, SPANS.getFinishedSpanItems().toString().contains("SECRET"));
   }
 
   private static List<SpanData> named(String name) {

@@ -1,6 +1,7 @@
 // The cases of java.test.ts. It runs the method that each line of its input names, and prints `ok` or the failure.
 
 import checks.BatchChecks;
+import checks.CallChecks;
 import checks.OrderedLoad;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.Metadata;
@@ -47,12 +48,13 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
     try (Slotcast client = Slotcast.builder(args[0]).deadline(PATIENCE).connect()) {
       var checks = new Checks(client, args[0], args[1], Path.of(args[2]));
       var batches = new BatchChecks(client, args[0]);
+      var calls = new CallChecks(client, args[0]);
       var input = new Scanner(System.in);
       while (input.hasNextLine()) {
         try {
           String name = input.nextLine();
-          Object owner = name.startsWith("batches.") ? batches : checks;
-          owner.getClass().getDeclaredMethod(name.replace("batches.", "")).invoke(owner);
+          Object owner = name.startsWith("batches.") ? batches : name.startsWith("calls.") ? calls : checks;
+          owner.getClass().getDeclaredMethod(name.substring(name.indexOf('.') + 1)).invoke(owner);
           System.out.println("ok");
         } catch (InvocationTargetException failure) {
           Throwable error = failure.getCause();
@@ -71,6 +73,7 @@ record Checks(Slotcast client, String address, String respAddress, Path authorit
       var secret = SubscribeOptions.builder().channels("secret").build();
       fails(ReplyException.class, "NOPERM", () -> ann.subscribe(secret, message -> {}).ready().join());
     }
+    Slotcast.builder(address.replace("127.0.0.1", "localhost.")).tls(Tls.trusting(authority)).connect().close();
     fails(ReplyException.class, "WRONGPASS", () -> Slotcast.builder(address).login("ann", "wrong").connect());
     fails(UnavailableException.class, "certification path", () -> Slotcast.connect("slotcasts://" + address));
     fails(UnavailableException.class, "gRPC port", () -> Slotcast.connect(respAddress));

@@ -103,6 +103,7 @@ public final class FailureChecks {
     same("FailureChecks$Unreadable", kept.get(0).toString());
     same(List.of("second"), kept.get(1).causes().stream().map(JobFailure.Cause::message).toList());
     same(8, kept.get(2).causes().size());
+    same("root", kept.get(2).causes().get(7).message());
     same("lone ? half", kept.get(3).message());
     same(true, kept.get(4).message().startsWith("head \ud83d\ude00") && !kept.get(4).message().contains("?"));
     same(List.of(false, false, true, false, true), kept.stream().map(JobFailure::truncated).toList());

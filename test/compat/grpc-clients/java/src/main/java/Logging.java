@@ -21,6 +21,18 @@ import java.util.logging.Logger;
 public final class Logging {
   private Logging() {}
 
+  /** Prints a property, as the data classes of Kotlin do. */
+  static final class Revealing extends RuntimeException {
+    Revealing() {
+      super("status 503");
+    }
+
+    @Override
+    public String toString() {
+      return "Revealing(token=SECRET)";
+    }
+  }
+
   public static void main(String[] args) {
     try (var client = Slotcast.builder(args[0]).deadline(WAIT).connect()) {
       var queue = client.queue(args[1], String.class);
@@ -30,12 +42,18 @@ public final class Logging {
         switch (job.data()) {
           case "fails" -> throw new IllegalStateException("cannot charge", new IOException("connection reset"));
           case "unreadable" -> throw new FailureChecks.Unreadable();
+          case "has a token" -> throw new IllegalStateException("wrapped", new Revealing());
           case "hangs" -> new CountDownLatch(1).await();
           default -> job.data().length();
         }
       }, WorkOptions.builder().maxDeliveries(1).build());
       fails(JobException.class, "dead", () -> queue.run("fails", Void.class, WAIT));
       fails(JobException.class, "dead", () -> queue.run("unreadable", Void.class, WAIT));
+      fails(JobException.class, "dead", () -> queue.run("has a token", Void.class, WAIT));
+      var cards = client.queue(args[1] + "-cards", Integer.class);
+      cards.work(job -> {});
+      var texts = client.queue(cards.name(), String.class);
+      fails(JobException.class, "SECRET", () -> texts.run("SECRET", Void.class, WAIT));
       for (int i = 0; i < 2; i++) same(null, queue.run("returns", Integer.class, WAIT));
       queue.add("hangs", AddOptions.builder().id("slow").timeout(Duration.ofMillis(50)).build());
       String entry = queue.add("hangs", AddOptions.builder().id("unwanted").build());

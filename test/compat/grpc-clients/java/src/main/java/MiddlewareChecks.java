@@ -124,10 +124,16 @@ public final class MiddlewareChecks {
         queue.list(JobState.WAITING).map(job -> job.data().orElseThrow()).toList());
     same(List.of(700, 700), List.of(takeEvents("add outer").size(), takeEvents("end outer false").size()));
 
-    // Each job that middleware has seen gets an outcome, also the one that was waiting for the next batch.
+    // Middleware sees no job after an invalid one.
     var early = AddOptions.builder().delay(Duration.ofMillis(-1)).build();
     var jobs = IntStream.range(0, 600).mapToObj(n -> n == 3 ? new NewJob<>(n, early) : new NewJob<>(n)).toList();
     fails(AddManyException.class, "job 3", () -> queue.addMany(jobs));
+    same(List.of(4, 4), List.of(takeEvents("add outer").size(), takeEvents("end outer").size()));
+
+    // Each job that middleware has seen gets an outcome, also the one that was waiting for the next batch.
+    client.call("SET", "no-queue", "text");
+    var valid = IntStream.range(0, 600).mapToObj(NewJob::new).toList();
+    fails(AddManyException.class, "WRONGTYPE", () -> client.queue("no-queue", Integer.class).addMany(valid));
     same(1, takeEvents("end outer the job was not sent").size());
     same(List.of(513, 512), List.of(takeEvents("add outer").size(), takeEvents("end outer").size()));
     EVENTS.clear();

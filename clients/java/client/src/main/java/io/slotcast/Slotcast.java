@@ -112,7 +112,8 @@ public final class Slotcast implements AutoCloseable {
 
   /**
    * Appends to one stream share batches, and are stored in the order of their calls. Below cluster version 15 they may
-   * change places in a failover. The call blocks only while unanswered appends take 64 MiB of the client's memory.
+   * change places in a failover. The call blocks, at most until its deadline, while unanswered appends take 64 MiB of
+   * the client's memory, or while callbacks lag.
    */
   public CompletableFuture<String> appendAsync(String stream, Map<String, ?> fields) {
     return appends.add(Check.name(stream, "the stream"), fields, true);
@@ -192,8 +193,18 @@ public final class Slotcast implements AutoCloseable {
   }
 
   /**
-   * Shuts workers and consumers down, waits for their handlers, and disconnects. So a handler must not call it.
-   * Operations that still wait fail.
+   * Returns when every add and append that began before it is stored or has failed. Each reports its own failure. It
+   * also waits for their callbacks, for at most the deadline, unless one of them is the caller. Middleware must not
+   * call it.
+   */
+  public void flush() {
+    cluster.flush();
+  }
+
+  /**
+   * Shuts workers and consumers down, and waits for their handlers. So a handler must not call it. Then it refuses new
+   * calls, and ends those that wait. Adds and appends that have begun get ten seconds, and the log tells how many were
+   * given up.
    */
   @Override
   public void close() {

@@ -7,6 +7,7 @@ import io.slotcast.internal.Command;
 import io.slotcast.internal.Commands;
 import io.slotcast.internal.Errors;
 import io.slotcast.internal.Log;
+import io.slotcast.internal.LogContext;
 import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -146,10 +147,12 @@ public abstract sealed class Subscription implements AutoCloseable permits Group
     running++;
     submit(() -> {
       HANDLING.set(this);
+      LogContext before = LogContext.current();
       try {
         if (!abandoned) work.run();
       } finally {
         HANDLING.remove();
+        before.restore();
         post(() -> {
           running--;
           then.run();

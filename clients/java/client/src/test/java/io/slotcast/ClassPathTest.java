@@ -3,10 +3,12 @@
 package io.slotcast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.grpc.LoadBalancerRegistry;
+import io.grpc.NameResolverRegistry;
 import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -22,9 +24,27 @@ class ClassPathTest {
   @Test
   void itConnectsIfAMergedJarHasLostTheDefaultBalancer() throws IOException {
     var registry = LoadBalancerRegistry.getDefaultRegistry();
-    registry.deregister(registry.getProvider("pick_first"));
+    var lost = registry.getProvider("pick_first");
+    registry.deregister(lost);
     try (var node = new FakeNode(); var client = FakeNode.clientOf(node.address()).connect()) {
       assertEquals(node.address(), client.call("PING"));
+      assertNull(registry.getProvider("pick_first"));
+    } finally {
+      registry.register(lost);
+    }
+  }
+
+  @Test
+  void itNeitherUsesNorChangesTheRegistryOfResolvers() throws IOException {
+    var registry = NameResolverRegistry.getDefaultRegistry();
+    var lost = registry.getProviderForScheme("dns");
+    registry.deregister(lost);
+    try (var node = new FakeNode(); var client = FakeNode.clientOf(node.address()).connect()) {
+      assertEquals(node.address(), client.call("PING"));
+      assertNull(registry.getProviderForScheme("dns"));
+      assertNull(registry.getProviderForScheme("slotcast-node"));
+    } finally {
+      registry.register(lost);
     }
   }
 

@@ -5,7 +5,7 @@ package io.slotcast.internal;
 import com.google.protobuf.ByteString;
 import java.util.List;
 
-final class Append extends Outcome {
+final class Append extends Outcome<String> {
   /** The words of XADD before the fields: its name, the key and the ID. */
   static final int HEAD_WORDS = 3;
   /** About what a word takes in memory beside its bytes. */
@@ -18,10 +18,11 @@ final class Append extends Outcome {
   final int room;
   /** The words of its XADD. They are dropped when it leaves its lane, since the user may keep the future. */
   List<ByteString> argv;
-  /** When its deadline began, in monotonic time. */
-  long since;
+  /** When it joined its lane, in monotonic time. */
+  long joinedAt;
 
-  Append(List<ByteString> argv, boolean isAsync) {
+  Append(Callbacks callbacks, Writes.Period period, long since, List<ByteString> argv, boolean isAsync) {
+    super(callbacks, period, since);
     this.argv = argv;
     this.isAsync = isAsync;
     int size = 0;

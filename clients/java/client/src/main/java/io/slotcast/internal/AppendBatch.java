@@ -39,8 +39,8 @@ final class AppendBatch {
   /** It was made for a cluster without batches, so it may overtake the one before it. */
   boolean isLoose;
   @Nullable CompletableFuture<Reply> attempt;
-  /** When an attempt first ended with an unknown outcome. */
-  @Nullable Long doubtSince;
+  /** When the first attempt with an unknown outcome was sent. */
+  @Nullable SendTime doubtSince;
 
   void add(Append append) {
     entries.add(append);
@@ -58,9 +58,10 @@ final class AppendBatch {
   }
 
   /** Removes the entries whose callers have left, and tells whether there were any. */
-  boolean dropUnwanted() {
+  boolean dropUnwanted(Settler settler) {
     return entries.removeIf(append -> {
       if (append.isWanted()) return false;
+      settler.settle(append, null, null);
       append.argv = List.of();
       return true;
     });

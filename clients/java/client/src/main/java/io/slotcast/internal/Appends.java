@@ -2,7 +2,6 @@
 
 package io.slotcast.internal;
 
-import io.slotcast.SlotcastException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -31,14 +30,24 @@ public final class Appends {
    * @param isAsync the future goes to the user. Otherwise a thread of gRPC completes it
    */
   public CompletableFuture<String> add(String stream, Map<String, ?> fields, boolean isAsync) {
-    var append = new Append(Command.xadd(stream, fields), isAsync);
-    if (isAsync) takeRoom(append.room);
+    long since = Cluster.now();
+    Writes.Period period = null;
+    Append append;
+    try {
+      period = cluster.writes.begin(1);
+      append = new Append(cluster.callbacks, period, since, Command.xadd(stream, fields), isAsync);
+      if (isAsync) cluster.takeRoom(room, append.room, since);
+    } catch (RuntimeException | Error error) {
+      if (period != null) period.end(1);
+      if (Errors.failsFuture(error)) return CompletableFuture.failedFuture(error);
+      throw error;
+    }
     Lane lane;
     do {
       lane = lanes.get(stream);
       if (lane == null) lane = lanes.computeIfAbsent(stream, key -> new Lane(this, key));
     } while (!lane.add(append));
-    return append;
+    return isAsync ? cluster.callbacks.pace(append) : append;
   }
 
   /** Runs a command. A write goes after the earlier appends to its first key. */
@@ -46,16 +55,5 @@ public final class Appends {
     boolean mayFollow = command.safety() == Safety.MARKED && !command.blocks() && !lanes.isEmpty();
     Lane lane = mayFollow ? lanes.get(command.key().toStringUtf8()) : null;
     return lane == null ? commands.run(command) : commands.run(command, cluster.deadline(), lane::follow);
-  }
-
-  /** The wait ends, because the appends that hold the room have deadlines. */
-  private void takeRoom(int bytes) {
-    if (!room.hasQueuedThreads() && room.tryAcquire(bytes)) return;
-    try {
-      room.acquire(bytes);
-    } catch (InterruptedException interrupt) {
-      Thread.currentThread().interrupt();
-      throw new SlotcastException("the thread was interrupted before the entry was sent", interrupt);
-    }
   }
 }

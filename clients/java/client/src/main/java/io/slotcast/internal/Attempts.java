@@ -2,8 +2,8 @@
 
 package io.slotcast.internal;
 
+import io.slotcast.ClosedException;
 import io.slotcast.InDoubtException;
-import io.slotcast.UnavailableException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -12,24 +12,25 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 final class Attempts<T> implements Operation {
-  /** A shard may forget a producer after 10 minutes, and would then apply its write again. */
-  static final long DOUBT_MS_MAX = 9 * 60_000;
-
   final CompletableFuture<T> result = new CompletableFuture<>();
 
   private final Cluster cluster;
   private final Route route;
   private final Safety safety;
+  private final boolean isFlushed;
   private final Function<Node, CompletableFuture<T>> attempt;
   private @Nullable CompletableFuture<T> running;
   private @Nullable RuntimeException last;
-  private @Nullable Long doubtSince;
+  /** When the first attempt with an unknown outcome was sent. */
+  private @Nullable SendTime doubtSince;
   private boolean ended;
 
   /** The deadline runs from now, even if the start must wait. */
-  Attempts(Cluster cluster, int slot, Safety safety, Duration deadline, Function<Node, CompletableFuture<T>> attempt) {
+  Attempts(Cluster cluster, int slot, Safety safety, Duration deadline, boolean isFlushed,
+      Function<Node, CompletableFuture<T>> attempt) {
     this.cluster = cluster;
     this.safety = safety;
+    this.isFlushed = isFlushed;
     this.attempt = attempt;
     route = new Route(cluster, slot);
     long ms = TimeUnit.MILLISECONDS.convert(deadline);
@@ -41,6 +42,7 @@ final class Attempts<T> implements Operation {
       CompletableFuture<T> left = end();
       if (left != null && !left.isDone()) left.cancel(false);
     });
+    if (!isFlushed && cluster.isClosing()) giveUp(new ClosedException());
   }
 
   CompletableFuture<T> start() {
@@ -53,35 +55,32 @@ final class Attempts<T> implements Operation {
     return running;
   }
 
+  /** A wait for room may have used up a part of the client's deadline. */
   private synchronized RuntimeException expired(long ms) {
-    return expired(ms, last);
-  }
-
-  static RuntimeException expired(long ms, @Nullable RuntimeException last) {
-    String text = "the deadline of " + ms + " ms has passed";
-    return new UnavailableException(last == null ? text : text + ", after " + last.getMessage(), last);
+    return Errors.expired(Math.max(ms, cluster.deadline().toMillis()), last);
   }
 
   private void next() {
     try {
       Node node = route.node();
       CompletableFuture<T> begun;
+      SendTime sentAt = SendTime.now();
       synchronized (this) {
         if (ended) return;
-        if (doubtSince != null && Cluster.now() - doubtSince > DOUBT_MS_MAX) throw expired(DOUBT_MS_MAX);
+        if (doubtSince != null && doubtSince.mayBeForgotten()) throw SendTime.forgotten(last);
         begun = attempt.apply(node);
         running = begun;
       }
       begun.whenComplete((value, error) -> {
         if (error == null) result.complete(value);
-        else failed(node, Errors.of(error));
+        else failed(node, sentAt, Errors.of(error));
       });
     } catch (RuntimeException error) {
       giveUp(error);
     }
   }
 
-  private void failed(Node node, RuntimeException error) {
+  private void failed(Node node, SendTime sentAt, RuntimeException error) {
     if (Errors.isOutcome(error)) {
       result.completeExceptionally(error);
       return;
@@ -90,7 +89,7 @@ final class Attempts<T> implements Operation {
     synchronized (this) {
       if (ended) return;
       running = null;
-      if (safety != Safety.REPEATABLE && doubtSince == null && Errors.leavesDoubt(error)) doubtSince = Cluster.now();
+      if (safety != Safety.REPEATABLE && doubtSince == null && Errors.leavesDoubt(error)) doubtSince = sentAt;
       // A redirect must not hide why the leader that it names has failed.
       if (last == null || !(error instanceof Errors.Moved)) last = error;
       wait = route.learn(node, error);
@@ -98,6 +97,11 @@ final class Attempts<T> implements Operation {
     }
     if (wait == Route.GIVE_UP) giveUp(error);
     else cluster.after(wait, this::next);
+  }
+
+  @Override
+  public boolean isFlushed() {
+    return isFlushed;
   }
 
   @Override

@@ -6,7 +6,9 @@ import io.grpc.ChannelCredentials;
 import io.grpc.Metadata;
 import io.slotcast.ClosedException;
 import io.slotcast.InDoubtException;
+import io.slotcast.Slotcast;
 import io.slotcast.SlotcastException;
+import io.slotcast.UnavailableException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -16,12 +18,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -35,7 +36,15 @@ public final class Cluster {
   /** The cluster version that has XADDMANY and AddBatch. */
   public static final int BATCH_VERSION = 15;
   private static final int UNKNOWN_VERSION = -1;
+  private static final Log LOG = new Log(Slotcast.class);
+  /** How long a close waits for the adds and appends that have begun. */
+  private static final long CLOSE_MS = 10_000;
+  /** How long it then waits for the futures of those that it has given up. */
+  private static final long FAILURES_MS = 200;
+  private static final long FOR_EVER_MS = Long.MAX_VALUE / 4;
 
+  public final Writes writes = new Writes();
+  public final Callbacks callbacks = new Callbacks(this);
   final Slots slots;
   final Unreached unreached = new Unreached();
   final AtomicLong redirects = new AtomicLong();
@@ -46,12 +55,14 @@ public final class Cluster {
   private final Metadata headers;
   private final Duration deadline;
   private final Executor executor;
-  private final ExecutorService pool = Executors.newCachedThreadPool(threads("slotcast-"));
+  private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
+      0, Integer.MAX_VALUE, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), threads("slotcast-"));
   private final ScheduledThreadPoolExecutor scheduler =
       new ScheduledThreadPoolExecutor(1, threads("slotcast-timer-"), new ThreadPoolExecutor.DiscardPolicy());
   private final Map<String, Node> nodes = new HashMap<>();
   /** Includes replaced nodes that still have calls. */
   private final Set<Node> watched = ConcurrentHashMap.newKeySet();
+  private volatile boolean isClosing;
   private volatile boolean closed;
   private volatile boolean isDiscovering;
   private volatile int version = UNKNOWN_VERSION;
@@ -78,7 +89,8 @@ public final class Cluster {
   private static ThreadFactory threads(String prefix) {
     var count = new AtomicInteger();
     return task -> {
-      var thread = new Thread(task, prefix + count.incrementAndGet());
+      // The thread that happens to start another one may be running a job, whose context must not be inherited.
+      var thread = new Thread(null, task, prefix + count.incrementAndGet(), 0, false);
       thread.setDaemon(true);
       return thread;
     };
@@ -105,7 +117,12 @@ public final class Cluster {
   /** Makes attempts at the leader of a slot. Cancelling the future cancels that of the running attempt. */
   public <T> CompletableFuture<T> repeat(
       int slot, Safety safety, Duration limit, Function<Node, CompletableFuture<T>> attempt) {
-    return new Attempts<>(this, slot, safety, limit, attempt).start();
+    return new Attempts<>(this, slot, safety, limit, false, attempt).start();
+  }
+
+  /** Makes the attempts of an add, which go on while the client closes. */
+  public <T> CompletableFuture<T> repeatAdd(int slot, Duration limit, Function<Node, CompletableFuture<T>> attempt) {
+    return new Attempts<>(this, slot, Safety.MARKED, limit, true, attempt).start();
   }
 
   public CompletableFuture<Void> ping() {
@@ -122,7 +139,15 @@ public final class Cluster {
   }
 
   public boolean hasBatches() {
-    return version >= BATCH_VERSION;
+    return hasVersion(BATCH_VERSION);
+  }
+
+  public boolean hasVersion(int least) {
+    return version >= least;
+  }
+
+  boolean isClosing() {
+    return isClosing;
   }
 
   boolean isClosed() {
@@ -146,6 +171,11 @@ public final class Cluster {
     return executor;
   }
 
+  /** Whether handlers run on the threads of the client. */
+  public boolean ownsExecutor() {
+    return executor == pool;
+  }
+
   /** For tasks that never block. It drops them once the client is closed. */
   public ScheduledExecutorService scheduler() {
     return scheduler;
@@ -157,11 +187,20 @@ public final class Cluster {
 
   /** Runs a task that may block. The user's executor is not used, since it may be full of handlers that wait for it. */
   public void spawn(Runnable task) {
+    pool.execute(task);
+  }
+
+  /** Takes room for a call that began at {@code since}. It waits at most until the call's deadline. */
+  public void takeRoom(Semaphore room, int amount, long since) {
+    if (!room.hasQueuedThreads() && room.tryAcquire(amount)) return;
     try {
-      pool.execute(task);
-    } catch (RejectedExecutionException afterClose) {
-      task.run();
+      if (room.tryAcquire(amount, since + deadline.toMillis() - now(), TimeUnit.MILLISECONDS)) return;
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+      throw new SlotcastException("the thread was interrupted before the write was sent", interrupt);
     }
+    var cause = new UnavailableException("a wait for room, which unanswered writes have taken", null);
+    throw Errors.expired(deadline.toMillis(), cause);
   }
 
   /** A future for the user, whose callbacks cannot hold up gRPC or the timers. */
@@ -171,13 +210,13 @@ public final class Cluster {
 
   public <T, R extends @Nullable Object> CompletableFuture<R> handOver(
       CompletableFuture<T> inner, Function<T, R> convert) {
-    var outer = new CompletableFuture<R>();
-    inner.thenApply(convert).whenCompleteAsync((value, error) -> {
-      if (error == null) outer.complete(value);
-      else outer.completeExceptionally(Errors.of(error));
-    }, this::spawn);
+    var outer = new Outcome<R>(callbacks, null, now());
+    inner.thenApply(convert).whenComplete((value, error) -> {
+      outer.settle(value, error == null ? null : Errors.of(error));
+      callbacks.deliver(List.of(outer));
+    });
     outer.whenComplete((value, error) -> inner.cancel(false));
-    return outer;
+    return callbacks.pace(outer);
   }
 
   /** Blocks. An interrupt cancels the operation, and stays set. */
@@ -201,13 +240,42 @@ public final class Cluster {
     return System.nanoTime() / 1_000_000;
   }
 
+  public void flush() {
+    try {
+      writes.await(FOR_EVER_MS, deadline.toMillis());
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+      throw new SlotcastException("the thread was interrupted before all writes had ended", interrupt);
+    }
+  }
+
+  /** Ends all calls but adds and appends, waits a while for those, and disconnects. */
   public void close() {
+    writes.refuse();
+    isClosing = true;
+    operations.stream().filter(each -> !each.isFlushed()).forEach(each -> each.giveUp(new ClosedException()));
+    if (closed) return;
+    awaitWrites(CLOSE_MS);
+    long left = writes.unsettled();
     synchronized (this) {
+      if (closed) return;
       closed = true;
     }
+    if (left > 0) LOG.warn("The client is closed, and has given up {} unanswered adds and appends", left);
     operations.forEach(operation -> operation.giveUp(new ClosedException()));
     watched.forEach(node -> node.giveUp("the client is closed"));
     scheduler.shutdownNow();
-    pool.shutdown();
+    callbacks.close();
+    // The pool still takes the futures that fail from now on, but keeps no idle thread.
+    pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
+    if (left > 0) awaitWrites(FAILURES_MS);
+  }
+
+  private void awaitWrites(long ms) {
+    try {
+      writes.await(ms, ms);
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    }
   }
 }

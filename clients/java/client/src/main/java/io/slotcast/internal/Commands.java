@@ -42,7 +42,7 @@ public final class Commands {
   /** @param turn starts a marked write when it may go */
   CompletableFuture<Reply> run(Command command, Duration limit, Executor turn) {
     Call.Builder call = Call.newBuilder().addAllArgv(command.argv());
-    var attempts = new Attempts<Reply>(cluster, command.slot(), command.safety(), limit,
+    var attempts = new Attempts<Reply>(cluster, command.slot(), command.safety(), limit, false,
         node -> command.blocks() ? Session.runAlone(node, call) : node.sharedSession().run(call));
     if (command.safety() != Safety.MARKED) return attempts.start();
     Marks marks = command.blocks()

@@ -7,6 +7,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import io.slotcast.ClosedException;
 import io.slotcast.ReplyException;
 import io.slotcast.SlotcastException;
 import io.slotcast.UnavailableException;
@@ -82,6 +83,12 @@ public final class Errors {
     return new Moved(redirect);
   }
 
+  /** The error of a call that has run out of time, after attempts that ended with {@code last}. */
+  public static RuntimeException expired(long ms, @Nullable RuntimeException last) {
+    String text = "the deadline of " + ms + " ms has passed";
+    return new UnavailableException(last == null ? text : text + ", after " + last.getMessage(), last);
+  }
+
   public static long millis(com.google.protobuf.Duration duration) {
     return duration.getSeconds() * 1000 + duration.getNanos() / 1_000_000;
   }
@@ -126,6 +133,11 @@ public final class Errors {
 
   public static boolean hasReason(Throwable error, String reason) {
     return error instanceof ReplyException reply && reply.reason().equals(reason);
+  }
+
+  /** Whether an asynchronous call that cannot begin reports this by its future. It throws other errors. */
+  public static boolean failsFuture(Throwable error) {
+    return error instanceof ClosedException || error instanceof UnavailableException;
   }
 
   static boolean refusesLogin(Throwable error) {

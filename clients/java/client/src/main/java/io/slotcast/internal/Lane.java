@@ -81,7 +81,9 @@ final class Lane implements Operation {
   boolean add(Append append) {
     synchronized (this) {
       if (hasEnded) return false;
-      append.since = Cluster.now();
+      append.joinedAt = Cluster.now();
+      long waited = append.joinedAt - append.since;
+      if (waited > EXPIRY_STEP_MS) cluster.after(deadlineMs - waited, () -> change(() -> expire(append)));
       waiting.add(append);
       waitingBytes += append.bytes;
       if (timer == null) {
@@ -109,6 +111,11 @@ final class Lane implements Operation {
   }
 
   @Override
+  public boolean isFlushed() {
+    return true;
+  }
+
+  @Override
   public void giveUp(RuntimeException error) {
     change(() -> failAll(error));
   }
@@ -130,10 +137,10 @@ final class Lane implements Operation {
       settled = new ArrayList<>();
     }
     outcomes.removeIf(append -> {
-      if (!append.isAsync) append.deliver();
+      if (!append.isAsync) append.deliver(0);
       return !append.isAsync;
     });
-    Completions.start(cluster, outcomes);
+    if (!outcomes.isEmpty()) cluster.callbacks.deliver(outcomes);
   }
 
   private void advance() {
@@ -226,6 +233,7 @@ final class Lane implements Operation {
 
   private void send(AppendBatch batch, @Nullable AppendBatch previous) {
     Node node = route.node();
+    SendTime sentAt = SendTime.now();
     CompletableFuture<Reply> attempt = node.sharedSession().run(batch.call(previous));
     batch.attempt = attempt;
     inFlight++;
@@ -234,7 +242,7 @@ final class Lane implements Operation {
       batch.attempt = null;
       inFlight--;
       if (error == null) stored(batch, reply);
-      else failed(batch, node, batch.isPlain ? Errors.of(error) : Errors.ofBatch(error));
+      else failed(batch, node, sentAt, batch.isPlain ? Errors.of(error) : Errors.ofBatch(error));
     }));
   }
 
@@ -246,13 +254,13 @@ final class Lane implements Operation {
     last = null;
   }
 
-  private void failed(AppendBatch batch, Node node, RuntimeException error) {
+  private void failed(AppendBatch batch, Node node, SendTime sentAt, RuntimeException error) {
     if (Errors.isOutcome(error)) {
       batch.doubtSince = null;
       fail(batch, error);
       return;
     }
-    if (batch.doubtSince == null && Errors.leavesDoubt(error)) batch.doubtSince = Cluster.now();
+    if (batch.doubtSince == null && Errors.leavesDoubt(error)) batch.doubtSince = sentAt;
     isRecovering = true;
     hasProbePassed = false;
     // A later batch has mostly failed because the oldest one has, and meets its own fault again when it is the oldest.
@@ -273,11 +281,11 @@ final class Lane implements Operation {
     for (AppendBatch batch : List.copyOf(sent)) {
       if (!batch.isWanted()) {
         remove(batch);
-      } else if (batch.doubtSince != null && Cluster.now() - batch.doubtSince > Attempts.DOUBT_MS_MAX) {
-        fail(batch, Attempts.expired(Attempts.DOUBT_MS_MAX, last));
+      } else if (batch.doubtSince != null && batch.doubtSince.mayBeForgotten()) {
+        fail(batch, SendTime.forgotten(last));
       } else {
         // A caller that was told "not stored" must never be. No attempt has stored the batch, so it may change.
-        if (!batch.isInDoubt() && batch.dropUnwanted()) batch.mark = marks.another();
+        if (!batch.isInDoubt() && batch.dropUnwanted(this::settle)) batch.mark = marks.another();
         send(batch, previous);
         previous = batch;
         probe = batch;
@@ -293,18 +301,26 @@ final class Lane implements Operation {
     long now = Cluster.now();
     long due = now - deadlineMs;
     long oldest = now;
-    RuntimeException late = Attempts.expired(deadlineMs, last);
+    RuntimeException late = Errors.expired(deadlineMs, last);
     var doubt = new InDoubtException(late);
     for (AppendBatch batch : List.copyOf(sent)) {
       for (Append append : batch.entries) {
-        if (append.since < due) settle(append, null, batch.isInDoubt() ? doubt : late);
-        else oldest = Math.min(oldest, append.since);
+        if (append.joinedAt < due) settle(append, null, batch.isInDoubt() ? doubt : late);
+        else oldest = Math.min(oldest, append.joinedAt);
       }
       if (!batch.isWanted()) remove(batch);
     }
-    while (!waiting.isEmpty() && waiting.peek().since < due) dismiss(late);
-    if (!waiting.isEmpty()) oldest = Math.min(oldest, waiting.peek().since);
+    while (!waiting.isEmpty() && waiting.peek().joinedAt < due) dismiss(late);
+    if (!waiting.isEmpty()) oldest = Math.min(oldest, waiting.peek().joinedAt);
     timer = cluster.after(Math.max(oldest - due + 1, EXPIRY_STEP_MS), () -> change(this::expire));
+  }
+
+  /** An append that has waited for room reaches its deadline before its neighbours. */
+  private void expire(Append append) {
+    if (append.isSettled()) return;
+    RuntimeException late = Errors.expired(deadlineMs, last);
+    boolean isInDoubt = sent.stream().anyMatch(batch -> batch.isInDoubt() && batch.entries.contains(append));
+    settle(append, null, isInDoubt ? new InDoubtException(late) : late);
   }
 
   private void failAll(RuntimeException error) {
@@ -319,8 +335,9 @@ final class Lane implements Operation {
   }
 
   private void settle(Append append, @Nullable String id, @Nullable RuntimeException error) {
-    if (!append.isWanted()) return;
+    if (append.isSettled()) return;
     append.settle(id, error);
+    append.period.settle(1);
     settled.add(append);
   }
 
@@ -334,7 +351,11 @@ final class Lane implements Operation {
       inFlight--;
       attempt.cancel(false);
     }
-    for (Append append : batch.entries) append.argv = List.of();
+    for (Append append : batch.entries) {
+      // Only those that their callers have cancelled are still unsettled.
+      settle(append, null, null);
+      append.argv = List.of();
+    }
     appends.room.release(batch.room);
     batch.end.complete(null);
   }

@@ -18,18 +18,27 @@ public final class Log {
 
   /** The format and the arguments are those of SLF4J, in all three methods. */
   public void debug(String format, @Nullable Object... arguments) {
-    if (hasProvider()) LoggerFactory.getLogger(name).debug(format, arguments);
-    else fallBack(Level.DEBUG, format, arguments);
+    write(Level.DEBUG, format, arguments);
   }
 
   public void warn(String format, @Nullable Object... arguments) {
-    if (hasProvider()) LoggerFactory.getLogger(name).warn(format, arguments);
-    else fallBack(Level.WARNING, format, arguments);
+    write(Level.WARNING, format, arguments);
   }
 
   public void error(String format, @Nullable Object... arguments) {
-    if (hasProvider()) LoggerFactory.getLogger(name).error(format, arguments);
-    else fallBack(Level.ERROR, format, arguments);
+    write(Level.ERROR, format, arguments);
+  }
+
+  private void write(Level level, String format, @Nullable Object[] arguments) {
+    int last = arguments.length - 1;
+    if (last >= 0 && arguments[last] instanceof Throwable error && !Thrown.isPrintable(error)) {
+      format += ": {}";
+      arguments[last] = Thrown.textOf(error);
+    }
+    if (!hasProvider()) fallBack(level, format, arguments);
+    else if (level == Level.DEBUG) LoggerFactory.getLogger(name).debug(format, arguments);
+    else if (level == Level.WARNING) LoggerFactory.getLogger(name).warn(format, arguments);
+    else LoggerFactory.getLogger(name).error(format, arguments);
   }
 
   private static boolean hasProvider() {

@@ -4,4 +4,7 @@ package io.slotcast.internal;
 
 interface Operation {
   void giveUp(RuntimeException error);
+
+  /** Whether it stores adds or appends, which a close waits for. */
+  boolean isFlushed();
 }

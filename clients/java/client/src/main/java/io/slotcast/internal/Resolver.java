@@ -5,28 +5,26 @@ package io.slotcast.internal;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
-import io.grpc.NameResolverRegistry;
 import io.grpc.StatusOr;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Containers need it: gRPC refuses names with an underscore, and logs a stack at each dial of a name that is gone. */
 final class Resolver extends NameResolverProvider {
-  private static final String SCHEME = "slotcast-node";
+  /** gRPC chooses a transport by the scheme, and each takes this one. */
+  private static final String SCHEME = "dns";
+  /** The resolver of a channel knows its address, so the target need not. */
+  static final String TARGET = SCHEME + ":///slotcast-node";
 
-  static {
-    NameResolverRegistry.getDefaultRegistry().register(new Resolver());
-  }
+  private final String address;
 
-  static String target(String address) {
-    return SCHEME + ":///" + URLEncoder.encode(address, StandardCharsets.UTF_8);
+  Resolver(String address) {
+    this.address = address;
   }
 
   @Override
@@ -34,7 +32,6 @@ final class Resolver extends NameResolverProvider {
     return true;
   }
 
-  /** The lowest, so that it never becomes the default of the application's own channels. */
   @Override
   protected int priority() {
     return 0;
@@ -46,15 +43,14 @@ final class Resolver extends NameResolverProvider {
   }
 
   @Override
-  public @Nullable NameResolver newNameResolver(URI target, NameResolver.Args args) {
-    if (!SCHEME.equals(target.getScheme())) return null;
-    String address = target.getPath().substring(1);
+  public NameResolver newNameResolver(URI target, NameResolver.Args args) {
     return new NameResolver() {
       private @Nullable Listener2 listener;
 
       @Override
       public String getServiceAuthority() {
-        return address;
+        // A certificate has its names without the final dot.
+        return address.replaceFirst("\\.(:\\d+)$", "$1");
       }
 
       @Override

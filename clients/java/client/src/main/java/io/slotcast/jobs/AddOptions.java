@@ -10,14 +10,14 @@ import java.util.Optional;
 import slotcast.v1.Delivery.Recurrence;
 import slotcast.v1.JobOuterClass;
 
-/** The options of one job. */
-public final class AddOptions {
+/** The options of one job. Its getters are for {@linkplain JobMiddleware middleware}. */
+public final class AddOptions extends EntryOptions {
   static final AddOptions NONE = builder().build();
+  /** A node takes a value of this size, and each of a job's values is smaller than the job. */
+  private static final int VALUE_BYTES_MAX = 16 << 20;
 
-  private final JobOuterClass.NewJob wire;
-
-  AddOptions(JobOuterClass.NewJob wire) {
-    this.wire = wire;
+  AddOptions(JobOuterClass.NewJob job) {
+    super(job);
   }
 
   /** Begins with no options. */
@@ -25,57 +25,33 @@ public final class AddOptions {
     return new Builder();
   }
 
-  /** The id of the job. Like the methods below, it lets {@linkplain JobMiddleware middleware} read an option. */
-  public Optional<String> id() {
-    return Values.text(wire.getId());
-  }
-
-  public Optional<String> order() {
-    return Values.text(wire.getOrder());
-  }
-
   public Optional<Duration> delay() {
-    return wire.hasDelay() ? Optional.of(Values.duration(wire.getDelay())) : Optional.empty();
+    return job.hasDelay() ? Optional.of(Values.duration(job.getDelay())) : Optional.empty();
   }
 
   public Optional<Instant> at() {
-    return Values.instant(wire.getAt());
+    return Values.instant(job.getAt());
   }
 
   /** The name that a recurring job has got from {@code every}. */
   public Optional<String> schedule() {
-    return Values.text(wire.getEvery().getName().toStringUtf8());
+    return Values.text(job.getEvery().getName().toStringUtf8());
   }
 
-  public Optional<Duration> timeout() {
-    return wire.hasTimeout() ? Optional.of(Values.duration(wire.getTimeout())) : Optional.empty();
-  }
-
-  public boolean keepsResult() {
-    return wire.getKeepResult();
-  }
-
-  JobOuterClass.NewJob wire() {
-    return wire;
+  /** False if a node surely takes the job's options and fields. It is the node that decides, and words the error. */
+  static boolean mayBeInvalid(JobOuterClass.NewJob job) {
+    if (job.hasEvery() || job.getSkipIfWaiting() || mayHaveInvalidOption(job)) return true;
+    if (job.hasDelay() && !Values.isUsual(job.getDelay(), 0)) return true;
+    if (job.getAt().getSeconds() > Values.USUAL_SECONDS_MAX) return true;
+    for (var field : job.getFieldsList()) {
+      if (OWN_FIELDS.contains(field.getName().toStringUtf8())) return true;
+    }
+    return job.getFieldsCount() > FURTHER_FIELDS_MAX || job.getSerializedSize() > VALUE_BYTES_MAX;
   }
 
   /** Takes only one of {@code delay}, {@code at} and {@code every}. */
-  public static final class Builder {
-    private final JobOuterClass.NewJob.Builder job = JobOuterClass.NewJob.newBuilder();
-
+  public static final class Builder extends Setters {
     private Builder() {}
-
-    /** A job with an id that the queue remembers is not added again. Only such jobs have progress and results. */
-    public Builder id(String id) {
-      job.setId(Values.name("the id", id));
-      return this;
-    }
-
-    /** Jobs with the same value run one at a time, in the order of their arrival. */
-    public Builder order(String order) {
-      job.setOrder(Values.name("the order", order));
-      return this;
-    }
 
     /** The job arrives after this time. */
     public Builder delay(Duration delay) {
@@ -110,18 +86,6 @@ public final class AddOptions {
     /** With {@code every}: skips an arrival while the last one waits. */
     public Builder skipIfWaiting(boolean skips) {
       job.setSkipIfWaiting(skips);
-      return this;
-    }
-
-    /** Replaces the queue's time limit for each attempt. */
-    public Builder timeout(Duration timeout) {
-      job.setTimeout(Values.wire(timeout));
-      return this;
-    }
-
-    /** With an id: stores the handler's result. */
-    public Builder keepResult(boolean keeps) {
-      job.setKeepResult(keeps);
       return this;
     }
 

@@ -6,21 +6,24 @@ import io.slotcast.ClosedException;
 import io.slotcast.SlotcastException;
 import io.slotcast.UnavailableException;
 import io.slotcast.internal.Cluster;
-import io.slotcast.internal.Completions;
 import io.slotcast.internal.Errors;
 import io.slotcast.internal.Outcome;
 import io.slotcast.internal.Slots;
+import io.slotcast.internal.Writes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
@@ -37,8 +40,7 @@ final class Adder {
   /** Has one batch on its way at a time. */
   private static final class Lane {
     final Deque<Addition> waiting = new ArrayDeque<>();
-    /** The newest job that has left {@code waiting} for a batch. */
-    @Nullable Addition lastSent;
+    @Nullable Batch sent;
   }
 
   private final Cluster cluster;
@@ -54,64 +56,98 @@ final class Adder {
     this.router = router;
   }
 
-  /** Returns a future of the job's entry, which a thread of gRPC may complete. */
-  CompletableFuture<String> add(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
-    if (!middleware.isEmpty()) return addThroughMiddleware(queue, data, job);
-    return add(new Addition(queue, job, null)).thenApply(AddedJob::entryId);
+  /** Blocks, and returns the job's entry. It needs none of the threads of callbacks, so a callback may call it. */
+  String add(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
+    long since = Cluster.now();
+    Writes.Period period = cluster.writes.begin(1);
+    Addition addition = admit(period, since, () -> prepare(queue, data, encode.get()));
+    try {
+      expireInTime(addition);
+      start(addition);
+      return await(addition).entryId();
+    } finally {
+      period.report();
+    }
   }
 
   /** Returns a future for the user. Cancelling it takes the job back, unless that is in a batch already. */
-  CompletableFuture<String> addAsync(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
-    if (!middleware.isEmpty()) return addThroughMiddleware(queue, data, job);
-    var caller = new Outcome();
-    add(new Addition(queue, job, caller));
-    return caller;
-  }
-
-  private CompletableFuture<String> addThroughMiddleware(
-      JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
-    var chain = new AddChain(middleware, new OutgoingJob(queue.getQueue(), data, job));
-    var stored = new Outcome();
-    var addition = new Addition(queue, chain.prepare(), stored);
-    var caller = new CompletableFuture<String>();
-    // The callback is there before the job leaves, so a caller never has its answer before the middleware.
-    stored.whenComplete((entry, error) -> {
-      chain.settle(addition.added, error);
-      if (error == null) caller.complete(entry);
-      else caller.completeExceptionally(error);
-    });
-    caller.whenComplete((entry, error) -> stored.cancel(false));
+  CompletableFuture<String> addAsync(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
+    long since = Cluster.now();
+    Writes.Period period;
+    Addition addition;
     try {
-      add(addition);
-    } catch (RuntimeException error) {
-      stored.completeExceptionally(error);
+      period = cluster.writes.begin(1);
+      addition = admit(period, since, () -> prepare(queue, data, encode.get()));
+    } catch (SlotcastException error) {
+      if (Errors.failsFuture(error)) return CompletableFuture.failedFuture(error);
       throw error;
     }
-    return caller;
+    var caller = new Outcome<String>(cluster.callbacks, period, since) {
+      @Override
+      protected void announce(@Nullable String entry, @Nullable RuntimeException error) {
+        addition.tellMiddleware(addition.added, error);
+        super.announce(entry, error);
+      }
+    };
+    addition.caller = caller;
+    // Middleware also hears of a cancellation.
+    if (addition.hasMiddleware()) caller.whenComplete((entry, error) -> addition.tellMiddleware(null, error));
+    start(addition);
+    return cluster.callbacks.pace(caller);
   }
 
-  private Addition add(Addition addition) {
-    int weight = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
+  /** Prepares a job, and takes room for it. If that fails, the call has ended. */
+  private Addition admit(Writes.Period period, long since, Supplier<Addition> prepare) {
+    Addition addition = null;
     try {
-      room.acquire(weight);
-    } catch (InterruptedException interrupt) {
-      Thread.currentThread().interrupt();
-      throw new SlotcastException("the thread was interrupted before the job was sent", interrupt);
+      addition = prepare.get();
+      addition.dueAt = since + cluster.deadline().toMillis();
+      int weight = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
+      cluster.takeRoom(room, weight, since);
+      addition.whenComplete((added, error) -> {
+        room.release(weight);
+        period.settle(1);
+      });
+      return addition;
+    } catch (RuntimeException | Error error) {
+      if (addition != null) addition.tellMiddleware(null, error);
+      period.end(1);
+      throw error;
     }
-    addition.whenComplete((added, error) -> room.release(weight));
+  }
+
+  private Addition prepare(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
+    if (middleware.isEmpty()) return new Addition(queue, job, null);
+    var chain = new AddChain(middleware, new OutgoingJob(queue.getQueue(), data, job));
+    return new Addition(queue, chain.prepare(), chain);
+  }
+
+  /** Waits for a copy, since an interrupt cancels the future although the job goes on. */
+  private static AddedJob await(Addition job) {
+    try {
+      AddedJob added = Cluster.await(job.copy());
+      job.tellMiddleware(added, null);
+      return added;
+    } catch (RuntimeException error) {
+      job.tellMiddleware(null, error);
+      throw error;
+    }
+  }
+
+  private static Key keyOf(Addition addition) {
     String order = addition.job.getOrder();
-    if (order.isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
+    return new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null);
+  }
+
+  private void start(Addition addition) {
+    if (addition.job.getOrder().isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
       // In a lane, a partition that is down would hold up the others.
       var batch = new Batch(cluster, router, false);
       batch.offer(addition);
       send(batch);
-    } else {
-      join(new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null), addition);
+      return;
     }
-    return addition;
-  }
-
-  private void join(Key key, Addition addition) {
+    Key key = keyOf(addition);
     synchronized (lanes) {
       boolean isBusy = lanes.containsKey(key);
       lanes.computeIfAbsent(key, none -> new Lane()).waiting.add(addition);
@@ -120,32 +156,63 @@ final class Adder {
     sendNext(key, null);
   }
 
-  /** After a failure, the jobs that have waited for a whole deadline fail too. */
+  /**
+   * After a failure, the jobs whose deadlines have passed fail too. After a success, the deadlines of asynchronous adds
+   * begin anew, so that a quota only slows their producer down.
+   */
   private void sendNext(Key key, @Nullable RuntimeException failure) {
     Batch batch;
     var unsent = new ArrayList<Addition>();
     boolean isClosed = failure instanceof ClosedException;
-    long since = Cluster.now() - TimeUnit.MILLISECONDS.convert(cluster.deadline());
+    long now = Cluster.now();
     synchronized (lanes) {
       Lane lane = lanes.get(key);
-      batch = new Batch(cluster, router, lane.lastSent != null && failure == null);
+      boolean followsSuccess = lane.sent != null && failure == null;
+      batch = new Batch(cluster, router, followsSuccess);
       for (Addition job = lane.waiting.peek(); job != null; job = lane.waiting.peek()) {
-        boolean isLate = failure != null && (isClosed || job.since <= since);
-        if (isLate || job.caller != null && job.caller.isDone()) unsent.add(job);
-        else if (batch.offer(job)) lane.lastSent = job;
-        else break;
+        if (followsSuccess && job.caller != null) job.dueAt = now + cluster.deadline().toMillis();
+        if (isClosed || job.dueAt <= now || job.caller != null && job.caller.isDone()) unsent.add(job);
+        else if (!batch.offer(job)) break;
         lane.waiting.remove();
       }
+      lane.sent = batch;
       if (batch.all.isEmpty()) lanes.remove(key);
     }
-    if (!unsent.isEmpty()) {
-      String why = failure == null ? "it was cancelled" : "an earlier one has failed: " + failure.getMessage();
-      var error = isClosed ? failure : new UnavailableException("the job was not sent, because " + why, null);
-      unsent.forEach(job -> job.error = error);
-      complete(unsent);
+    for (Addition job : unsent) {
+      if (isClosed) job.error = failure;
+      else job.error = job.dueAt > now ? new CancellationException() : lateBehind(failure);
     }
+    complete(unsent);
     if (batch.all.isEmpty()) return;
+    if (failure != null) batch.all.stream().filter(job -> job.caller != null).forEach(this::expireInTime);
     send(batch).whenComplete((none, error) -> sendNext(key, error == null ? null : Errors.of(error)));
+  }
+
+  private RuntimeException lateBehind(@Nullable RuntimeException failure) {
+    if (failure == null) return Errors.expired(cluster.deadline().toMillis(), null);
+    String why = "an earlier one has failed: " + failure.getMessage();
+    return new UnavailableException("the job was not sent, because " + why, null);
+  }
+
+  /** A batch lasts until the latest deadline of its jobs, so a job that may have an earlier one needs a timer. */
+  private void expireInTime(Addition job) {
+    Future<?> timer = cluster.after(job.dueAt - Cluster.now(), () -> expire(job));
+    job.whenComplete((added, error) -> timer.cancel(false));
+  }
+
+  private void expire(Addition job) {
+    Batch sent;
+    boolean wasWaiting;
+    synchronized (lanes) {
+      Lane lane = lanes.get(keyOf(job));
+      sent = lane == null ? null : lane.sent;
+      if (sent == null) return;
+      wasWaiting = lane.waiting.remove(job);
+    }
+    if (wasWaiting) job.error = sent.expired();
+    else if (sent.all.contains(job)) sent.expire(job);
+    else return;
+    complete(List.of(job));
   }
 
   private CompletableFuture<Void> send(Batch batch) {
@@ -157,64 +224,93 @@ final class Adder {
   }
 
   private void complete(List<Addition> jobs) {
-    var callers = new ArrayList<Outcome>();
+    var callers = new ArrayList<Outcome<String>>();
     for (Addition job : jobs) {
-      if (job.added != null) job.complete(job.added);
-      else job.completeExceptionally(job.error);
-      if (job.caller == null) continue;
+      boolean isFirst = job.added != null ? job.complete(job.added) : job.completeExceptionally(job.error);
+      if (!isFirst || job.caller == null) continue;
       job.caller.settle(job.added == null ? null : job.added.entryId(), job.error);
       callers.add(job.caller);
     }
-    Completions.start(cluster, callers);
+    if (!callers.isEmpty()) cluster.callbacks.deliver(callers);
   }
 
   <T> List<AddedJob> addMany(
       JobServiceAddRequest queue, Iterable<NewJob<T>> jobs, Function<NewJob<T>, JobOuterClass.NewJob> encode) {
-    var added = new LinkedHashMap<Integer, AddedJob>();
-    var failed = new LinkedHashMap<Integer, RuntimeException>();
-    var batch = new Batch(cluster, router, false);
+    var many = new Many(jobs instanceof Collection<?> all ? all.size() : 1);
     try {
       for (NewJob<T> job : jobs) {
-        Addition next = prepare(queue, job.data(), encode.apply(job));
-        if (batch.offer(next)) continue;
-        store(batch, added, failed);
-        batch = new Batch(cluster, router, true);
-        batch.offer(next);
-        if (!failed.isEmpty()) break;
+        if (!many.take(prepare(queue, job.data(), encode.apply(job)))) break;
       }
+      many.store();
     } catch (RuntimeException invalid) {
-      failed.put(added.size() + batch.all.size(), invalid);
+      many.store();
+      many.failed.put(many.added.size() + many.failed.size(), invalid);
+    } finally {
+      many.end();
     }
-    if (!failed.isEmpty()) {
-      var unsent = new SlotcastException("the job was not sent, because another one of addMany has failed");
-      batch.all.forEach(job -> job.tellMiddleware(null, unsent));
-    } else if (!batch.all.isEmpty()) {
-      store(batch, added, failed);
-    }
-    if (!failed.isEmpty()) throw new AddManyException(added, failed, failed.keySet().iterator().next());
-    return List.copyOf(added.values());
+    if (many.failed.isEmpty()) return List.copyOf(many.added.values());
+    throw new AddManyException(many.added, many.failed, many.failed.keySet().iterator().next());
   }
 
-  private Addition prepare(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
-    if (middleware.isEmpty()) return new Addition(queue, job, null);
-    var chain = new AddChain(middleware, new OutgoingJob(queue.getQueue(), data, job));
-    var addition = new Addition(queue, chain.prepare(), null);
-    addition.chain = chain;
-    return addition;
-  }
+  /** One call of addMany, which stores a batch at a time. */
+  private final class Many {
+    final Map<Integer, AddedJob> added = new LinkedHashMap<>();
+    final Map<Integer, RuntimeException> failed = new LinkedHashMap<>();
+    private final Writes.Period period;
+    private int unsettled;
+    private Batch batch = new Batch(cluster, router, false);
 
-  private void store(Batch batch, Map<Integer, AddedJob> added, Map<Integer, RuntimeException> failed) {
-    CompletableFuture.allOf(predecessorsOf(batch)).whenComplete((none, error) -> send(batch));
-    for (var job : batch.all) {
-      int index = added.size() + failed.size();
+    /** @param count how many jobs a close would give up, as far as that is known */
+    Many(int count) {
+      unsettled = Math.max(1, count);
       try {
-        AddedJob result = Cluster.await(job);
-        added.put(index, result);
-        job.tellMiddleware(result, null);
-      } catch (RuntimeException error) {
-        failed.put(index, error);
-        job.tellMiddleware(null, error);
+        period = cluster.writes.begin(unsettled);
+      } catch (ClosedException closed) {
+        throw new AddManyException(added, Map.of(0, closed), 0);
       }
+    }
+
+    /** False: a job has failed, and no later one is sent. */
+    boolean take(Addition job) {
+      if (!batch.offer(job)) {
+        store();
+        if (!failed.isEmpty()) {
+          String text = "the job was not sent, because another one of addMany has failed";
+          job.tellMiddleware(null, new SlotcastException(text));
+          return false;
+        }
+        batch.offer(job);
+      }
+      // A node would refuse an invalid job and store the later ones of its batch.
+      if (AddOptions.mayBeInvalid(job.job)) store();
+      return failed.isEmpty();
+    }
+
+    void store() {
+      Batch full = batch;
+      if (full.all.isEmpty()) return;
+      batch = new Batch(cluster, router, true);
+      CompletableFuture.allOf(predecessorsOf(full)).whenComplete((none, error) -> {
+        long dueAt = Cluster.now() + cluster.deadline().toMillis();
+        full.all.forEach(job -> job.dueAt = dueAt);
+        send(full);
+      });
+      for (Addition job : full.all) {
+        int index = added.size() + failed.size();
+        try {
+          added.put(index, await(job));
+        } catch (RuntimeException error) {
+          failed.put(index, error);
+        }
+      }
+      // One stays until the end, since more jobs may follow.
+      int count = Math.min(full.all.size(), unsettled - 1);
+      unsettled -= count;
+      period.settle(count);
+    }
+
+    void end() {
+      period.end(unsettled);
     }
   }
 
@@ -225,7 +321,7 @@ final class Adder {
       for (String order : batch.orders) {
         Lane lane = lanes.get(new Key(batch.queue().getQueue(), order, null));
         if (lane == null) continue;
-        if (lane.lastSent != null) jobs.add(lane.lastSent);
+        if (lane.sent != null) jobs.addAll(lane.sent.all);
         jobs.addAll(lane.waiting);
       }
     }

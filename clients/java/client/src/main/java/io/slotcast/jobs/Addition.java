@@ -2,7 +2,6 @@
 
 package io.slotcast.jobs;
 
-import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Outcome;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -15,22 +14,26 @@ final class Addition extends CompletableFuture<AddedJob> {
   final JobServiceAddRequest queue;
   final JobOuterClass.NewJob job;
   /** The future that the user has, if the call was asynchronous. */
-  final @Nullable Outcome caller;
-  /** When the caller gave it, in monotonic time. */
-  final long since = Cluster.now();
-  /** The middleware that waits for its outcome, in addMany. */
-  @Nullable AddChain chain;
+  @Nullable Outcome<String> caller;
+  /** When its deadline passes, in monotonic time. */
+  long dueAt;
+  /** The middleware that waits for its outcome. */
+  private final @Nullable AddChain chain;
   @Nullable AddedJob added;
   @Nullable RuntimeException error;
 
-  Addition(JobServiceAddRequest queue, JobOuterClass.NewJob job, @Nullable Outcome caller) {
+  Addition(JobServiceAddRequest queue, JobOuterClass.NewJob job, @Nullable AddChain chain) {
     this.queue = queue;
     this.job = job;
-    this.caller = caller;
+    this.chain = chain;
   }
 
-  void tellMiddleware(@Nullable AddedJob result, @Nullable RuntimeException failure) {
+  void tellMiddleware(@Nullable AddedJob result, @Nullable Throwable failure) {
     if (chain != null) chain.settle(result, failure);
+  }
+
+  boolean hasMiddleware() {
+    return chain != null;
   }
 
   boolean isOpen() {

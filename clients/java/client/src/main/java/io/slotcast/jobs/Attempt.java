@@ -6,6 +6,8 @@ import com.fasterxml.jackson.databind.JavaType;
 import com.google.protobuf.ByteString;
 import io.slotcast.internal.Handover;
 import io.slotcast.internal.Log;
+import io.slotcast.internal.LogContext;
+import io.slotcast.internal.Thrown;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -55,6 +57,9 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   private volatile @Nullable Long startedAt;
   /** The time at which it ended. A later call repeats the start, and must not count the time since. */
   private volatile @Nullable Long endedAt;
+
+  /** The MDC in which the handler has failed. Middleware has removed its values by the time of the report. */
+  private volatile @Nullable LogContext failedIn;
 
   // These fields are guarded by `job`, which no user can lock.
   /** The threads that run the handler now. A cancellation interrupts them. */
@@ -201,7 +206,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     try {
       data = task.json().readData(job.getData(), task.type());
     } catch (DataException e) {
-      LOG.error("The {} becomes a dead letter: {}", this, Thrown.reasonOf(e));
+      // The error may quote the data, so only the dead letter has it.
+      LOG.error("The {} becomes a dead letter: its data does not fit {}", this, task.type().toCanonical());
       return rejected(e);
     }
     Object result;
@@ -223,8 +229,14 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   @Override
   public @Nullable Object handleHere(Callable<@Nullable Object> handler) throws Exception {
-    if (task.middleware().isEmpty()) return runHere(handler);
-    return CompletableFuture.completedFuture(runHere(() -> through(0, handler)));
+    // The worker resets only its own threads.
+    LogContext before = task.handler() instanceof Handover ? LogContext.current() : null;
+    try {
+      if (task.middleware().isEmpty()) return runHere(handler);
+      return CompletableFuture.completedFuture(runHere(() -> through(0, handler)));
+    } finally {
+      if (before != null) before.restore();
+    }
   }
 
   /** Runs the middleware from this index on, around the handler. */
@@ -253,6 +265,10 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
       if (!isCancelled()) return result;
     } catch (Throwable thrown) {
       error = Thrown.unwrap(thrown);
+      failedIn = LogContext.current();
+      // Middleware need not know the wrappers and groups that a postponement may come in.
+      Duration delay = error instanceof RetryLaterException ? null : Verdict.of(error).delay();
+      if (delay != null) error = new RetryLaterException(delay);
     }
     if (isCancelled()) error = new CancellationException(whyCancelled()).initCause(error);
     if (error instanceof Error fatal) throw fatal;
@@ -322,22 +338,17 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   private JobOutcome outcomeOf(Throwable error) {
-    if (error instanceof RetryLaterException later) {
-      return released(later.delay());
-    }
+    Verdict verdict = Verdict.of(error);
+    if (verdict.delay() != null) return released(verdict.delay());
+    if (failedIn != null) failedIn.restore();
     try {
-      if (task.onFailure() == null) log("The {} has failed", error);
+      if (task.onFailure() == null) LOG.error("The {} has failed", this, error);
       else task.onFailure().accept(error, this);
     } catch (Throwable e) {
-      log("The {} has failed", error);
-      if (e != error) log("onFailure has failed for the {}", e);
+      LOG.error("The {} has failed", this, error);
+      if (e != error) LOG.error("onFailure has failed for the {}", this, e);
     }
-    return error instanceof UnrecoverableException ? rejected(error) : failed(error);
-  }
-
-  private void log(String format, Throwable error) {
-    if (Thrown.isPrintable(error)) LOG.error(format, this, error);
-    else LOG.error(format + ": {}", this, JobFailure.of(Thrown.describe(error)));
+    return verdict.isUnrecoverable() ? rejected(error) : failed(error);
   }
 
   private JobOutcome rejected(Throwable error) {

@@ -7,7 +7,7 @@ import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Errors;
 import io.slotcast.internal.Node;
-import io.slotcast.internal.Safety;
+import io.slotcast.internal.SendTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -41,6 +41,11 @@ final class Batch {
   private List<Addition> open = all;
   /** A job of that request may have been added, so each must keep its sequence. */
   private boolean inDoubt;
+  /** When that request was first sent. */
+  private @Nullable SendTime sentAt;
+  private boolean isInFlight;
+  /** Why the last attempt has failed. */
+  private @Nullable RuntimeException last;
   /** Jobs were stored since the last wait for a quota, so they may have used it up. */
   private boolean hasProgressed;
   private int renewals;
@@ -70,13 +75,23 @@ final class Batch {
 
   /** Gives each job its outcome. The future fails with the error that has ended the attempts. */
   CompletableFuture<Void> store(JobProducers.Producer producer) {
-    return store(producer, Duration.ZERO).whenComplete((none, error) -> end(error));
+    long dueAt = all.stream().mapToLong(job -> job.dueAt).max().orElseThrow();
+    return store(producer, Duration.ofMillis(dueAt - Cluster.now())).whenComplete((none, error) -> end(error));
   }
 
-  private CompletableFuture<Void> store(JobProducers.Producer producer, Duration grace) {
-    Duration limit = cluster.deadline().plus(grace);
-    return cluster.repeat(router.slotOf(queue()), Safety.MARKED, limit, node -> attempt(node, producer))
-        .thenCompose(wait -> wait.isZero() ? CompletableFuture.completedFuture(null) : store(producer, wait));
+  private CompletableFuture<Void> store(JobProducers.Producer producer, Duration limit) {
+    return cluster.repeatAdd(router.slotOf(queue()), limit, node -> attempt(node, producer)).thenCompose(wait ->
+        wait.isZero() ? CompletableFuture.completedFuture(null) : store(producer, cluster.deadline().plus(wait)));
+  }
+
+  /** The error of a job whose deadline passes while this batch is on its way. */
+  synchronized RuntimeException expired() {
+    return Errors.expired(cluster.deadline().toMillis(), last);
+  }
+
+  /** Fails one of its jobs before the others. Unless that job is in doubt, no later attempt has it. */
+  synchronized void expire(Addition job) {
+    if (job.isOpen()) job.error = inDoubt || isInFlight ? new InDoubtException(expired()) : expired();
   }
 
   /**
@@ -86,7 +101,11 @@ final class Batch {
    *     rest begins after that time
    */
   private synchronized CompletableFuture<Duration> attempt(Node node, JobProducers.Producer producer) {
+    if (inDoubt && sentAt.mayBeForgotten()) throw SendTime.forgotten(last);
     if (!inDoubt) {
+      open = open.stream().filter(Addition::isOpen).toList();
+      if (open.isEmpty()) throw expired();
+      sentAt = SendTime.now();
       var next = queue().toBuilder().setWasPartitioned(router.isPartitioned(queue().getQueue()));
       next.getProducerBuilder().setProducerId(producer.id).setEpoch(1).setSequence(producer.nextSequence);
       producer.nextSequence += open.size();
@@ -94,21 +113,26 @@ final class Batch {
       request = next.build();
     }
     if (!isAddBatch) router.askForBatches(node, queue().getQueue());
+    isInFlight = true;
     return node.unary(isAddBatch ? JobServiceGrpc.getAddBatchMethod() : JobServiceGrpc.getAddMethod(), request)
-        .handle((response, failure) -> {
-          if (failure == null) return take(response);
-          RuntimeException error = isAddBatch ? Errors.ofBatch(failure) : Errors.of(failure);
-          if (error instanceof Errors.OldNode) cluster.learnVersion(0);
-          note(error);
-          throw error;
-        });
+        .handle(this::answered);
   }
 
-  private synchronized void note(RuntimeException error) {
+  private synchronized Duration answered(JobServiceAddResponse response, @Nullable Throwable failure) {
+    isInFlight = false;
+    if (failure == null) return take(response);
+    RuntimeException error = isAddBatch ? Errors.ofBatch(failure) : Errors.of(failure);
+    if (error instanceof Errors.OldNode) cluster.learnVersion(0);
+    note(error);
+    throw error;
+  }
+
+  private void note(RuntimeException error) {
     inDoubt |= Errors.leavesDoubt(error);
+    last = error;
   }
 
-  private synchronized Duration take(JobServiceAddResponse response) {
+  private Duration take(JobServiceAddResponse response) {
     var refused = new LinkedHashMap<Addition, RuntimeException>();
     String entry = null;
     for (int i = 0; i < open.size(); i++) {

@@ -11,7 +11,7 @@ import slotcast.v1.JobOuterClass;
  *
  * @param type the class of the error
  * @param stack only its frames
- * @param causes the nearest one first
+ * @param causes its causes and suppressed errors, the nearest one first. Of too many, those in the middle are left out
  * @param truncated some text or some causes were left out
  */
 public record JobFailure(String type, String message, String stack, List<Cause> causes, boolean truncated)

@@ -2,10 +2,8 @@
 
 package io.slotcast.jobs;
 
-import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Safety;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -20,6 +18,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRemoveRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
 
@@ -59,7 +58,7 @@ public final class JobGroup<T> {
   }
 
   public Stream<JobStatus<T>> listNewestFirst(JobState state) {
-    queue.jobs.requireVersion15("listing the newest jobs first");
+    queue.jobs.requireVersion(15, "listing the newest jobs first");
     return pages(listing(state).setNewestFirst(true));
   }
 
@@ -81,24 +80,36 @@ public final class JobGroup<T> {
 
   public int redrive(int count) {
     Values.atLeast(0, "the count", count);
-    long dead = name.equals(WORKERS) ? queue.describe().counts().dead() : deadOfFurtherGroup();
+    checkVersion();
+    var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
+    if (!queue.jobs.hasVersion(15)) return redriveWithoutPages(request, count);
+    int done = 0;
+    for (String token = ""; done < count; ) {
+      var page = redrive(request.setPageToken(token), count - done);
+      done += page.getCount();
+      token = page.getNextPageToken();
+      if (token.isEmpty()) break;
+    }
+    return done;
+  }
+
+  /** A node of 0.4 has no pages, so only the number of dead jobs ends the calls. */
+  private int redriveWithoutPages(JobServiceRedriveRequest.Builder request, int count) {
+    long dead = queue.describe().counts().dead();
     int wanted = (int) Math.min(count, dead);
     int done = 0;
-    var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
     // A call also moves none if its part of a shared stream has only the dead letters of other groups.
     for (long searches = dead / PAGE_MAX + 1; done < wanted && searches > 0; ) {
-      request.setCount(Math.min(wanted - done, PAGE_MAX));
-      int moved = queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE).getCount();
+      int moved = redrive(request, wanted - done).getCount();
       done += moved;
       if (moved == 0) searches--;
     }
     return done;
   }
 
-  private long deadOfFurtherGroup() {
-    Long dead = queue.deadOfGroups().get(name);
-    if (dead != null) return dead;
-    throw new ReplyException("NOGROUP the queue " + queue.name() + " has no group " + name, Duration.ZERO, "NOGROUP");
+  private JobServiceRedriveResponse redrive(JobServiceRedriveRequest.Builder request, int most) {
+    request.setCount(Math.min(most, PAGE_MAX));
+    return queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE);
   }
 
   public boolean retry(String id) {
@@ -161,7 +172,7 @@ public final class JobGroup<T> {
 
   /** A node of 0.4 ignores the group of a request, and would act on {@code workers}. */
   private void checkVersion() {
-    if (!name.equals(WORKERS)) queue.jobs.requireVersion15("a call on the jobs of the group " + name);
+    if (!name.equals(WORKERS)) queue.jobs.requireVersion(15, "a call on the jobs of the group " + name);
   }
 
   private static JobSelector byId(String id) {

@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
@@ -75,7 +76,7 @@ public final class JobQueue<T> {
    * @throws IllegalArgumentException if JSON cannot hold the data, as with NaN
    */
   public String add(T data, AddOptions options) {
-    return Cluster.await(jobs.adder.add(queue, data, encode(data, options)));
+    return jobs.adder.add(queue, data, () -> encode(data, options));
   }
 
   public CompletableFuture<String> addAsync(T data) {
@@ -83,11 +84,11 @@ public final class JobQueue<T> {
   }
 
   /**
-   * Jobs with the same {@code order} arrive in the order of these calls. It blocks only while the client has some
-   * 2,000 unanswered adds, or 64 MiB of them.
+   * Jobs with the same {@code order} arrive in the order of these calls. It blocks, at most until its deadline, while
+   * the client has some 2,000 unanswered adds or 64 MiB of them, or while callbacks lag.
    */
   public CompletableFuture<String> addAsync(T data, AddOptions options) {
-    return jobs.adder.addAsync(queue, data, encode(data, options));
+    return jobs.adder.addAsync(queue, data, () -> encode(data, options));
   }
 
   /**
@@ -95,7 +96,8 @@ public final class JobQueue<T> {
    * while can be overtaken by those of another {@code order}. The client's deadline applies to each batch, and
    * begins once a quota has recovered from the batch before it.
    *
-   * @throws AddManyException soon after the first failure, with the outcomes so far
+   * @throws AddManyException soon after the first failure, with the outcomes so far. Every job before an invalid one
+   *     is sent, and none after it
    */
   public List<AddedJob> addMany(Iterable<NewJob<T>> all) {
     return jobs.adder.addMany(queue, all, job -> encode(job.data(), job.options()));
@@ -110,7 +112,7 @@ public final class JobQueue<T> {
    * {@code Void} and no id, nobody could read a result, so none is asked for.
    */
   public <R> @Nullable R run(T data, Class<R> resultType, Duration timeout, AddOptions options) {
-    return Cluster.await(runAsync(data, resultType, timeout, options));
+    return Cluster.await(startRun(data, resultType, timeout, options, false));
   }
 
   public <R> CompletableFuture<@Nullable R> runAsync(T data, Class<R> resultType, Duration timeout) {
@@ -119,8 +121,13 @@ public final class JobQueue<T> {
 
   public <R> CompletableFuture<@Nullable R> runAsync(
       T data, Class<R> resultType, Duration timeout, AddOptions options) {
+    return cluster.handOver(startRun(data, resultType, timeout, options, true));
+  }
+
+  private <R> CompletableFuture<@Nullable R> startRun(
+      T data, Class<R> resultType, Duration timeout, AddOptions options, boolean isAsync) {
     long nanos = Values.nanos("the timeout", timeout);
-    var job = encode(data, options).toBuilder();
+    var job = options.job.toBuilder();
     if (!isVoid(resultType) || !job.getId().isEmpty()) job.setKeepResult(true);
     var request = queue.toBuilder();
     if (job.hasEvery()) throw new IllegalArgumentException("a recurring job has no result to wait for");
@@ -130,7 +137,11 @@ public final class JobQueue<T> {
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
     var wait = new Wait<R>(resultType, nanos);
-    return wait.after(jobs.adder.add(request.build(), data, job.build()).thenApply(added -> job.getId()));
+    Supplier<JobOuterClass.NewJob> encoded = () -> encode(data, new AddOptions(job.build()));
+    CompletableFuture<String> entry = isAsync
+        ? jobs.adder.addAsync(request.build(), data, encoded)
+        : CompletableFuture.completedFuture(jobs.adder.add(request.build(), data, encoded));
+    return wait.after(entry.thenApply(added -> job.getId()));
   }
 
   /**
@@ -139,20 +150,28 @@ public final class JobQueue<T> {
    * @throws JobException if it is dead or unknown, its result was dropped, or the time is over
    */
   public <R> @Nullable R await(String id, Class<R> resultType, Duration timeout) {
-    return Cluster.await(awaitAsync(id, resultType, timeout));
+    return Cluster.await(startWait(id, resultType, timeout));
   }
 
   /** Awaits a job that {@link #addMany} has returned. */
   public <R> @Nullable R await(AddedJob job, Class<R> resultType, Duration timeout) {
-    return Cluster.await(awaitAsync(job, resultType, timeout));
+    return Cluster.await(startWait(job, resultType, timeout));
   }
 
   public <R> CompletableFuture<@Nullable R> awaitAsync(String id, Class<R> resultType, Duration timeout) {
+    return cluster.handOver(startWait(id, resultType, timeout));
+  }
+
+  public <R> CompletableFuture<@Nullable R> awaitAsync(AddedJob job, Class<R> resultType, Duration timeout) {
+    return cluster.handOver(startWait(job, resultType, timeout));
+  }
+
+  private <R> CompletableFuture<@Nullable R> startWait(String id, Class<R> resultType, Duration timeout) {
     Values.name("the id", id);
     return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(none -> id));
   }
 
-  public <R> CompletableFuture<@Nullable R> awaitAsync(AddedJob job, Class<R> resultType, Duration timeout) {
+  private <R> CompletableFuture<@Nullable R> startWait(AddedJob job, Class<R> resultType, Duration timeout) {
     return new Wait<R>(resultType, Values.nanos("the timeout", timeout))
         .after(workers.select(KnownJob.of(job)).thenApply(by -> by.hasId() ? by.getId() : by.getEntry()));
   }
@@ -291,7 +310,7 @@ public final class JobQueue<T> {
 
   /** How many dead jobs each group other than {@code workers} has. */
   public Map<String, Long> deadOfGroups() {
-    jobs.requireVersion15("counting the dead jobs of further groups");
+    jobs.requireVersion(15, "counting the dead jobs of further groups");
     return description().getDeadOfGroupsMap();
   }
 
@@ -330,7 +349,8 @@ public final class JobQueue<T> {
   }
 
   private JobOuterClass.NewJob encode(T data, AddOptions options) {
-    return Values.bounded(options.wire().toBuilder().setData(jobs.json.writeData(data, dataType)).build());
+    options.requireVersions(jobs);
+    return Values.bounded(options.job.toBuilder().setData(jobs.json.writeData(data, dataType)).build());
   }
 
   JobStatus<T> statusOf(JobOuterClass.Job job) {
@@ -367,7 +387,7 @@ public final class JobQueue<T> {
 
     CompletableFuture<@Nullable R> after(CompletableFuture<String> id) {
       passError(id.thenAccept(this::next));
-      return cluster.handOver(result);
+      return result;
     }
 
     private void next(String id) {

@@ -105,13 +105,18 @@ public final class Jobs {
     if (hinted.size() < HINTS_MAX && hinted.add(format + queue)) LOG.warn(format, queue);
   }
 
-  /** Throws below cluster version 15, where a node may ignore a part of a request instead of refusing it. */
-  void requireVersion15(String feature) {
+  /** Throws below this cluster version, where a node may ignore a part of a request instead of refusing it. */
+  void requireVersion(int version, String feature) {
+    if (hasVersion(version)) return;
+    String text = "ERR " + feature + " needs cluster version " + version + ": upgrade all nodes first";
+    throw new ReplyException(text, Duration.ZERO, "NOT_UPGRADED");
+  }
+
+  boolean hasVersion(int version) {
+    if (cluster.hasVersion(version)) return true;
     // Any answer in a session tells the version, even a refusal.
-    if (!cluster.hasBatches()) Cluster.await(commands.run(Command.of("PING")).exceptionally(Jobs::unlessRefused));
-    if (cluster.hasBatches()) return;
-    throw new ReplyException(
-        "ERR " + feature + " needs cluster version 15: upgrade all nodes first", Duration.ZERO, "NOT_UPGRADED");
+    Cluster.await(commands.run(Command.of("PING")).exceptionally(Jobs::unlessRefused));
+    return cluster.hasVersion(version);
   }
 
   private static Reply unlessRefused(Throwable error) {

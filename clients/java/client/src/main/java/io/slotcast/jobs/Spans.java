@@ -14,6 +14,8 @@ import io.opentelemetry.context.Context;
 import io.opentelemetry.context.Scope;
 import io.opentelemetry.context.propagation.TextMapGetter;
 import io.opentelemetry.context.propagation.TextMapPropagator;
+import io.slotcast.internal.Thrown;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -104,7 +106,10 @@ final class Spans implements JobMiddleware {
   /** Span.recordException would not bound the texts, and would fail on an error that cannot be printed. */
   private static void fail(Span span, Throwable error) {
     if (!span.isRecording()) return;
-    var failure = JobFailure.of(Thrown.describe(error));
+    // The errors of JSON may quote the data of a job.
+    var failure = error instanceof DataException
+        ? new JobFailure(DataException.class.getName(), "", "", List.of(), false)
+        : JobFailure.of(Thrown.describe(error));
     span.setStatus(StatusCode.ERROR, failure.message()).setAttribute("error.type", failure.type());
     span.addEvent("exception", Attributes.builder()
         .put("exception.type", failure.type())

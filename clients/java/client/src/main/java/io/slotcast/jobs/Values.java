@@ -3,6 +3,7 @@
 package io.slotcast.jobs;
 
 import com.google.protobuf.Timestamp;
+import io.slotcast.internal.Errors;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,8 +20,14 @@ import slotcast.v1.Stream.Field;
 final class Values {
   /** With more, gRPC would break the call before a node could name its limit. */
   private static final int MESSAGE_BYTES_MAX = 30 << 20;
+  /** This is 99 years. A node takes all shorter durations, and all earlier times. */
+  static final long USUAL_SECONDS_MAX = 99L * 365 * 24 * 3600;
 
   private Values() {}
+
+  static boolean isUsual(com.google.protobuf.Duration time, int leastMs) {
+    return time.getSeconds() >= 0 && time.getSeconds() <= USUAL_SECONDS_MAX && Errors.millis(time) >= leastMs;
+  }
 
   static JobOuterClass.NewJob bounded(JobOuterClass.NewJob job) {
     if (job.getSerializedSize() > MESSAGE_BYTES_MAX) {

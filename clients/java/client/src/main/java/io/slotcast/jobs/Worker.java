@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.slotcast.SlotcastException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Log;
+import io.slotcast.internal.LogContext;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -191,24 +192,28 @@ public final class Worker implements AutoCloseable {
   /**
    * Waking a thread costs more than a short job, so one thread begins, and each job that is left after a moment gets
    * its own. They then have another moment to end together, since each frame of outcomes costs a node two writes.
+   * The user's executor gets a task for each job, because it may give each task a thread or a context of its own.
    */
   private void dispatch() throws InterruptedException {
     Queue<Attempt<?>> unbegun = new ConcurrentLinkedQueue<>(arrived);
     var left = new CountDownLatch(arrived.size());
     boolean isAlone = arrived.size() == 1;
+    boolean sharesThread = cluster.ownsExecutor();
+    int count = arrived.size();
     arrived.clear();
     Runnable runner = () -> {
-      for (var attempt = unbegun.poll(); attempt != null; attempt = unbegun.poll()) {
-        // The job before may have left an interrupt.
-        Thread.interrupted();
+      for (var attempt = unbegun.poll(); attempt != null; attempt = sharesThread ? unbegun.poll() : null) {
         run(attempt);
         left.countDown();
       }
     };
-    submit(runner, unbegun);
-    if (isAlone || left.await(ONE_THREAD_MS, TimeUnit.MILLISECONDS)) return;
-    for (int count = unbegun.size(); count > 0 && !unbegun.isEmpty(); count--) submit(runner, unbegun);
-    left.await(LINGER_MS, TimeUnit.MILLISECONDS);
+    if (sharesThread) {
+      submit(runner, unbegun);
+      if (isAlone || left.await(ONE_THREAD_MS, TimeUnit.MILLISECONDS)) return;
+      count = unbegun.size();
+    }
+    for (; count > 0 && !unbegun.isEmpty(); count--) submit(runner, unbegun);
+    if (!isAlone) left.await(LINGER_MS, TimeUnit.MILLISECONDS);
   }
 
   private void submit(Runnable runner, Queue<Attempt<?>> unbegun) {
@@ -233,6 +238,7 @@ public final class Worker implements AutoCloseable {
 
   private void run(Attempt<?> attempt) {
     HANDLING.set(this);
+    LogContext before = LogContext.current();
     try {
       finish(attempt, isClosing ? attempt.released(Duration.ZERO) : attempt.run());
     } catch (Throwable error) {
@@ -240,6 +246,9 @@ public final class Worker implements AutoCloseable {
       LOG.error("The {} has failed outside its handler", attempt, error);
     } finally {
       HANDLING.set(null);
+      // The next job of this thread must get neither the MDC nor an interrupt of this one.
+      before.restore();
+      Thread.interrupted();
     }
   }
 

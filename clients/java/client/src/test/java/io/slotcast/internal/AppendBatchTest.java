@@ -20,7 +20,8 @@ class AppendBatchTest {
     var batch = new AppendBatch();
     batch.mark = Producer.newBuilder().setSequence(7).build();
     for (String entry : entries) {
-      batch.add(new Append(Command.xadd("log", Map.of(entry.split("=")[0], entry.split("=")[1])), false));
+      var argv = Command.xadd("log", Map.of(entry.split("=")[0], entry.split("=")[1]));
+      batch.add(new Append(null, null, 0, argv, false));
     }
     return batch;
   }

@@ -10,9 +10,13 @@ import static org.junit.jupiter.api.Assertions.fail;
 import com.google.protobuf.ByteString;
 import io.slotcast.internal.Mappers;
 import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.LeasedJob;
@@ -52,6 +56,61 @@ class AttemptTest {
     assertEquals("java.io.IOException: a.txt", failWith(new IOException("a.txt")).getFailed());
     assertEquals("never", failWith(new UnrecoverableException("never")).getRejected());
     assertEquals(5, failWith(new RetryLaterException(Duration.ofSeconds(5))).getReleased().getSeconds());
+  }
+
+  private static RetryLaterException later(int seconds) {
+    return new RetryLaterException(Duration.ofSeconds(seconds));
+  }
+
+  private static Throwable group(Throwable first, Throwable... others) {
+    var group = new ExecutionException(first);
+    for (Throwable other : others) group.addSuppressed(other);
+    return group;
+  }
+
+  @Test
+  void wrappersAndGroupsMeanWhatTheirMembersMean() {
+    var never = new UnrecoverableException("never");
+    assertEquals(5, failWith(new RuntimeException(group(later(5)))).getReleased().getSeconds());
+    assertEquals(5, failWith(new InvocationTargetException(later(5))).getReleased().getSeconds());
+    assertEquals(9, failWith(group(later(5), later(9), later(7))).getReleased().getSeconds());
+    assertTrue(failWith(group(later(5), never)).hasRejected());
+    assertTrue(failWith(group(never, new IOException("other"))).hasFailed());
+    assertTrue(failWith(new IllegalStateException("another error", later(5))).hasFailed());
+  }
+
+  @Test
+  void theErrorsOfASecondCopyOfTheLibraryKeepTheirMeaning() throws Exception {
+    URL[] classes = {Job.class.getProtectionDomain().getCodeSource().getLocation()};
+    try (var copy = new URLClassLoader(classes, ClassLoader.getPlatformClassLoader())) {
+      Object later = copy.loadClass(RetryLaterException.class.getName())
+          .getConstructor(Duration.class).newInstance(Duration.ofSeconds(5));
+      Object never = copy.loadClass(UnrecoverableException.class.getName())
+          .getConstructor(String.class).newInstance("no card");
+      assertEquals(5, failWith((Throwable) later).getReleased().getSeconds());
+      assertEquals("no card", failWith((Throwable) never).getRejected());
+    }
+  }
+
+  private static List<String> causesOf(Throwable error) {
+    return JobFailure.of(failWith(error).getFailure()).causes().stream().map(JobFailure.Cause::message).toList();
+  }
+
+  @Test
+  void aFailureListsSuppressedErrors() {
+    var error = new IOException("card declined", new IOException("root"));
+    error.addSuppressed(new IOException("cannot close"));
+    assertEquals(List.of("cannot close", "root"), causesOf(error));
+  }
+
+  @Test
+  void aLongChainIsCutInTheMiddleAndKeepsItsRoot() {
+    var root = new IOException("10");
+    Throwable error = root;
+    for (int i = 9; i >= 0; i--) error = new IOException(String.valueOf(i), error);
+    assertEquals(List.of("1", "2", "3", "4", "7", "8", "9", "10"), causesOf(error));
+    for (String each : "a b c d e".split(" ")) root.addSuppressed(new IOException(each));
+    assertEquals(List.of("1", "2", "3", "4", "10", "c", "d", "e"), causesOf(error));
   }
 
   @Test

@@ -2,19 +2,18 @@
 
 package io.slotcast.jobs;
 
-import static io.slotcast.Expect.fails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import io.slotcast.FakeNode;
-import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -23,8 +22,6 @@ import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddResponse;
-import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
@@ -35,6 +32,7 @@ class JobQueueTest {
   private final FakeNode node = new FakeNode(new Service());
   private final Slotcast client = FakeNode.clientOf(node.address()).connectLazily();
   private final JobQueue<String> queue = client.queue("mail", String.class);
+  private final CompletableFuture<Void> gate = new CompletableFuture<>();
   private volatile int answersToLose;
   private volatile String partition = "";
 
@@ -83,6 +81,16 @@ class JobQueueTest {
     assertEquals(Set.of(0, 2), assertThrows(AddManyException.class, () -> queue.addMany(all)).added().keySet());
   }
 
+  @Test
+  void anOrderThatWaitsHoldsUpNoOthers() {
+    var ann = AddOptions.builder().order("ann").build();
+    var stuck = List.of(queue.addAsync("held", ann), queue.addAsync("a", ann));
+    assertEquals("1-0", queue.add("b", AddOptions.builder().order("bob").build()));
+    assertEquals(0, stuck.stream().filter(CompletableFuture::isDone).count());
+    gate.complete(null);
+    stuck.forEach(CompletableFuture::join);
+  }
+
   /** The node chooses the partition of a job without an order by its sequence. */
   @Test
   void theJobsOfAQueueWithPartitionsGetConsecutiveSequences() {
@@ -105,17 +113,10 @@ class JobQueueTest {
   }
 
   @Test
-  void redriveEndsAfterTheJobsThatAreDeadNow() {
-    assertEquals(2500, queue.group("audit").redrive());
-    assertEquals(7, queue.group("audit").redrive(7));
-    assertEquals(0, queue.group("clean").redrive());
-    assertEquals(0, queue.redrive());
-  }
-
-  @Test
-  void redriveRefusesAnUnknownGroup() {
-    var error = fails(ReplyException.class, "the queue mail has no group adit", queue.group("adit")::redrive);
-    assertEquals(List.of("NOGROUP", "NOGROUP"), List.of(error.code(), error.reason()));
+  void redriveFollowsThePagesToTheirEndOrToItsCount() {
+    assertEquals(2000, queue.redrive());
+    assertEquals(1007, queue.group("audit").redrive(1007));
+    assertEquals(0, queue.redrive(0));
   }
 
   private final class Service implements JobServiceGrpc.AsyncService {
@@ -131,7 +132,9 @@ class JobQueueTest {
         if (job.getData().toStringUtf8().equals("\"bad\"")) response.addJobsBuilder().getErrorBuilder().setText("ERR");
         else response.addJobsBuilder().setEntry("1-0" + partition);
       }
-      FakeNode.answer(caller, response.build());
+      Runnable answer = () -> FakeNode.answer(caller, response.build());
+      if (request.getJobs(0).getData().toStringUtf8().equals("\"held\"")) gate.thenRun(answer);
+      else answer.run();
     }
 
     @Override
@@ -140,16 +143,13 @@ class JobQueueTest {
       FakeNode.answer(caller, JobServiceWaitResponse.newBuilder().setJob(job).build());
     }
 
-    @Override
-    public void describe(JobServiceDescribeRequest request, StreamObserver<JobServiceDescribeResponse> caller) {
-      var response = JobServiceDescribeResponse.newBuilder().putDeadOfGroups("audit", 2500).putDeadOfGroups("clean", 0);
-      FakeNode.answer(caller, response.build());
-    }
-
-    /** Its jobs die again at once, so it always has enough of them. */
+    /** It has three pages, and the second one is empty. */
     @Override
     public void redrive(JobServiceRedriveRequest request, StreamObserver<JobServiceRedriveResponse> caller) {
-      FakeNode.answer(caller, JobServiceRedriveResponse.newBuilder().setCount(request.getCount()).build());
+      int page = request.getPageToken().length();
+      var response = JobServiceRedriveResponse.newBuilder().setCount(page == 1 ? 0 : request.getCount());
+      if (request.hasPageToken() && page < 2) response.setNextPageToken("x".repeat(page + 1));
+      FakeNode.answer(caller, response.build());
     }
   }
 }

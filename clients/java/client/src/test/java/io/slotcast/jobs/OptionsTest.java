@@ -43,8 +43,8 @@ class OptionsTest {
   @Test
   void aRecurringJobGetsNoTrace() {
     var builder = AddOptions.builder().traceContext(Map.of("traceparent", "x"));
-    assertEquals(1, builder.build().wire().getFieldsCount());
-    assertEquals(0, builder.every("a", SECOND).build().wire().getFieldsCount());
+    assertEquals(1, builder.build().job.getFieldsCount());
+    assertEquals(0, builder.every("a", SECOND).build().job.getFieldsCount());
   }
 
   @Test

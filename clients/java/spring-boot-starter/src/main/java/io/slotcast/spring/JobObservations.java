@@ -7,7 +7,9 @@ import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.Kind;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.SenderContext;
+import io.slotcast.SlotcastException;
 import io.slotcast.jobs.AddedJob;
+import io.slotcast.jobs.DataException;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobMiddleware;
 import io.slotcast.jobs.OutgoingJob;
@@ -84,6 +86,9 @@ public final class JobObservations implements JobMiddleware {
 
   /** The type stays out of the timer, whose tags must have the same names after a success. */
   private static void fail(Observation observation, Throwable error) {
-    observation.highCardinalityKeyValue("error.type", error.getClass().getName()).error(error);
+    String type = error.getClass().getName();
+    // The errors of JSON may quote the data of a job.
+    observation.highCardinalityKeyValue("error.type", type)
+        .error(error instanceof DataException ? new SlotcastException(type) : error);
   }
 }

@@ -1,0 +1,100 @@
+// Made from `NewJob` in job.proto by `npm run docs`. Do not edit.
+
+package io.slotcast.jobs;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import slotcast.v1.JobOuterClass;
+
+/** The part of {@link AddOptions} that a job's entry stores as fields. */
+abstract class EntryOptions {
+  static final int FURTHER_FIELDS_MAX = 64;
+  static final Set<String> OWN_FIELDS = Set.of(
+      "data",
+      "id",
+      "order",
+      "timeout-ms",
+      "keep-result");
+
+  final JobOuterClass.NewJob job;
+
+  EntryOptions(JobOuterClass.NewJob job) {
+    this.job = job;
+  }
+
+  /**
+   * A job with an {@code id} that the queue remembers is not added again. Only such jobs have progress and results.
+   */
+  public Optional<String> id() {
+    return Values.text(job.getId());
+  }
+
+  /**
+   * Jobs with the same value run one at a time, in the order of their arrival.
+   */
+  public Optional<String> order() {
+    return Values.text(job.getOrder());
+  }
+
+  /**
+   * An attempt fails after this time. If unset, the time limit of its group or queue applies.
+   */
+  public Optional<Duration> timeout() {
+    return job.hasTimeout() ? Optional.of(Values.duration(job.getTimeout())) : Optional.empty();
+  }
+
+  /**
+   * Stores the handler's result, so that you can get it or wait for it later.
+   */
+  public boolean keepsResult() {
+    return job.getKeepResult();
+  }
+
+  /** Whether a node may refuse one of these options. */
+  static boolean mayHaveInvalidOption(JobOuterClass.NewJob job) {
+    if (job.hasTimeout() && !Values.isUsual(job.getTimeout(), 1)) return true;
+    if (job.getKeepResult() && !(!job.getId().isEmpty())) return true;
+    return false;
+  }
+
+  /** Throws if the cluster is so old that it would ignore one of the options. */
+  void requireVersions(Jobs jobs) {
+  }
+
+  abstract static class Setters {
+    final JobOuterClass.NewJob.Builder job = JobOuterClass.NewJob.newBuilder();
+
+    /**
+     * A job with an {@code id} that the queue remembers is not added again. Only such jobs have progress and results.
+     */
+    public AddOptions.Builder id(String id) {
+      job.setId(Values.name("the id", id));
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * Jobs with the same value run one at a time, in the order of their arrival.
+     */
+    public AddOptions.Builder order(String order) {
+      job.setOrder(Values.name("the order", order));
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * An attempt fails after this time. If unset, the time limit of its group or queue applies.
+     */
+    public AddOptions.Builder timeout(Duration timeout) {
+      job.setTimeout(Values.wire(timeout));
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * Stores the handler's result, so that you can get it or wait for it later.
+     */
+    public AddOptions.Builder keepResult(boolean keepResult) {
+      job.setKeepResult(keepResult);
+      return (AddOptions.Builder) this;
+    }
+  }
+}
