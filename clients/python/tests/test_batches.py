@@ -158,7 +158,12 @@ async def test_a_late_call_names_the_first_refusal_and_fails_no_other(code: str,
 
 
 @pytest.mark.parametrize(("options", "batches"), [({}, 7), ({"id": "a"}, 4), ({"data": "x" * 200_000}, 16)])
-async def test_what_is_in_flight_is_bounded_and_closing_ends_all(options: dict[str, Any], batches: int) -> None:
+async def test_what_is_in_flight_is_bounded_and_closing_ends_all(
+    options: dict[str, Any],
+    batches: int,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("slotcast._calls.CLOSE_SECONDS", 0)
     async with batching() as (node, client):
         node.outcomes = [None] * 99
         count, queue = 20 if "data" in options else 4200, client.queue("q")

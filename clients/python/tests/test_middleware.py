@@ -12,7 +12,7 @@ import pytest
 from support import Either, until
 
 import slotcast
-from slotcast import Adding, AddManyError, Client, Handling, JobError, Middleware, NewJob, NotSentError
+from slotcast import Adding, AddManyError, Client, Handling, JobError, Middleware, NewJob
 
 Connect = Callable[..., Either]
 tenant = contextvars.ContextVar("tenant", default="nobody")
@@ -101,8 +101,8 @@ def test_add_many_keeps_its_order_and_its_bounds(either: Connect, client: Client
     stored = client.command("XRANGE", name, "-", "+")
     assert [int(fields[1]) for _, fields in stored] == list(range(len(stored)))
     assert raised.value.outcomes == [(entry_id, False) for entry_id, _ in stored]
-    assert ended == [*raised.value.outcomes, ValueError, *[NotSentError] * (4201 - len(stored))]
-    assert len(stored) > 2048
+    assert [each for each in ended if each is not ValueError] == raised.value.outcomes
+    assert (len(stored), ended.count(ValueError)) == (4201, 1)
     assert (api.client if api.is_async else api.client._core)._link.lanes.batches_stored < 100
 
 
@@ -126,8 +126,8 @@ def test_adding_can_refuse_a_job_but_cannot_change_its_outcome(
     client.command("SET", f"{name}-text", "x")
     with pytest.raises(slotcast.ReplyError, match="WRONGTYPE"):
         api.do(api.client.queue(f"{name}-text").add, 1)
-    many = dict.fromkeys(map(str, range(61)), "")
-    for bad, text in [({"order": "x"}, "job's own"), ({"n": 1}, "must be str"), (many, "60 further fields")]:
+    many = dict.fromkeys(map(str, range(65)), "")
+    for bad, text in [({"order": "x"}, "job's own"), ({"n": 1}, "must be str"), (many, "64 further fields")]:
         fields = bad  # type: ignore[assignment]
         with pytest.raises((TypeError, ValueError), match=text):
             api.do(queue.add, 1)

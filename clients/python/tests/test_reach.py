@@ -2,14 +2,16 @@
 
 import asyncio
 import socket
+import ssl
+import subprocess
+from pathlib import Path
 from typing import Any
 
-import grpc
 import pytest
 from support import fake_node, redirect, soon
 
 import slotcast
-from slotcast import _cluster, _dispatcher, _reach, aio
+from slotcast import _cluster, _dispatcher, _process, _reach, aio
 
 
 async def test_an_unreachable_leader_is_named_with_the_setting(
@@ -83,8 +85,8 @@ class NameServer(asyncio.DatagramProtocol):
 
 async def test_a_new_ip_address_is_found_within_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
     udp, names = await asyncio.get_running_loop().create_datagram_endpoint(NameServer, ("127.0.0.1", 0))
-    resolver, dial = f"dns://127.0.0.1:{udp.get_extra_info('sockname')[1]}/", grpc.aio.insecure_channel
-    monkeypatch.setattr(grpc.aio, "insecure_channel", lambda address, options: dial(resolver + address, options))
+    resolver, dial = f"dns://127.0.0.1:{udp.get_extra_info('sockname')[1]}/", _process.channel_opener()
+    monkeypatch.setattr(_process, "channel_opener", lambda: lambda address, *more: dial(resolver + address, *more))
     monkeypatch.setenv("no_proxy", "node.test")
     async with fake_node(names.host) as node:
         port = int(node.address.split(":")[1])
@@ -95,3 +97,29 @@ async def test_a_new_ip_address_is_found_within_the_deadline(monkeypatch: pytest
         assert await client.command("GET", "key") == 1
     await client.close()
     udp.close()
+
+
+@pytest.mark.parametrize(
+    ("host", "sent"), [("127.0.0.1", None), ("[::ffff:127.0.0.1]", None), ("node.test.", "node.test")]
+)
+async def test_the_tls_handshake_names_no_address_and_no_final_dot(
+    host: str, sent: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cert, key, names = tmp_path / "cert.pem", tmp_path / "key.pem", list[str | None]()
+    request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -days 1"
+    subprocess.run([*request.split(), "-keyout", key, "-out", cert], check=True, capture_output=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cert, key)
+    context.set_alpn_protocols(["h2"])
+    context.sni_callback = lambda _, name, __: names.append(name)
+    async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", ssl=context) as server:
+        udp, resolver = await asyncio.get_running_loop().create_datagram_endpoint(NameServer, ("127.0.0.1", 0))
+        resolver.host, dial = "127.0.0.1", _process.channel_opener()
+        scheme = f"dns://127.0.0.1:{udp.get_extra_info('sockname')[1]}/"
+        monkeypatch.setattr(_process, "channel_opener", lambda: lambda address, *more: dial(scheme + address, *more))
+        monkeypatch.setattr(_cluster, "may_use_proxy", lambda address: False)
+        address = f"{host}:{server.sockets[0].getsockname()[1]}"
+        with pytest.raises(slotcast.ConnectError, match=r"(?i)verif|not in peer certificate"):
+            await aio.connect(address, tls=slotcast.Tls(ca=cert), connect_timeout=1)
+        udp.close()
+    assert set(names) == {sent}

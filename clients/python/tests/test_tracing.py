@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+import pydantic
 import pytest
 from opentelemetry import baggage, context, propagate
 from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
@@ -130,3 +131,29 @@ def test_without_opentelemetry_the_import_says_what_to_install(monkeypatch: pyte
     monkeypatch.delitem(sys.modules, "slotcast.tracing")
     with pytest.raises(ImportError, match="install opentelemetry-api"):
         importlib.import_module("slotcast.tracing")
+
+
+def test_no_span_quotes_the_data_that_a_validator_refuses(either: Connect, name: str) -> None:
+    class Order(pydantic.BaseModel):
+        item: str
+
+    def strict(data: object) -> None:
+        raise ValueError(f"not an order: {data}")
+
+    spans, card = Spans(), {"card": "secret"}
+    api = either(middleware=spans.middleware)
+    for validator in (Order.model_validate, strict):
+        with pytest.raises(ValueError, match="secret"):
+            api.do(api.client.queue(name, validator=validator).add, card)
+    adds_many = api.client.queue(f"{name}:next", validator=strict).add_many
+    api.do(
+        api.client.queue(name).work,
+        lambda job: Order.model_validate(job.data) if job.delivery == 1 else adds_many([slotcast.NewJob(job.data)]),
+        backoff=(0, 0),
+        max_deliveries=2,
+    )
+    api.do(api.client.queue(name).add, card)
+    failed = [*spans.named(f"send {name}", 3)[:2], *spans.named(f"process {name}", 2)]
+    kinds = [span.status.description.rpartition(".")[2] for span in failed]
+    assert kinds == ["ValidationError", "ValueError", "ValidationError", "AddManyError"]
+    assert b"secret" not in encode_spans(spans.exporter.get_finished_spans()).SerializeToString()

@@ -1,7 +1,9 @@
 import json
+import threading
 from contextlib import contextmanager
 
 from django.conf import settings
+from django.core.cache import caches
 from django.core.mail import send_mail
 from django.db import close_old_connections, connection
 from django.db.models import F
@@ -23,7 +25,20 @@ class DatabaseConnections(slotcast.Middleware):
             close_old_connections()
 
 
-client = slotcast.connect(settings.SLOTCAST_URL, lazy=True, middleware=[DatabaseConnections()])
+class CacheConnections(slotcast.Middleware, threading.local):
+    """Lets the jobs of a thread share its caches, which Django would otherwise connect anew for each job."""
+
+    def __init__(self):
+        self.own = {}
+
+    @contextmanager
+    def handling(self, handling):
+        for alias in caches:
+            caches[alias] = self.own[alias] = self.own.get(alias) or caches[alias]
+        yield
+
+
+client = slotcast.connect(settings.SLOTCAST_URL, lazy=True, middleware=[DatabaseConnections(), CacheConnections()])
 mail = client.queue("mail")
 
 

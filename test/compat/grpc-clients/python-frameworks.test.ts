@@ -69,6 +69,33 @@ test('FastAPI finishes a request and a job after SIGTERM', options, async t => {
   assert.deepEqual([done, waiting, running], [mails.recipients.length, 2 - done, 0])
 })
 
+const CACHE_READER = `
+import os, django
+from shop import settings
+settings.CACHES = {"default": {"BACKEND": "django.core.cache.backends.redis.RedisCache", "LOCATION": os.environ["CACHE_URL"]}}
+django.setup()
+from django.core.cache import cache
+from shop.jobs import client, slotcast
+with client:
+    queue, connections = client.queue("cached"), []
+    queue.work(lambda job: connections.append((cache.get("a"), cache._cache.get_client().client_id())), concurrency=4)
+    jobs = queue.add_many(slotcast.NewJob(n, id=str(n)) for n in range(100))
+    for job in jobs:
+        queue.wait(job.id)
+    print(len(connections), "jobs had", len(set(connections)), "connections")
+`
+
+test("Django's jobs share a connection to the cache in each thread", options, async t => {
+  const reader = new Application(t, [frameworks.python, '-c', CACHE_READER], directory('django'), {
+    CACHE_URL: cluster.redisUrl,
+    DATABASE_URL: 'postgresql:///unused',
+    DJANGO_SETTINGS_MODULE: 'shop.settings',
+    SLOTCAST_URL: cluster.seeds.join(),
+  })
+  assert.equal(await reader.exitCode(), 0, reader.output)
+  assert.match(reader.output, /^100 jobs had [1-4] connections$/m)
+})
+
 test(
   'Django commits a job with its row, and finishes a request and a job after SIGTERM',
   options,

@@ -76,3 +76,15 @@ test('Python keeps its order on a node of release 0.4', options, async t => {
   if (root === null) return t.skip(NO_EARLIER_BUILD)
   await LocalCluster.run({ nodes: 1, main: programIn(root) }, cluster => outlast(cluster, 15, []))
 })
+
+test('Python adds, cancels and redrives in partitions of release 0.4', options, async t => {
+  const root = earlierBuild(RELEASE_0_4)
+  if (root === null) return t.skip(NO_EARLIER_BUILD)
+  python.build()
+  await LocalCluster.run({ nodes: 1, main: programIn(root) }, async cluster => {
+    const program = join(import.meta.dirname, 'python/release_0_4.py')
+    const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join()
+    const { stdout } = await promisify(execFile)(CLIENT_PYTHON, [program, addresses])
+    t.diagnostic(stdout)
+  })
+})

@@ -11,7 +11,7 @@ import { PACKAGE, python, tools } from './languages/python.ts'
 const RUN_MS_MAX = 120_000
 const SOURCES = [PACKAGE, directory('python'), join(import.meta.dirname, 'python')]
 const APPLICATIONS = [directory('fastapi'), directory('django')]
-const WITH_PROCESSES = ['forks', 'process', 'testing'].map(name => `tests/test_${name}.py`)
+const WITH_PROCESSES = ['forks', 'guest', 'process', 'testing'].map(name => `tests/test_${name}.py`)
 const options = { timeout: 360_000, skip: python.missing() }
 
 async function run(args: readonly string[], variables: object = {}): Promise<void> {

@@ -1,7 +1,7 @@
 """The client of Slotcast: job queues, streams and pub/sub. `slotcast.aio` has the same for asyncio."""
 
 from . import aio
-from ._adding import AddManyError, NewJob, NotSentError
+from ._adding import AddManyError, NotSentError
 from ._errors import (
     ClosedError,
     ConnectError,
@@ -17,6 +17,7 @@ from ._failure import Cause, FailedAttempt, Failure
 from ._job import DeadLetter, Propagator
 from ._job_info import JobInfo, JobState, PartitionInfo, QueueInfo
 from ._middleware import Adding, Handling, Middleware
+from ._new_job import NewJob
 from ._router import Added
 from ._settings import Every, QueueSettings, Rate
 from ._subscription import Message

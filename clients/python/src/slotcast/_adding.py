@@ -2,22 +2,23 @@
 
 import asyncio
 import contextlib
-import time
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import KW_ONLY, dataclass
-from datetime import datetime
+from collections.abc import AsyncIterable, Iterable, Iterator, MutableSequence, Sequence
 from typing import Any, Self
 
-from ._arguments import Duration, decode, encode, flag, milliseconds, name_of
+from . import _clock
+from ._arguments import decode, encode, flag
 from ._command import size_of
-from ._errors import DeadlineError, SlotcastError, text_of
+from ._errors import DeadlineError, ReplyError, SlotcastError, text_of
+from ._generated.job_options import version_needed, write_options
 from ._job import Format
 from ._link import Link
 from ._middleware import Adding, OpenAdding
+from ._new_job import NewJob
 from ._partitions import Locator
 from ._process import notice_fork
 from ._router import Added, Addition, Caller
+from ._schedules import message_of
 from ._settings import arrival
 
 # Jobs wait in another stream, whose IDs may equal those of the queue.
@@ -31,27 +32,13 @@ _NOT_SENT = "the job was not sent"
 REMEMBER_DEFAULT = 86_400_001
 
 
-@dataclass(frozen=True, slots=True)
-class NewJob:
-    """A job for `add_many`, with the arguments of `add`."""
-
-    data: object
-    _: KW_ONLY
-    id: str | None = None
-    order: str | None = None
-    delay: Duration | None = None
-    at: datetime | float | None = None
-    every: tuple[str, Duration | str] | None = None
-    skip_if_waiting: bool = False
-    timeout: Duration | None = None
-    keep_result: bool = False
-
-
 class AddManyError(SlotcastError):
     """`add_many` has stopped, at the error in `__cause__`."""
 
     outcomes: list[Added | SlotcastError]
     """Those of the first jobs, in their order. The other jobs were not sent."""
+    invalid_index: int | None = None
+    """The position of the job that was invalid, or at which the iterator raised. `outcomes` has all jobs before it."""
 
 
 class NotSentError(SlotcastError):
@@ -61,9 +48,14 @@ class NotSentError(SlotcastError):
 class Adder:
     """Serves one call. Only its async methods need the loop, so a blocking caller's code stays in its own thread."""
 
+    _listed: Sequence[NewJob] = ()
+    _sent: Sequence[Addition] = ()
+    _invalid: tuple[int, Exception] | None = None
+
     def __init__(self, link: Link, queue: Locator, format: Format[Any], remember_ms: int | None, is_many: bool) -> None:
         notice_fork()
         self._link = link
+        self._calls = link.calls
         self._caller = Caller(queue, is_many)
         self._key = queue.key
         self._format = format
@@ -78,6 +70,14 @@ class Adder:
     @property
     def added(self) -> list[Added]:
         return [outcome for outcome in self._outcomes if isinstance(outcome, Added)]
+
+    @property
+    def unstored(self) -> int:
+        if not self._caller.is_many:
+            return 1
+        ended = [job.outcome.result() for job in self._sent if job.outcome.done() and not job.outcome.cancelled()]
+        known = max(len(self._listed), len(self._outcomes) + len(self._sent) + len(self._chunk))
+        return known - sum(isinstance(outcome, Added) for outcome in (*self._outcomes, *ended))
 
     def prepare(self, job: NewJob) -> Addition:
         """Enters the job's middleware, which lasts until `leave_middleware`."""
@@ -111,84 +111,134 @@ class Adder:
                 around.leave(outcome if isinstance(outcome, BaseException) else NotSentError(_NOT_SENT))
 
     def __enter__(self) -> Self:
+        self._calls.begin(self)
         return self
 
     def __exit__(self, _: object, error: BaseException | None, frames: object) -> None:
-        self.leave_middleware(error)
+        try:
+            if self._in_middleware:
+                self.leave_middleware(error)
+        finally:
+            self._calls.end(self, error)
 
     async def add_one(self, job: Addition) -> str:
-        routers = self._link.routers
-        self._link.cluster.check_open()
-        if job.order and routers.is_taken(self._key, job.order):
+        link, routers = self._link, self._link.routers
+        link.cluster.check_open()
+        if job.needs or (job.order and routers.is_taken(self._key, job.order)):
+            job.expires = link.lanes.loop.time() + link.lanes.deadline
+            cause = "an earlier add_many has jobs with the same order"
             try:
-                async with asyncio.timeout(self._link.deadline), routers.turn(self._key, [job.order]):
+                async with asyncio.timeout(link.deadline), routers.turn(self._key, filter(None, [job.order])):
+                    if job.needs:
+                        cause = "no node has named the cluster's version"
+                        await link.require_version(*job.needs)
                     routers.add(job)
             except TimeoutError:
-                raise DeadlineError("the deadline passed: an earlier add_many has jobs with the same order") from None
+                raise DeadlineError(f"the deadline passed: {cause}") from None
         else:
             routers.add(job)
         await self._wait([job])
-        if isinstance(outcome := job.outcome.result(), Exception):
+        # A blocking caller cannot end the call while its signal handler waits for `close`.
+        self._calls.end(self, outcome := job.outcome.result())
+        if isinstance(outcome, Exception):
             raise outcome
         assert isinstance(outcome, Added)
         return outcome.entry_id
 
     async def add_all(self, jobs: Iterable[NewJob]) -> None:
         """Later calls wait for the orders that are known to come: all of a list, or else those of the first chunk."""
-        is_full = self._fill(rest := iter(jobs))
-        orders = self._orders() | (_orders_of(jobs) if is_full and isinstance(jobs, Sequence) else set())
-        async with self._link.routers.turn(self._key, orders):
+        is_full = self.fill(rest := self.take(jobs))
+        async with self._link.routers.turn(self._key, self._orders() | _orders_of(self._listed if is_full else ())):
             while is_full:
-                await self._collect(self._send())
+                await self._send()
+                await self._collect()
                 self.leave_middleware()
-                is_full = self._fill(rest)
-            chunk = self._send()
-        await self._collect(chunk)
+                is_full = self.fill(rest)
+            await self._send()
+        await self._collect()
 
-    def put(self, job: NewJob) -> bool:
-        """Returns whether it is time to `flush`."""
-        try:
-            self._chunk.append(prepared := self.prepare(job))
-        except Exception as error:
-            if index := len(self._outcomes) + len(self._chunk):
-                error.add_note(f"in the job at index {index}")
-            raise
-        self._bytes += prepared.size
-        if time.monotonic() < self._quick_until:
-            return len(self._chunk) >= _QUICK_CHUNK_JOBS or self._bytes > _QUICK_CHUNK_BYTES
-        return len(self._chunk) >= _CHUNK_JOBS or self._bytes > _CHUNK_BYTES
+    async def add_arriving(self, jobs: AsyncIterable[NewJob]) -> None:
+        rest, is_full = aiter(jobs), True
+        while is_full and not self._invalid:
+            is_full = False
+            with self._reading():
+                async for job in rest:
+                    if is_full := self._put(job):
+                        break
+            await self.flush()
+            self.leave_middleware()
+
+    def take(self, jobs: Iterable[NewJob]) -> Iterator[NewJob]:
+        """Copies a list, which its owner may change while the call waits."""
+        if isinstance(jobs, Sequence):
+            jobs = self._listed = tuple(jobs) if isinstance(jobs, MutableSequence) else jobs
+        return iter(jobs)
+
+    def fill(self, jobs: Iterator[NewJob]) -> bool:
+        """Reads the next chunk, and returns whether there may be more."""
+        with self._reading():
+            return not self._invalid and any(map(self._put, jobs))
+        return False
 
     async def flush(self) -> None:
         async with self._link.routers.turn(self._key, self._orders()):
-            chunk = self._send()
-        await self._collect(chunk)
+            await self._send()
+        await self._collect()
 
     @contextlib.contextmanager
     def telling_outcomes(self) -> Iterator[None]:
         try:
             with self:
                 yield
+                if self._invalid:
+                    raise self._invalid[1]
         except Exception as cause:
             error = AddManyError(f"add_many has stopped after adding {len(self.added)} jobs: {text_of(cause)}")
             error.outcomes = self._outcomes
+            if self._invalid:
+                error.invalid_index = index = self._invalid[0]
+                error.outcomes += [NotSentError(_NOT_SENT) for _ in range(index - len(self._outcomes))]
             raise error from cause
 
-    def _fill(self, jobs: Iterator[NewJob]) -> bool:
-        """Returns whether there may be more."""
-        return any(self.put(job) for job in jobs)
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        """Keeps the error of an invalid job or of the iterator, until the jobs before it are sent."""
+        try:
+            yield
+        except Exception as error:
+            self._stop_at(len(self._chunk), error)
+
+    def _stop_at(self, place: int, error: Exception) -> None:
+        del self._chunk[place:]
+        if index := len(self._outcomes) + place:
+            error.add_note(f"in the job at index {index}")
+        self._invalid = index, error
+
+    def _put(self, job: NewJob) -> bool:
+        """Returns whether the chunk is full."""
+        self._chunk.append(prepared := self.prepare(job))
+        self._bytes += prepared.size
+        if _clock.now() < self._quick_until:
+            return len(self._chunk) >= _QUICK_CHUNK_JOBS or self._bytes > _QUICK_CHUNK_BYTES
+        return len(self._chunk) >= _CHUNK_JOBS or self._bytes > _CHUNK_BYTES
 
     def _orders(self) -> set[bytes]:
         return {job.order for job in self._chunk if job.order}
 
-    def _send(self) -> list[Addition]:
-        chunk, self._chunk, self._bytes = self._chunk, [], 0
-        if chunk:
+    async def _send(self) -> None:
+        for place, job in enumerate(self._chunk):
+            if job.needs:
+                try:
+                    await self._link.require_version(*job.needs)
+                except ReplyError as refusal:
+                    self._stop_at(place, refusal)
+        self._sent, self._chunk, self._bytes = self._chunk, [], 0
+        if self._sent:
             self._link.cluster.check_open()
-        for job in chunk:
+        for job in self._sent:
             self._link.routers.add(job)
-        return chunk
 
-    async def _wait(self, jobs: list[Addition]) -> None:
+    async def _wait(self, jobs: Sequence[Addition]) -> None:
         try:
             for job in reversed(jobs):
                 await job.outcome
@@ -198,22 +248,22 @@ class Adder:
                 self._link.lanes.notice_withdrawal(job.lane_key)
             raise
 
-    async def _collect(self, chunk: list[Addition]) -> None:
+    async def _collect(self) -> None:
         """Raises the first failure."""
-        await self._wait(chunk)
-        outcomes: list[Any] = [job.outcome.result() for job in chunk]
+        await self._wait(self._sent)
+        outcomes: list[Any] = [job.outcome.result() for job in self._sent]
+        self._sent = []
         while outcomes and outcomes[-1] is None:
             outcomes.pop()
         self._outcomes += [outcome or NotSentError(_NOT_SENT) for outcome in outcomes]
         if self._caller.has_failed:
             raise next(outcome for outcome in outcomes if isinstance(outcome, Exception))
-        self._quick_until = time.monotonic() + _QUICK_SECONDS
+        self._quick_until = _clock.now() + _QUICK_SECONDS
 
     def _encode(self, job: NewJob, further_fields: dict[str, str] | None) -> Addition:
         options = [encode(word) for word in arrival(job.delay, job.at, job.every)]
         prefix = LATER if options else ""
         fields = [b"data", self._format.write_data(job.data)]
-        id = order = None
         if flag(job.skip_if_waiting, "skip_if_waiting"):
             if job.every is None:
                 raise ValueError("skip_if_waiting needs every")
@@ -222,22 +272,20 @@ class Adder:
             if job.every is not None:
                 raise ValueError("a recurring job cannot have an id")
             options = [b"JOB", b"%d" % self._remember_ms, *options]
-            fields += [b"id", id := name_of(job.id, "id")]
-        if job.order is not None:
-            fields += [b"order", order := name_of(job.order, "order")]
-        if job.timeout is not None:
-            fields += [b"timeout-ms", b"%d" % milliseconds(job.timeout, "timeout", 0.001)]
-        if flag(job.keep_result, "keep_result"):
-            if job.id is None:
-                raise ValueError("keep_result needs an id")
-            fields += [b"keep-result", b"1"]
+        write_options(job, fields)
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
             fields += self._format.write_fields(further_fields)
         head, outcome = (*options, b"*"), self._link.lanes.loop.create_future()
         schedule = encode(job.every[0]) if job.every else None
         size = size_of(self._key, head, fields)
-        return Addition(self._caller, head, fields, size, outcome, prefix, id, order, schedule)
+        id, order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
+        addition = Addition(self._caller, head, fields, size, outcome, prefix, id, order, schedule)
+        if job.every:
+            addition.as_schedule = message_of(job, fields[1], *options[1:3])
+        if needs := version_needed(job):
+            addition.needs = needs
+        return addition
 
 
 def _orders_of(jobs: Sequence[NewJob]) -> set[bytes]:

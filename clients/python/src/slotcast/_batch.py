@@ -22,12 +22,13 @@ class Entry:
     """One caller's XADD. `outcome` gets the reply or the error, both as its result."""
 
     __slots__ = ("expires", "fields", "head", "outcome", "size")
-    expires: float
+    unstored = 1
     order: bytes | None = None
     is_patient = False
     """Its deadline starts again whenever its lane makes progress."""
 
     def __init__(self, head: Head, fields: list[bytes], size: int, outcome: asyncio.Future[object]) -> None:
+        self.expires = 0.0
         self.head = head
         self.fields = fields
         self.size = size
@@ -68,7 +69,7 @@ class Batch:
     @property
     def is_unstored(self) -> bool:
         """Whether it is certain that no attempt so far can store it."""
-        return not self.progress.doubt_since and not (self.attempt and self.attempt.is_sent)
+        return not self.progress.doubt_since and not (self.attempt and self.attempt.sent_at)
 
     def argv(self, key: bytes, before: "Batch | None") -> list[bytes]:
         head = self.entries[0].head

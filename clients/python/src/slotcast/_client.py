@@ -55,6 +55,7 @@ class Client:
         """Sends any command. Strings in the reply are str, or bytes with `binary`."""
         limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
         command = Command(words)
+        self._link.calls.admit()
         turn = self._link.lanes.turn_after(command.key) if command.is_marked else None
         return value_of(await self._link.dispatcher.execute(command, limit, turn=turn), binary)
 
@@ -65,15 +66,18 @@ class Client:
         """
         words = encode_fields(fields)
         head = (b"*",) if maxlen is None else (b"MAXLEN", b"~", b"%d" % whole(maxlen, "maxlen"), b"*")
-        key, lanes = name_of(stream, "the name of a stream"), self._link.lanes
-        entry = Entry(head, words, size_of(key, head, words), lanes.loop.create_future())
-        self._link.cluster.check_open()
-        lanes.add(key, entry)
+        key, lanes, calls = name_of(stream, "the name of a stream"), self._link.lanes, self._link.calls
+        calls.admit()
+        entry, outcome = Entry(head, words, size_of(key, head, words), lanes.loop.create_future()), None
+        calls.begin(entry)
         try:
+            lanes.add(key, entry)
             outcome = await entry.outcome
         except asyncio.CancelledError:
             lanes.notice_withdrawal(key)
             raise
+        finally:
+            calls.end(entry, outcome)
         if isinstance(outcome, Exception):
             raise outcome
         return str(outcome)
@@ -175,8 +179,17 @@ class Client:
         with on_signals(asyncio.get_running_loop(), (shift := self._shift(timeout)).interrupt):
             await shift.wait()
 
+    async def flush(self) -> None:
+        """Waits until the adds and appends that have begun are stored or have failed. Each raises its own error."""
+        self._link.calls.check_loop()
+        await asyncio.sleep(0)  # tasks that were just created begin first
+        await self._link.calls.flush()
+
     async def close(self) -> None:
-        """Closes workers first, whose running jobs can still use the client, and then all else."""
+        """Closes workers first, whose running jobs can still use the client.
+
+        Then it refuses new calls, and ends waits and reads. Adds and appends that have begun get ten seconds to finish.
+        """
         self._closing = self._closing or asyncio.create_task(self._close())
         await asyncio.shield(self._closing)
 
@@ -204,8 +217,8 @@ class Client:
 
     async def _close(self) -> None:
         await asyncio.gather(*(worker.close() for worker in self._workers()))
-        self._link.is_closing = True
-        await asyncio.gather(*(reader.close() for reader in self._link.readers))
+        self._link.calls.refuse()
+        await asyncio.gather(self._link.calls.finish(), *(reader.close() for reader in self._link.readers))
         self._link.lanes.close()
         await self._link.dispatcher.close()
         await self._link.cluster.close()
@@ -237,11 +250,13 @@ def connect(
     chain, is_lazy = Chain(middleware), flag(lazy, "lazy")
 
     async def open() -> Client:
-        _process.prepare()
+        _process.refuse_patched("thread")
         _process.notice_fork()
         link = Link(cluster := Cluster(target), limit, chain)
         try:
-            if not is_lazy:
+            if is_lazy:
+                cluster.prepare_for_exit()
+            else:
                 await cluster.discover(patience)
         except BaseException:
             await cluster.close()

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import copy
+import sys
 from collections.abc import Sequence
 from typing import Any, TypeVar
 
@@ -10,8 +11,10 @@ import grpc
 from google.protobuf.message import Message
 
 from . import _process
+from ._calls import Calls
 from ._errors import ClosedError, ConnectError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyResponse
+from ._grpc_copy import Options
 from ._reach import UnreachedAddresses, may_use_proxy, proxy_note
 from ._retry import Backoff, failure_of_status
 from ._slots import SlotMap
@@ -23,6 +26,7 @@ DIALLING = (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
 # Seconds. A dial of a machine or a pod that is gone gets no answer at all, so a call waits for it only this long.
 _DIAL_PATIENCE = 1.0
 _POLL_SECONDS = 0.01
+_STARTS_NO_THREADS_AT_EXIT = sys.version_info[:2] == (3, 12)
 _REDIS_PORTS = (":6379", ":7001", ":7002", ":7003")
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -59,14 +63,23 @@ class Cluster:
     def _begin(self, seeds: Sequence[str], is_closed: bool) -> None:
         self.slots = SlotMap(seeds)
         self.unreached = UnreachedAddresses(self._given)
+        self.calls = Calls(is_closed)
         self._seeds = seeds
         self._channels: dict[str, grpc.aio.Channel] = {}
+        self._spare: grpc.aio.Channel | None = None
         self._is_closed = is_closed
         self._is_discovered = False
         self._discovery: asyncio.Task[None] | None = None
 
+    def prepare_for_exit(self) -> None:
+        """The first call of a lazy client may come from `atexit`. An unused channel keeps gRPC's thread ready."""
+        if _STARTS_NO_THREADS_AT_EXIT and not isinstance(open_channel := _process.own_grpc(), Exception):
+            _process.check_threads()
+            self._spare = open_channel(self._seeds[0], [], None)
+
     async def discover(self, timeout: float | None) -> None:
         """Asks all seeds at once, so that a hung one costs no time."""
+        self.calls.check_loop()
         self._is_discovered = True
         reasons = dict.fromkeys(self._seeds, "no answer")
         asking = [asyncio.create_task(self._ask(seed, reasons)) for seed in self._seeds]
@@ -121,7 +134,7 @@ class Cluster:
         if self._discovery:
             self._discovery.cancel()
             await asyncio.wait([self._discovery])
-        await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
+        await asyncio.gather(*(channel.close(None) for channel in (*self._channels.values(), self._spare) if channel))
 
     async def _discover_meanwhile(self) -> None:
         """Calls find their nodes by redirects until it ends, and report a refused login themselves."""
@@ -146,17 +159,15 @@ class Cluster:
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         self.check_open()
-        if not self._channels:
-            _process.claim()
+        if address not in self._channels:
+            if _STARTS_NO_THREADS_AT_EXIT and not self._channels and not self._spare:
+                _process.check_threads()
+            options: Options = [*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address)))]
+            if self._pems and (host := address.rpartition(":")[0]).endswith("."):
+                options.append(("grpc.ssl_target_name_override", host[:-1]))  # TLS allows no final dot
+            self._channels[address] = _process.channel_opener()(address, options, self._pems)
         if not self._is_discovered:
             self._is_discovered, self._discovery = True, asyncio.create_task(self._discover_meanwhile())
-        if address not in self._channels:
-            options = (*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address))))
-            self._channels[address] = (
-                grpc.aio.secure_channel(address, grpc.ssl_channel_credentials(*self._pems), options)
-                if self._pems
-                else grpc.aio.insecure_channel(address, options)
-            )
         return self._channels[address]
 
 

@@ -8,6 +8,7 @@ from collections import deque
 from typing import Self
 
 from ._arguments import Duration, decode, milliseconds
+from ._calls import require_loop
 from ._errors import InDoubtError, SlotcastError
 from ._feed import Feed
 from ._generated.consume_pb2 import ConsumeOpen
@@ -46,20 +47,24 @@ class Delivery(Entry):
 
     async def ack(self) -> bool:
         """The entry is done."""
-        self._held.ack()
+        self._in_loop().ack()
         return await self._outcome()
 
     async def nack(self, reason: str = "", *, delay: Duration | None = None) -> bool:
         """The entry has failed. A managed group delivers it again after its backoff, or after `delay`."""
         if delay is not None and self._held.holdings.lease is None:
             raise ValueError("a delay needs a managed group")
-        self._held.nack(str(reason), None if delay is None else milliseconds(delay, "delay"))
+        self._in_loop().nack(str(reason), None if delay is None else milliseconds(delay, "delay"))
         return await self._outcome()
 
     async def reject(self, reason: str = "") -> bool:
         """The entry cannot succeed. A managed group makes it a dead letter."""
-        self._held.reject(str(reason))
+        self._in_loop().reject(str(reason))
         return await self._outcome()
+
+    def _in_loop(self) -> Held:
+        require_loop(self._held.outcome.get_loop())
+        return self._held
 
     async def _outcome(self) -> bool:
         await asyncio.wait([self._held.outcome], timeout=self._deadline)

@@ -43,12 +43,13 @@ class Dispatcher:
         deadline: float | None,
         *,
         small_reply: bool = False,
+        outlasts_close: bool = False,
         turn: Awaitable[object] | None = None,
     ) -> Reply:
         self.cluster.check_open()
         progress, producer, backoff = Progress(command.slot, Cause(), command.reads), None, Backoff()
         try:
-            async with asyncio.timeout(deadline):
+            async with self.cluster.calls.timeout(deadline, outlasts_close):
                 if turn is not None:
                     await turn
                 if command.is_marked and command.slot is not None:
@@ -56,9 +57,9 @@ class Dispatcher:
                     progress.mark = await producer.mark()
                 while retry := await self._attempt(command, progress):
                     await backoff.wait(retry.delay)
-        except TimeoutError:
+        except (TimeoutError, ClosedError) as end:
             if progress.outcome is None:
-                progress.give_up(progress.cause.deadline_error())
+                progress.give_up(end if isinstance(end, ClosedError) else progress.cause.deadline_error())
         finally:
             if producer and progress.mark:
                 producer.finish(progress.mark)
@@ -102,7 +103,7 @@ class Dispatcher:
             if not result.done():
                 result.set_result(ended)
 
-        attempt = session.send(command.argv, command.size, progress.mark, on_end)
+        attempt = session.send(command.argv, command.size, progress.mark, on_end, progress.safe_until)
         try:
             await result
         finally:

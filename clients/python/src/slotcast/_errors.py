@@ -2,7 +2,8 @@
 
 import contextlib
 import logging
-from typing import Literal
+import math
+from typing import Any, Literal
 
 from ._arguments import Duration, milliseconds
 from ._failure import Failure
@@ -79,13 +80,42 @@ class JobError(SlotcastError):
 class UnrecoverableError(Exception):
     """Raised by a handler to make its job a dead letter at once."""
 
+    _slotcast_meaning = "unrecoverable"
+
 
 class RetryLater(Exception):
     """Raised by a handler to run its job again after `delay`. That is no failure, and the delivery does not count."""
 
+    _slotcast_meaning = "retry later"
+    _delay_ms = 0
+
     def __init__(self, delay: Duration) -> None:
         super().__init__(delay)
         self._delay_ms = milliseconds(delay, "the delay of RetryLater")
+
+
+def verdict_of(error: BaseException) -> Any:
+    """Returns the `UnrecoverableError` or the longest `RetryLater`, if the error is one or a group of only those.
+
+    They are known by a mark, since they may come from another copy of this library.
+    """
+    members, leaves = [error], []
+    while members:
+        if isinstance(each := members.pop(), BaseExceptionGroup) and not _meaning_of(each):
+            members += reversed(each.exceptions)
+        elif _meaning_of(each):
+            leaves.append(each)
+        else:
+            return None
+    return max(leaves, key=lambda each: getattr(each, "_delay_ms", math.inf))
+
+
+def is_retry_later(error: BaseException) -> bool:
+    return _meaning_of(verdict_of(error)) == RetryLater._slotcast_meaning
+
+
+def _meaning_of(error: object) -> str | None:
+    return getattr(type(error), "_slotcast_meaning", None)
 
 
 def text_of(error: BaseException) -> str:
@@ -93,6 +123,7 @@ def text_of(error: BaseException) -> str:
     name, text = type(error).__name__, ""
     with contextlib.suppress(BaseException):
         text = str(error)
-    if text and type(error) not in (Exception, RuntimeError, ValueError, UnrecoverableError):
+    is_plain = type(error) in (Exception, RuntimeError, ValueError) or "_slotcast_meaning" in vars(type(error))
+    if text and not is_plain:
         return f"{name}: {text}"
     return text or name

@@ -5,7 +5,6 @@ import itertools
 import os
 import re
 import traceback
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from types import TracebackType
@@ -16,6 +15,7 @@ from ._generated.job_pb2 import JobFailure
 
 # These bound only what is sent. The broker decides what is stored.
 _CAUSES_MAX = 8
+_CHAIN_MAX = 100_000
 _TEXT_CHARACTERS_MAX = 8000
 _CUT = "\n[... cut ...]\n"
 _PACKAGE = os.path.dirname(__file__) + os.sep
@@ -42,7 +42,7 @@ class Failure(Cause):
     """The error of a handler. `str` gives all of it."""
 
     causes: tuple[Cause, ...] = ()
-    """The nearest cause comes first."""
+    """The nearest cause comes first. A long chain loses its middle."""
     truncated: bool = False
     """Whether some text or some causes were left out."""
 
@@ -96,21 +96,35 @@ def attempts_in(notes: dict[str, str]) -> list[FailedAttempt]:
     return attempts
 
 
-def describe(error: BaseException) -> JobFailure:
-    """It never raises. A part of the error that cannot be read stays empty."""
-    failure = JobFailure()
-    for index, each in enumerate(_chain_of(error)):
-        if index > _CAUSES_MAX:
-            failure.truncated = True
-            break
+def describe(error: BaseException, hides_data: bool = False) -> JobFailure:
+    """It never raises. A part of the error that cannot be read stays empty.
+
+    With `hides_data`, a chain that has an error about a job's data loses all messages, since others may quote that one.
+    """
+    chain, parts = _chain_of(error), {"type": _type_of, "message": _message_of, "stack": _stack_of}
+    if hides_data and any(map(_is_about_data, chain)):
+        del parts["message"]
+    failure = JobFailure(truncated=len(chain) > 1 + _CAUSES_MAX)
+    if failure.truncated:
+        del chain[1 + _CAUSES_MAX // 2 : -_CAUSES_MAX // 2]
+    for index, each in enumerate(chain):
         part = failure.causes.add() if index else failure
-        for field, read in (("type", _type_of), ("message", _message_of), ("stack", _stack_of)):
+        for field, read in parts.items():
             with contextlib.suppress(BaseException):
                 text = read(each)
                 # An escape is longer than its surrogate, so the text may have to be cut again.
                 setattr(part, field, _cut(escaped := valid_text(_cut(text))))
                 failure.truncated |= max(len(text), len(escaped)) > _TEXT_CHARACTERS_MAX
     return failure
+
+
+def mark_as_about_data(error: BaseException) -> None:
+    vars(error)["_slotcast_is_about_data"] = True
+
+
+def _is_about_data(error: BaseException) -> bool:
+    """A handler may call a validator itself. Pydantic, marshmallow, msgspec and jsonschema all use this name."""
+    return "_slotcast_is_about_data" in vars(error) or type(error).__name__ == "ValidationError"
 
 
 def valid_text(text: str) -> str:
@@ -139,19 +153,18 @@ def _time(unix_ms: str) -> datetime | None:
     return datetime.fromtimestamp(int(unix_ms) / 1000, UTC) if int(unix_ms) else None
 
 
-def _chain_of(error: BaseException) -> Iterator[BaseException]:
-    """Yields the error, and then each of its causes once, the nearest first."""
-    found = [error]
+def _chain_of(error: BaseException) -> list[BaseException]:
+    """Returns the error, and then each of its causes once, the nearest first."""
+    found, seen = [error], {id(error)}
     for each in found:
-        yield each
         with contextlib.suppress(BaseException):
             members = each.exceptions if isinstance(each, BaseExceptionGroup) else ()
             cause = each.__cause__ if each.__cause__ is not None or each.__suppress_context__ else each.__context__
             for other in itertools.chain(members, [cause]):
-                if len(found) > _CAUSES_MAX + 1:
-                    break
-                if isinstance(other, BaseException) and not any(other is known for known in found):
+                if isinstance(other, BaseException) and id(other) not in seen and len(found) < _CHAIN_MAX:
+                    seen.add(id(other))
                     found.append(other)
+    return found
 
 
 def _type_of(error: BaseException) -> str:

@@ -178,9 +178,9 @@ class Feed:
         outcome = await barrier.get()
         if not isinstance(outcome, ConsumeSettled) or not outcome.HasField("lease"):
             return
-        group, consumer, start = self._opening.group, self._opening.consumer, "-"
+        pending, consumer, start = ("XPENDING", self._key, self._opening.group), self._opening.consumer, "-"
         with contextlib.suppress(SlotcastError):
-            while rows := await self._link.ask("XPENDING", self._key, group, start, "+", _PAGE, consumer):
+            while rows := await self._link.ask(*pending, start, "+", _PAGE, consumer, outlasts_close=True):
                 ids = [row[0] for row in rows if row[0] not in self._holdings.current]
                 if ids and not self.task.done():
                     self._ledger.add(ConsumeNack(key=self._key, ids=ids, mode=NACK_MODE_SILENT))

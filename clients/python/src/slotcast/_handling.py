@@ -6,7 +6,7 @@ from typing import Any
 
 from . import _json
 from ._arguments import check_callable, cut_reason
-from ._errors import RetryLater, UnrecoverableError, log, text_of
+from ._errors import UnrecoverableError, is_retry_later, log, text_of, verdict_of
 from ._failure import describe, users_frames
 from ._generated.work_pb2 import JobOutcome
 from ._job import BaseJob, Format, Job
@@ -27,6 +27,13 @@ def in_tasks(link: Link, formats: Formats, handler: Handler, on_failure: OnFailu
     check_callable(report := on_failure or log_failure, "on_failure")
     handler, pacer = link.middleware.around_task(handler, group), link.pacer
 
+    async def tell(error: BaseException, job: Job[Any]) -> None:
+        try:
+            await complete(report(error, job))
+        except BaseException as second:
+            _pass_on_interruption(second)
+            log.exception("on_failure has failed")
+
     async def handle(attempt: Attempt) -> JobOutcome:
         if attempt.lost.is_set():
             return released()  # while it waited for its turn
@@ -41,12 +48,9 @@ def in_tasks(link: Link, formats: Formats, handler: Handler, on_failure: OnFailu
             end_if_child(attempt.call.pid, error)
             outcome = raised(error)
             _pass_on_interruption(error)
-            try:
-                if not isinstance(error, RetryLater):
-                    await complete(report(error, job))
-            except BaseException as second:
-                _pass_on_interruption(second)
-                log.exception("on_failure has failed")
+            if not is_retry_later(error):
+                context = attempt.failed_in
+                await (tell(error, job) if context is None else asyncio.create_task(tell(error, job), context=context))
             return outcome
         return returned(attempt, result)
 
@@ -65,16 +69,18 @@ def returned(attempt: Attempt, result: object) -> JobOutcome:
 
 
 def raised(error: BaseException) -> JobOutcome:
-    if isinstance(error, RetryLater):
-        return released(error._delay_ms)
-    reason, failure = cut_reason(text_of(error)), describe(error)
-    if isinstance(error, UnrecoverableError):
-        return JobOutcome(rejected=reason, failure=failure)
-    return JobOutcome(failed=reason, failure=failure)
+    verdict = verdict_of(error)
+    if is_retry_later(error):
+        return released(verdict._delay_ms)
+    if verdict is None:
+        return JobOutcome(failed=cut_reason(text_of(error)), failure=describe(error))
+    return JobOutcome(rejected=cut_reason(text_of(verdict)), failure=describe(error))
 
 
 def unreadable(attempt: Attempt, error: UnrecoverableError) -> JobOutcome:
-    log.warning("%s becomes a dead letter: %s", attempt, error, exc_info=error.__cause__)
+    # The error may quote the data, so only the dead letter has its text.
+    why = f"is not valid ({type(error.__cause__).__name__})" if error.__cause__ is not None else "is not JSON"
+    log.warning("%s becomes a dead letter: the data %s", attempt, why)
     end_if_child(attempt.call.pid, error)
     return raised(error)
 

@@ -10,17 +10,15 @@ from typing import Any, ClassVar, Generic, Protocol, TypeVar
 from . import _json, _models
 from ._arguments import decode, encode
 from ._errors import UnrecoverableError, log, text_of
-from ._failure import FailedAttempt, Failure, attempts_in, failure_in
+from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
+from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
 from ._work_call import Attempt, LostReason
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
 
-_OWN_FIELDS = ("data", "id", "order", "timeout-ms", "keep-result")
 # Nodes look for `traceparent` among the last four fields.
 _LAST_FIELDS = ("traceparent", "tracestate", "baggage")
-# A worker gets only 64 fields, and some of the job's own count towards them.
-_FURTHER_FIELDS_MAX = 60
 _PROGRESS_BYTES_MAX = 1024
 
 
@@ -104,9 +102,13 @@ class Format(Generic[Data]):
         self._propagator = propagator
 
     def write_data(self, data: object) -> bytes:
-        written = _json.dump(data)
-        if self._validator:
-            _models.check_unchanged(data, self._validator(_json.load(written)))  # what a worker will see
+        try:
+            written = _json.dump(data)
+            if self._validator:
+                _models.check_unchanged(data, self._validator(_json.load(written)))  # what a worker will see
+        except Exception as error:
+            mark_as_about_data(error)
+            raise
         return written
 
     def write_fields(self, of_middleware: dict[str, str] | None) -> list[bytes]:
@@ -116,7 +118,7 @@ class Format(Generic[Data]):
             self._propagator.inject(carrier)
         if of_middleware:
             carrier = _merge(carrier, of_middleware)
-        return [encode(word) for pair in carrier.items() if pair[0] not in _OWN_FIELDS for word in pair]
+        return [encode(word) for pair in carrier.items() if pair[0] not in OWN_FIELDS for word in pair]
 
     def read(self, attempt: Attempt, make: Callable[..., AnyJob], lost: object) -> AnyJob:
         """Raises UnrecoverableError if no handler could use the entry."""
@@ -150,20 +152,20 @@ def write_progress(progress: object) -> bytes:
 
 def _further_fields(attempt: Attempt) -> dict[str, str]:
     fields = {decode(each.name): decode(each.value) for each in reversed(attempt.job.fields)}
-    return {name: value for name, value in fields.items() if name not in _OWN_FIELDS}
+    return {name: value for name, value in fields.items() if name not in OWN_FIELDS}
 
 
 def _merge(propagated: dict[str, str], of_middleware: dict[str, str]) -> dict[str, str]:
     for name, value in of_middleware.items():
         if not isinstance(name, str) or not isinstance(value, str):
             raise TypeError(f"the name and the value of the field {name!r} must be str")
-        if name in _OWN_FIELDS:
+        if name in OWN_FIELDS:
             raise ValueError(f"a middleware cannot set the field {name!r}, which is one of the job's own")
     if "traceparent" in of_middleware:
         propagated.pop("tracestate", None)  # it belongs to the other traceparent
     fields = propagated | of_middleware
-    if len(fields) > _FURTHER_FIELDS_MAX:
-        raise ValueError(f"a job may have {_FURTHER_FIELDS_MAX} further fields, and this one has {len(fields)}")
+    if len(fields) > FURTHER_FIELDS_MAX:
+        raise ValueError(f"a job may have {FURTHER_FIELDS_MAX} further fields, and this one has {len(fields)}")
     last = {name: fields.pop(name) for name in _LAST_FIELDS if name in fields}
     return fields | last
 

@@ -72,10 +72,11 @@ async def ask(
     """One call, with its retries. The node may take `blocks` seconds longer."""
     # By a second time the job may have died again, or a new one may have its id.
     is_once = method in ("Retry", "Remove", "Redrive")
+    serves_adds = method in ("Locate", "Add")
     cluster, backoff, patience = route.cluster, Backoff(), PATIENCE
     retry, in_doubt, is_sent = Retry("no answer came"), False, False
     try:
-        async with asyncio.timeout(deadline and deadline + blocks):
+        async with cluster.calls.timeout(deadline and deadline + blocks, outlasts_close=serves_adds):
             while not (is_once and in_doubt):
                 await backoff.wait()
                 cluster.check_open()
@@ -104,7 +105,7 @@ async def ask(
         end = DeadlineError(f"the deadline passed: {retry}")
     except ClosedError as closed:
         end = closed
-    if (in_doubt or is_sent) and (is_once or method in ("Configure", "Seek", "Delete")):
+    if (in_doubt or is_sent) and (is_once or method in ("Add", "Configure", "Seek", "Delete")):
         raise InDoubtError(f"the write may or may not have happened: {end}")
     raise end
 

@@ -48,7 +48,10 @@ class Lanes:
     def add(self, key: bytes, entry: Entry) -> None:
         if (lane := self.by_key.get(key)) is None:
             lane = self.by_key[key] = Lane(self, key)
-        entry.expires = self.loop.time() + self.deadline
+        if entry.expires and not entry.is_patient:
+            lane.sweep_at(entry.expires)  # it has spent some of its time elsewhere
+        else:
+            entry.expires = self.loop.time() + self.deadline
         lane.add(entry)
 
     def turn_after(self, key: bytes | None) -> asyncio.Future[object] | None:
@@ -74,6 +77,7 @@ class Lane:
         self._slot = slot_of(key)
         self._producer = self._dispatcher.producer_for(self._slot, True)
         self._waiting: deque[Entry] = deque()
+        self._parked: dict[bytes, deque[Entry]] = {}  # they wait for a job of their order, and let others pass
         self._batches: deque[Batch] = deque()  # they have marks and no outcomes, and the oldest comes first
         self._turns: list[Entry] = []
         self._session: Session | None = None
@@ -113,6 +117,7 @@ class Lane:
             self._sweeper = self._loop.call_at(time, self._sweep)
 
     def close(self) -> None:
+        self._unpark()
         for batch in list(self._batches):
             self._give_up(batch, ClosedError("the client is closed"))
         while self._waiting:
@@ -138,7 +143,7 @@ class Lane:
             for turn in self._turns:
                 turn.end(None)
             self._turns.clear()
-        if not self._waiting and not self._batches:
+        if not self._waiting and not self._batches and not self._parked:
             self._retire()
 
     def _send_again(self) -> bool:
@@ -161,7 +166,18 @@ class Lane:
 
     def _send_new(self) -> bool:
         """Returns whether other writes should go on waiting for their turns."""
-        waiting, batches, version = self._waiting, self._batches, self._dispatcher.cluster.version
+        if (self._dispatcher.cluster.version or 0) >= BATCH_VERSION:
+            self._unpark()
+        # Without XADDMANY, a node may refuse one job and take the next, so each order has only one job in flight.
+        busy = {batch.entries[0].order for batch in self._batches if not batch.is_ordered}
+        for order, line in list(self._parked.items()):
+            self._send_from(line, busy)
+            if not line:
+                del self._parked[order]
+        return self._send_from(self._waiting, busy)
+
+    def _send_from(self, waiting: deque[Entry], busy: set[bytes | None]) -> bool:
+        batches, version = self._batches, self._dispatcher.cluster.version
         is_ordered = (version or 0) >= BATCH_VERSION
         while waiting:
             if (first := waiting[0]).is_withdrawn():
@@ -177,8 +193,10 @@ class Lane:
                 return True
             if len(batches) >= self._reach:
                 return False
-            # Without XADDMANY, a node may refuse one job and take the next.
-            if not is_ordered and first.order and any(batch.entries[0].order == first.order for batch in batches):
+            if first.order and waiting is self._waiting and (first.order in busy or first.order in self._parked):
+                self._parked.setdefault(first.order, deque()).append(waiting.popleft())
+                continue
+            if first.order and first.order in busy:
                 return False
             if not before:
                 self._producer = self._dispatcher.producer_for(self._slot, True)
@@ -187,15 +205,16 @@ class Lane:
                 return False
             if not (session := self._session_for(first.size, 0)):
                 return False
-            entries, size = self._cut(ENTRIES_MAX if is_ordered else 1)
+            entries, size = self._cut(waiting, ENTRIES_MAX if is_ordered else 1)
             batch = Batch(entries, size, Progress(self._slot, self._cause), self._producer, is_ordered, not before)
             batches.append(batch)
+            if not is_ordered:
+                busy.add(first.order)
             self._send(batch, before, session)
         return False
 
-    def _cut(self, most: int) -> tuple[list[Entry], int]:
+    def _cut(self, waiting: deque[Entry], most: int) -> tuple[list[Entry], int]:
         """Takes the first waiting entry, and those that can share its batch. Returns their size too."""
-        waiting = self._waiting
         entries = [first := waiting.popleft()]
         head, size = first.head, first.size
         while waiting and len(entries) < most and (entry := waiting[0]).head == head and size + entry.size <= LARGE:
@@ -229,7 +248,8 @@ class Lane:
 
     def _send(self, batch: Batch, before: Batch | None, session: Session) -> None:
         on_result = functools.partial(self._take, batch)
-        batch.attempt = session.send(batch.argv(self._key, before), batch.size, batch.mark, on_result)
+        argv = batch.argv(self._key, before)
+        batch.attempt = session.send(argv, batch.size, batch.mark, on_result, batch.progress.safe_until)
 
     def _take(self, batch: Batch, result: CallResult | Exception) -> None:
         attempt, progress, batch.attempt = batch.attempt, batch.progress, None
@@ -291,8 +311,13 @@ class Lane:
         unstored = itertools.takewhile(lambda batch: batch.is_unstored, reversed(self._batches))
         left = (count for count, batch in enumerate(unstored, 1) if any(map(leaves, batch.entries)))
         for _ in range(max(left, default=0)):
+            self._unpark()
             (batch := self._batches.pop()).stop()
             self._waiting.extendleft(reversed(batch.entries))
+
+    def _unpark(self) -> None:
+        while self._parked:
+            self._waiting.extendleft(reversed(self._parked.popitem()[1]))
 
     def _end_of(self, entry: Entry) -> float:
         return max(entry.expires, self._patient_until) if entry.is_patient else entry.expires
@@ -311,6 +336,7 @@ class Lane:
             for entry in awaited:
                 if self._end_of(entry) <= now:
                     entry.end(in_doubt(self._cause.deadline_error()))
+        self._unpark()
         waiting, self._waiting = self._waiting, deque()
         for entry in waiting:
             if entry.is_withdrawn():

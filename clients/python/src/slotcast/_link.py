@@ -9,7 +9,7 @@ from ._arguments import Word
 from ._cluster import Cluster
 from ._command import Command, value_of
 from ._dispatcher import Dispatcher
-from ._errors import ClosedError, ReplyError
+from ._errors import ReplyError
 from ._lane import Lanes
 from ._middleware import Chain
 from ._pacer import Pacer
@@ -29,18 +29,18 @@ class Link:
         self.middleware = middleware
         self.deadline = deadline
         self.directory = Directory(cluster, deadline)
-        self.is_closing = False
         self.find_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.get_running_loop
         self._begin(cluster)
         _process.renew_after_fork(self)
 
     def renew(self) -> None:
         """A child gets its own producers, or a shard would take its writes for repetitions of the parent's."""
-        self._begin(self.cluster.successor(is_closed=self.is_closing))
+        self._begin(self.cluster.successor(is_closed=self.calls.is_closing))
         self.directory.renew(self.cluster)
 
     def _begin(self, cluster: Cluster) -> None:
         self.cluster = cluster
+        self.calls = cluster.calls
         self.dispatcher = Dispatcher(cluster)
         self.lanes = Lanes(self.dispatcher, self.deadline, lambda: self.find_loop())
         self.routers = Routers(self.lanes)
@@ -48,16 +48,17 @@ class Link:
         self.pacer = Pacer()
         self.waits = asyncio.Semaphore(_WAITS_MAX)
 
-    async def ask(self, *words: Word) -> Any:
+    async def ask(self, *words: Word, outlasts_close: bool = False) -> Any:
         """For reads, and for writes with small replies. Strings in the reply are text."""
-        return value_of(await self.dispatcher.execute(Command(words), self.deadline, small_reply=True), False)
+        reply = self.dispatcher.execute(Command(words), self.deadline, small_reply=True, outlasts_close=outlasts_close)
+        return value_of(await reply, False)
 
     async def require_version(self, version: int, what: str) -> None:
         """Older nodes ignore the fields of a request that they do not know, and would do something else."""
         if (self.cluster.version or 0) >= version:
             return
         try:
-            await self.ask("PING")  # each answer tells the version, even a refusal
+            await self.ask("PING", outlasts_close=True)  # each answer tells the version, even a refusal
         except ReplyError:
             if self.cluster.version is None:
                 raise
@@ -67,6 +68,5 @@ class Link:
 
     def register(self, reader: Reader) -> None:
         """The client closes its readers first."""
-        if self.is_closing:
-            raise ClosedError("the client is closed")
+        self.calls.admit()
         self.readers.add(reader)

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 from ._errors import log
 
 if TYPE_CHECKING:
-    from ._adding import NewJob
     from ._job import BaseJob
+    from ._new_job import NewJob
     from ._router import Added
 
 Handler = Callable[[Any], object]
@@ -84,13 +84,12 @@ class Chain:
                 handling.result = handler(handling.job)
                 return
             hook = self._handling[depth]
-            with _Blame(hook), _blocking(hook(handling), _ASYNC_HANDLING), _Witness() as inner:
+            with _Blame(hook), _blocking(hook(handling), _ASYNC_HANDLING), _Witness(handling) as inner:
                 run(handling, depth + 1)
             inner.raise_again()
 
         def wrapped(job: "BaseJob[Any]") -> object:
-            # The thread goes on to other jobs, which must not see the variables of this one.
-            contextvars.copy_context().run(run, handling := Handling(job, group, job._fields()), 0)
+            run(handling := Handling(job, group, job._fields()), 0)
             return handling.result
 
         return wrapped
@@ -106,10 +105,10 @@ class Chain:
             with _Blame(hook := self._handling[depth]):
                 if isinstance(manager := hook(handling), AbstractAsyncContextManager):
                     async with manager:
-                        with _Witness() as inner:
+                        with _Witness(handling) as inner:
                             await run(handling, depth + 1)
                 else:
-                    with _blocking(manager, _ASYNC_HANDLING), _Witness() as inner:
+                    with _blocking(manager, _ASYNC_HANDLING), _Witness(handling) as inner:
                         await run(handling, depth + 1)
             inner.raise_again()
 
@@ -179,11 +178,16 @@ class _Witness:
 
     _error: BaseException | None = None
 
+    def __init__(self, handling: Handling) -> None:
+        self._attempt = handling.job._attempt
+
     def __enter__(self) -> "_Witness":
         return self
 
     def __exit__(self, _: object, error: BaseException | None, frames: object) -> None:
         self._error = error
+        if error is not None and self._attempt and self._attempt.failed_in is None:
+            self._attempt.failed_in = contextvars.copy_context()
 
     def raise_again(self) -> None:
         if self._error is not None:

@@ -4,10 +4,11 @@ The loop runs all ready tasks before it looks at the network, so many short bloc
 """
 
 import asyncio
-import time
 import types
 from collections.abc import Coroutine, Generator
 from typing import Any, TypeVar
+
+from . import _clock
 
 Result = TypeVar("Result")
 
@@ -34,7 +35,7 @@ class Pacer:
                     yield from asyncio.shield(self._pause)
             except BaseException as error:
                 thrown = error
-            began = time.monotonic()
+            began = _clock.now()
             try:
                 awaited = (work.send(None) if thrown is None else work.throw(thrown),)
             except StopIteration as end:
@@ -45,7 +46,7 @@ class Pacer:
             self._count(began)
 
     def _count(self, began: float) -> None:
-        self._busy += time.monotonic() - began
+        self._busy += _clock.now() - began
         if self._busy > _BUSY_SECONDS_MAX and not self._pause:
             self._pause = asyncio.create_task(self._rest())
 

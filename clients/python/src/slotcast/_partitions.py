@@ -75,6 +75,7 @@ class Locator:
         return await ask(self.route(), method, request, response, self._directory.deadline, blocks)
 
     async def declare(self) -> None:
+        self._directory.cluster.calls.admit()
         if self.is_unchecked:
             await self.locate(self.declared)
             self.is_unchecked = False

@@ -9,7 +9,7 @@ import traceback
 import weakref
 from typing import Literal, Protocol
 
-from ._grpc_copy import load_grpc_again
+from ._grpc_copy import OpenChannel, copy_grpc, open_shared_channel
 
 
 class Renewable(Protocol):
@@ -18,7 +18,8 @@ class Renewable(Protocol):
 
 
 _pid = os.getpid()
-_owner: int | None = None  # the process whose threads serve the loaded gRPC
+_copies: dict[int, OpenChannel | Exception] = {}  # by process, with the reason where it has none
+_user_of_shared: int | None = None
 _renewables: weakref.WeakSet[Renewable] = weakref.WeakSet()
 _locks: dict[int, threading.RLock] = {}
 
@@ -34,6 +35,7 @@ def notice_fork() -> None:
         return
     with lock():
         if _pid != os.getpid():
+            _copies.pop(os.getpid(), None)  # an ancestor that has ended may have had this process's ID
             for renewable in list(_renewables):
                 # A destructor would wait for the parent's threads, or end its connections, so none may ever run.
                 ctypes.pythonapi.Py_IncRef(ctypes.py_object(dict(vars(renewable))))
@@ -46,22 +48,36 @@ def lock() -> threading.RLock:
     return _locks.setdefault(os.getpid(), threading.RLock())
 
 
-def prepare() -> None:
-    refuse_patched("thread")
-    # With it, gRPC restarts its threads in each child, where they abort or take the parent's events.
-    os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
-
-
-def claim() -> None:
-    """Comes before a client's first channel, which would otherwise hang."""
-    global _owner
+def own_grpc() -> OpenChannel | Exception:
+    """Returns this process's copy of gRPC, or the reason why it has none."""
     with lock():
-        if _owner == os.getpid():
-            return
-        prepare()
-        if _owner is not None:
-            load_grpc_again()
-        _owner = os.getpid()
+        if (pid := os.getpid()) not in _copies:
+            refuse_patched("thread")
+            try:
+                # Windows has no forks, and needs no copy.
+                _copies[pid] = copy_grpc() if hasattr(os, "fork") else open_shared_channel
+            except (OSError, ImportError) as error:
+                _copies[pid] = error
+        return _copies[pid]
+
+
+def channel_opener() -> OpenChannel:
+    """Without a copy, one process can use the shared gRPC. Its children would hang."""
+    global _user_of_shared
+    if not isinstance(own := own_grpc(), Exception):
+        return own
+    if (_user_of_shared := _user_of_shared or os.getpid()) != os.getpid():
+        raise RuntimeError(
+            f"gRPC was used before this process forked, and cannot be loaded again: {own}. Connect with lazy=True"
+            " and make no call before the fork, or use the start method 'spawn'"
+        ) from own
+    return open_shared_channel
+
+
+def check_threads() -> None:
+    """Raises RuntimeError if no thread can start, as at the exit of Python 3.12. gRPC would crash the process."""
+    (thread := threading.Thread(name="slotcast-check")).start()
+    thread.join()
 
 
 def refuse_inherited(pid: int, what: str) -> None:

@@ -4,9 +4,10 @@ A command that may have been executed is sent again only if it just reads, or ha
 """
 
 import copy
-import time
+import math
 from dataclasses import dataclass
 
+from . import _clock
 from ._errors import DeadlineError, InDoubtError, ReplyError, SlotcastError
 from ._generated.command_service_pb2 import CallResult
 from ._generated.producer_pb2 import Producer as Mark
@@ -52,14 +53,20 @@ class Progress:
     mark: Mark | None = None
     outcome: Reply | Exception | None = None
     doubt_since: float | None = None
+    """When the first attempt with an unknown outcome was sent. A paused process notices that much later."""
     silences: int = 0
     is_forgotten: bool = False
+
+    @property
+    def safe_until(self) -> float:
+        """Until then, the shard certainly recognizes the write."""
+        return self.doubt_since + _DOUBT_SECONDS_MAX if self.doubt_since and not self.reads else math.inf
 
     def take(self, attempt: Attempt, result: CallResult | Exception, slots: SlotMap) -> Retry | None:
         """Sets `outcome`, or returns the failure if another attempt may succeed."""
         if isinstance(result, Exception):
-            if attempt.is_sent and not isinstance(result, ReplyError):
-                self._doubt()
+            if not isinstance(result, ReplyError):
+                self._doubt(attempt)
             # Many commands share this error, and each `raise` would add to its traceback.
             failure = copy.copy(result)
         elif result.HasField("reply"):
@@ -75,7 +82,7 @@ class Progress:
             self.silences += isinstance(failure, Silence)
             self.is_forgotten |= failure.reason == "REPLY_FORGOTTEN"
             if failure.in_doubt:
-                self._doubt()
+                self._doubt(attempt)
             self.give_up_if_unsafe()
             return failure if self.outcome is None else None
         if isinstance(failure, ReplyError) and failure.code not in _UNASKED:
@@ -87,18 +94,17 @@ class Progress:
     def abandon(self, attempt: Attempt) -> None:
         """Stops waiting for the result of an attempt."""
         attempt.forget()
-        if attempt.is_sent:
-            self._doubt()
+        if attempt.sent_at:
+            self._doubt(attempt)
             self.cause.note_silence()
 
     def give_up(self, error: Exception) -> None:
         self.outcome = in_doubt(error) if self.doubt_since and not self.reads else error
 
     def give_up_if_unsafe(self) -> None:
-        if self.doubt_since and not self.reads:
-            is_too_late = time.monotonic() - self.doubt_since > _DOUBT_SECONDS_MAX
-            if not self.mark or self.is_forgotten or is_too_late:
-                self.give_up(SlotcastError(self.cause.text))
+        is_unsafe = not self.mark or self.is_forgotten or _clock.now() > self.safe_until
+        if self.doubt_since and not self.reads and is_unsafe:
+            self.give_up(SlotcastError(self.cause.text))
 
-    def _doubt(self) -> None:
-        self.doubt_since = self.doubt_since or time.monotonic()
+    def _doubt(self, attempt: Attempt) -> None:
+        self.doubt_since = self.doubt_since or attempt.sent_at

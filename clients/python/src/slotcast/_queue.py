@@ -6,7 +6,6 @@ import contextlib
 import functools
 import math
 import re
-import time
 import uuid
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
 from datetime import datetime
@@ -14,22 +13,24 @@ from typing import Any, Generic, Never, Unpack
 
 from google.protobuf.message import Message
 
-from . import _dead_letters
-from ._adding import LATER, REMEMBER_DEFAULT, Adder, NewJob
+from . import _clock, _dead_letters
+from ._adding import LATER, REMEMBER_DEFAULT, Adder
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
 from ._cluster import Response
 from ._duplex import PATIENCE
 from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
 from ._generated import job_service_pb2 as wire
+from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._handling import in_tasks
 from ._job import Data, DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result
 from ._job_name import JobName, group_of, selector_of
 from ._link import Link
+from ._new_job import AddKeywords, NewJob, check_keywords, showing_keywords
 from ._partitions import Locator, split_entry
 from ._router import Added
-from ._settings import GROUP, QueueSettings, refuse_arguments, refuse_options, unix_ms, write_settings
+from ._settings import GROUP, QueueSettings, unix_ms, write_settings
 from ._slots import HASH_TAG, companion
 from ._worker import Worker
 
@@ -54,78 +55,39 @@ class Queue(Generic[Data]):
         self._format = format
         self._remember_ms = None if remember_ids is None else milliseconds(remember_ids, "remember_ids", 0.001)
 
-    async def add(
-        self,
-        /,
-        data: object,
-        *misplaced: Never,
-        id: str | None = None,
-        order: str | None = None,
-        delay: Duration | None = None,
-        at: datetime | float | None = None,
-        every: tuple[str, Duration | str] | None = None,
-        skip_if_waiting: bool = False,
-        timeout: Duration | None = None,
-        keep_result: bool = False,
-        **unknown: Never,
-    ) -> str:
+    @showing_keywords(AddKeywords)
+    async def add(self, /, data: object, *misplaced: Never, **options: Unpack[AddKeywords]) -> str:
         """Adds a job exactly once, and returns the ID of its entry.
 
         A job with an `id` that the queue remembers is not added again. Jobs with the same `order` run one at a time.
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
         `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
         """
-        refuse_arguments("add", misplaced)
-        refuse_options("add", unknown)
-        job = NewJob(
-            data,
-            id=id,
-            order=order,
-            delay=delay,
-            at=at,
-            every=every,
-            skip_if_waiting=skip_if_waiting,
-            timeout=timeout,
-            keep_result=keep_result,
-        )
-        with self._adder() as adder:
-            return await adder.add_one(adder.prepare(job))
+        check_keywords("add", AddKeywords, misplaced, options)
+        adder = self._adder()
+        self._link.calls.admit()
+        with adder:
+            return await adder.add_one(adder.prepare(NewJob(data, **options)))
 
     async def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
-        It is not atomic: an `AddManyError` tells which were added.
+        It is not atomic: an `AddManyError` tells which were added. All jobs before an invalid one are sent.
         """
         adder = self._adder(is_many=True)
+        self._link.calls.check_loop()
         with adder.telling_outcomes():
-            if isinstance(jobs, AsyncIterable):
-                async for job in jobs:
-                    if adder.put(job):
-                        await adder.flush()
-                        adder.leave_middleware()
-                await adder.flush()
-            else:
-                await adder.add_all(jobs)
+            await (adder.add_arriving(jobs) if isinstance(jobs, AsyncIterable) else adder.add_all(jobs))
         return adder.added
 
-    async def run(
-        self,
-        /,
-        data: object,
-        *misplaced: Never,
-        wait: Duration = 30,
-        id: str | None = None,
-        order: str | None = None,
-        timeout: Duration | None = None,
-        **unknown: Never,
-    ) -> Any:
+    @showing_keywords(RunKeywords)
+    async def run(self, /, data: object, *misplaced: Never, wait: Duration = 30, **options: Unpack[RunKeywords]) -> Any:
         """Adds a job, and returns its handler's result. Raises `JobError` if there is none within `wait`."""
-        refuse_arguments("run", misplaced)
-        refuse_options("run", unknown)
-        id, adder = self._begin_run(id, wait)
+        job, adder = self._begin_run(data, misplaced, wait, options)
+        self._link.calls.admit()
         with adder:
-            await adder.add_one(adder.prepare(NewJob(data, id=id, order=order, timeout=timeout, keep_result=True)))
-        return await self.wait(id, wait)
+            await adder.add_one(adder.prepare(job))
+        return await self.wait(str(job.id), wait)
 
     async def get(self, job: JobName, *, group: str | None = None) -> JobInfo | None:
         """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown.
@@ -143,7 +105,7 @@ class Queue(Generic[Data]):
             raise ValueError("a schedule has no end to wait for")
         id = selector.id or selector.entry
         request = wire.JobServiceWaitRequest(queue=self._text, id=id)
-        end, last = time.monotonic() + limit, "no answer came"
+        end, last = _clock.now() + limit, "no answer came"
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None if limit == math.inf else limit + PATIENCE):
                 while True:
@@ -159,7 +121,7 @@ class Queue(Generic[Data]):
                     if found.job.state in (JOB_STATE_DONE, JOB_STATE_DEAD):
                         return read_result(id, found.job)
                     last = f"it is {read_job(found.job).state}"
-                    if time.monotonic() >= end:
+                    if _clock.now() >= end:
                         break
         raise JobError(id, "timeout", f"has not ended within {limit} s: {last}")
 
@@ -249,7 +211,7 @@ class Queue(Generic[Data]):
             raise ValueError("cancel takes the ID that add has returned: use remove for an id, or remove_schedule")
         await self._locator.declare()
         is_later = entry_id.startswith(LATER)
-        if is_later and await self._delete_later(*split_entry(entry_id.removeprefix(LATER))):
+        if is_later and await self._cancel(entry_id):
             return True
         if not is_later or await self._has_arrived(entry_id):
             advice = "cancel() removes only jobs that have not arrived yet: use remove() for one that waits or runs"
@@ -293,22 +255,23 @@ class Queue(Generic[Data]):
     def _adder(self, remember_ms: int | None = None, *, is_many: bool = False) -> Adder:
         return Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms, is_many)
 
-    def _begin_run(self, id: str | None, wait: Duration) -> tuple[str, Adder]:
-        """Returns the job's `id`, and an adder that has it remembered for longer than the wait."""
+    def _begin_run(self, data: object, misplaced: Any, wait: Duration, options: Any) -> tuple[NewJob, Adder]:
+        """Returns the job, and an adder that has its `id` remembered for longer than the wait."""
+        check_keywords("run", RunKeywords, misplaced, options)
+        id = options.pop("id", None)
         remember_ms = milliseconds(wait, "wait") + _RUN_REMEMBERED_MS
         is_own_enough = id is not None and remember_ms < (self._remember_ms or REMEMBER_DEFAULT)
         id = str(uuid.uuid4()) if id is None else text_name(id, "id")
-        return id, self._adder(None if is_own_enough else remember_ms)
+        return NewJob(data, id=id, keep_result=True, **options), self._adder(None if is_own_enough else remember_ms)
 
-    async def _delete_later(self, entry: str, index: int | None) -> bool:
-        async def delete_in(keys: tuple[bytes, ...], at: int) -> bool:
-            return at < len(keys) and bool(await self._link.ask("XDEL", companion(keys[at], b"later"), entry))
-
-        if index is None:
-            return await delete_in((self._key,), 0)
-        if await delete_in(known := self._locator.known.keys, index):
-            return True
-        return (keys := (await self._locator.locate()).keys) != known and await delete_in(keys, index)
+    async def _cancel(self, entry_id: str) -> bool:
+        # XDEL needs fewer rights, takes any name, and finds nothing where the call refuses the ID of an earlier queue.
+        with contextlib.suppress(ReplyError, ValueError):
+            request = wire.JobServiceRemoveRequest(queue=self._text, job={"entry": entry_id}, before_arrival=True)
+            return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed
+        entry, index = split_entry(entry_id.removeprefix(LATER))
+        keys = [self._key] if index is None else (await self._locator.locate()).keys[index : index + 1]
+        return any([await self._link.ask("XDEL", companion(key, b"later"), entry) for key in keys])
 
     async def _has_arrived(self, entry_id: str) -> bool:
         """It only decides on a line of the log, so it never raises."""
@@ -325,7 +288,7 @@ class Queue(Generic[Data]):
     async def _wait_a_while(self, request: wire.JobServiceWaitRequest, end: float) -> wire.JobServiceWaitResponse:
         async with self._link.waits:
             longest = _CROWDED_WAIT_SLICE if self._link.waits.locked() else _WAIT_SLICE
-            blocks = max(0, min(longest, end - time.monotonic()))
+            blocks = max(0, min(longest, end - _clock.now()))
             request.timeout.FromMilliseconds(math.ceil(blocks * 1000))
             return await self._ask("Wait", request, wire.JobServiceWaitResponse, blocks)
 

@@ -2,9 +2,9 @@
 
 import os
 import re
-import time
 from collections.abc import Iterable
 
+from . import _clock
 from ._errors import log
 
 # Seconds. By then a dead leader has a successor, and is not dialled any more.
@@ -44,7 +44,7 @@ class UnreachedAddresses:
             " node.grpc.advertised_listeners must name one that is reachable from here: docs/listeners.md)"
             f"{proxy_note(address)}"
         )
-        now = time.monotonic()
+        now = _clock.now()
         if now >= self._warn_at.setdefault(address, now + WARN_AFTER):
             self._warn_at[address] = now + WARN_EVERY
             log.warning("cannot reach a node: %s", text)

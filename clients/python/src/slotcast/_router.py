@@ -14,10 +14,14 @@ from weakref import WeakValueDictionary
 from ._arguments import decode
 from ._batch import Entry, Head
 from ._errors import DeadlineError, ReplyError
+from ._generated.job_pb2 import NewJob
 from ._lane import Lanes
 from ._partitions import Layout, Locator
+from ._schedules import add_schedule
 
 _RELOCATIONS_MAX = 3
+# Seconds. A lookup that has begun with a job ends first, since its error names the cause.
+_LOOKUP_GRACE = 0.25
 _TOO_OLD = "adding jobs needs cluster version 14, which release 0.4 has. See `slotcast ctl upgrade`"
 
 
@@ -62,6 +66,9 @@ class Addition(Entry):
     miss: bytes | ReplyError | None = None
     """The partition that was missing, or the refusal of a key that may be a list of partitions."""
     relocations = 0
+    as_schedule: NewJob | None = None
+    needs: tuple[int, str] | None = None
+    """The cluster version that one of its options needs, and the name of that option."""
     timer: asyncio.TimerHandle | None = None
 
     def __init__(
@@ -173,6 +180,7 @@ class _Router:
         self._held: list[Addition] = []
         self._task: asyncio.Task[None] | None = None
         self._drained: asyncio.Future[None] | None = None
+        self._last_schedule: asyncio.Task[None] | None = None
         self._is_waiting = False
         self.is_recalling = False
         """Jobs may be in the wrong lanes. All come back or end before any is routed again, which keeps their order."""
@@ -181,10 +189,9 @@ class _Router:
         layout = None if self._task else job.caller.locator.for_adding()
         if layout and not self._is_change(layout):
             return self._route(job, layout)
-        if self._is_waiting and self._lanes.deadline < math.inf:
+        if self._is_waiting and job.is_patient:
             # The lookup that is under way may take all its time before this job's own begins.
-            late = DeadlineError(f"the deadline passed: no node has named the partitions of {decode(self._key)!r}")
-            job.timer = self._lanes.loop.call_later(self._lanes.deadline, job.fail, late)
+            self._fail_at(job, self._lanes.loop.time() + self._lanes.deadline)
         self._hold(job)
 
     def take(self, job: Addition, outcome: object) -> None:
@@ -218,12 +225,37 @@ class _Router:
         return layout is not self._layout and bool(self._routed)
 
     def _route(self, job: Addition, layout: Layout) -> None:
-        job.aim(layout)
         self._layout = layout
         self._routed.add(job)
-        self._lanes.add(job.lane_key, job)
+        if job.as_schedule and layout.keys:
+            self._last_schedule = asyncio.create_task(self._add_schedule(job, job.as_schedule, self._last_schedule))
+        else:
+            job.aim(layout)
+            self._lanes.add(job.lane_key, job)
+
+    async def _add_schedule(self, job: Addition, message: NewJob, earlier: asyncio.Task[None] | None) -> None:
+        """Schedules take turns, so that the later of two with one name wins."""
+        if not job.is_patient:
+            job.expires = job.expires or self._lanes.loop.time() + self._lanes.deadline
+        if earlier:
+            await asyncio.wait([earlier])
+        if job.is_withdrawn():
+            return job.on_withdrawn()
+        expires = self._lanes.loop.time() + self._lanes.deadline if job.is_patient else job.expires
+        try:
+            job.end([await add_schedule(job.caller.locator, message, expires), 0])
+        except Exception as error:
+            job.end(error)
+
+    def _fail_at(self, job: Addition, time: float) -> None:
+        if time < math.inf:
+            late = DeadlineError(f"the deadline passed: no node has named the partitions of {decode(self._key)!r}")
+            job.timer = self._lanes.loop.call_at(time, job.fail, late)
 
     def _hold(self, job: Addition) -> None:
+        if not job.is_patient:
+            job.expires = job.expires or self._lanes.loop.time() + self._lanes.deadline
+            self._fail_at(job, job.expires + _LOOKUP_GRACE)
         self._held.append(job)
         self._task = self._task or asyncio.create_task(self._relocate())
 

@@ -5,6 +5,7 @@ import itertools
 from collections import OrderedDict
 from collections.abc import Callable
 
+from . import _clock
 from ._cluster import Cluster
 from ._command import LARGE
 from ._duplex import Duplex
@@ -18,18 +19,22 @@ _CALLS_A_FRAME = 64
 _PING_AFTER = 0.75
 _PING = Call(tag=0, argv=[b"PING"])
 
+OnEnd = Callable[[CallResult | Exception], object]
+
 
 class Attempt:
     """One sending of a command. `on_end` gets the node's result, or what has ended the session."""
 
-    __slots__ = ("_session", "address", "is_sent", "on_end", "tag")
+    __slots__ = ("_session", "address", "expires", "on_end", "sent_at", "tag")
 
-    def __init__(self, session: "Session", tag: int, on_end: Callable[[CallResult | Exception], object]) -> None:
+    def __init__(self, session: "Session", tag: int, on_end: OnEnd, expires: float) -> None:
         self._session = session
         self.address = session.address
         self.tag = tag
         self.on_end = on_end
-        self.is_sent = False
+        self.expires = expires
+        """It is not sent after this time."""
+        self.sent_at: float | None = None
 
     def forget(self) -> None:
         self._session.forget(self.tag)
@@ -46,10 +51,8 @@ class Session:
         self._was_served = False
         self.task = asyncio.create_task(self._run())
 
-    def send(
-        self, argv: list[bytes], size: int, mark: Producer | None, on_end: Callable[[CallResult | Exception], object]
-    ) -> Attempt:
-        attempt = Attempt(self, next(self._tags), on_end)
+    def send(self, argv: list[bytes], size: int, mark: Producer | None, on_end: OnEnd, expires: float) -> Attempt:
+        attempt = Attempt(self, next(self._tags), on_end, expires)
         self._attempts[attempt.tag] = attempt
         self._unsent[attempt.tag] = Call(tag=attempt.tag, argv=argv, producer=mark), size
         self._duplex.wake()
@@ -78,13 +81,16 @@ class Session:
     def _next_frame(self) -> SessionRequest | None:
         calls: list[Call] = []
         # A node answers nothing of a frame until all of it has arrived, so a large one would look like silence.
-        room = LARGE
+        room, now = LARGE, _clock.now()
         while self._unsent and len(calls) < _CALLS_A_FRAME and room > 0:
             tag, (call, size) = self._unsent.popitem(last=False)
+            if call is not _PING:
+                if now > self._attempts[tag].expires:
+                    self._attempts.pop(tag).on_end(Retry("it is too late to send it again"))
+                    continue
+                self._attempts[tag].sent_at = now
             calls.append(call)
             room -= size
-            if call is not _PING:
-                self._attempts[tag].is_sent = True
         return SessionRequest(calls=calls) if calls else None
 
     async def _receive(self, frame: SessionResponse) -> None:

@@ -4,9 +4,9 @@ import binascii
 import itertools
 import random
 import re
-import time
 from collections.abc import Iterable
 
+from . import _clock
 from ._generated.topology_pb2 import Endpoint, SlotMoved, SlotRange, Topology
 
 SLOTS = 16384
@@ -50,14 +50,14 @@ class SlotMap:
 
     def next_among(self, addresses: Iterable[str]) -> str:
         """Takes the nodes in turn."""
-        among, now = sorted(addresses), time.monotonic()
+        among, now = sorted(addresses), _clock.now()
         among = [address for address in among if self._shunned_until.get(address, now) <= now] or among
         return among[next(self._turns) % len(among)]
 
     def load(self, topology: Topology, teller: str) -> None:
         nodes = {node.node_id: self._meet(node.grpc) for node in topology.nodes if node.grpc.host}
         self.addresses.sort(key=lambda address: address != teller)
-        self._epoch, self._epoch_at = topology.config_epoch, time.monotonic()
+        self._epoch, self._epoch_at = topology.config_epoch, _clock.now()
         for shard in topology.shards:
             for slots in shard.ranges:
                 self._assign(slots, shard.shard_id)
@@ -66,13 +66,13 @@ class SlotMap:
 
     def redirect(self, moved: SlotMoved, teller: str) -> None:
         self.redirects += 1
-        is_old = moved.config_epoch < self._epoch and time.monotonic() - self._epoch_at < EPOCH_SECONDS
+        is_old = moved.config_epoch < self._epoch and _clock.now() - self._epoch_at < EPOCH_SECONDS
         if not moved.leader.host or is_old:
             # It knows no better, so another node is asked next.
             self._leaders.pop(self._shards[moved.slot], None)
             self._ask_last(teller)
             return
-        self._epoch, self._epoch_at = moved.config_epoch, time.monotonic()
+        self._epoch, self._epoch_at = moved.config_epoch, _clock.now()
         self._assign(
             moved.range if moved.HasField("range") else SlotRange(first=moved.slot, last=moved.slot), moved.shard_id
         )
@@ -83,7 +83,7 @@ class SlotMap:
     def suspect(self, address: str) -> None:
         """The node leads nothing until a redirect says so."""
         self._leaders = {shard: leader for shard, leader in self._leaders.items() if leader != address}
-        self._shunned_until[address] = time.monotonic() + _SHUN_SECONDS
+        self._shunned_until[address] = _clock.now() + _SHUN_SECONDS
         self._ask_last(address)
 
     def _ask_last(self, address: str) -> None:

@@ -2,15 +2,16 @@
 
 import asyncio
 import contextlib
+import contextvars
 import os
 import threading
-import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Literal, cast
 
 import grpc
 
+from . import _clock
 from ._arguments import decode
 from ._duplex import PATIENCE, Duplex
 from ._errors import log
@@ -44,6 +45,8 @@ class Attempt:
     """One delivery of a job."""
 
     lost_reason: LostReason | None = None
+    failed_in: contextvars.Context | None = None
+    """The context variables at its failure, before any middleware has reset them."""
 
     def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
         self.call = call
@@ -65,12 +68,12 @@ class Attempt:
     def timed(self) -> Iterator[None]:
         """Surrounds the handler, in any thread. The job's time limit counts from here."""
         if self.job.HasField("timeout"):
-            self.started_at = time.monotonic()
+            self.started_at = _clock.now()
             self.call.task.get_loop().call_soon_threadsafe(self.call.report_start, self)
         try:
             yield
         finally:
-            self.ended_at = time.monotonic()
+            self.ended_at = _clock.now()
 
     @property
     def cancellation(self) -> str:
@@ -194,7 +197,7 @@ class WorkCall:
         return self._route.failure(error, address) if error else Retry(f"{address} ended the call")
 
     def _warn_if_lasting(self, retry: Retry) -> None:
-        now = time.monotonic()
+        now = _clock.now()
         self._warn_at = self._warn_at or now + WARN_AFTER
         if now >= self._warn_at and not self._is_draining:
             self._warn_at = now + WARN_EVERY
@@ -213,11 +216,11 @@ class WorkCall:
             attempt = self._started[self._unsent_starts.pop()]
             assert attempt.started_at is not None
             # The time that an outcome has waited for this frame does not count.
-            elapsed = (attempt.ended_at or time.monotonic()) - attempt.started_at
+            elapsed = (attempt.ended_at or _clock.now()) - attempt.started_at
             frame.started.add(token=attempt.token).elapsed.FromMilliseconds(int(elapsed * 1000))
         if self._is_draining and not self._has_sent_drain:
             frame.drain = self._has_sent_drain = True
-        if (now := time.monotonic()) >= self._beat_at:
+        if (now := _clock.now()) >= self._beat_at:
             self._beat_at = now + _BEAT_SECONDS
             # Outcomes may have to wait for later frames.
             frame.running.extend([*self._running, *(outcome.token for outcome in self._unsent)])
@@ -266,5 +269,5 @@ class WorkCall:
             self._opening.resumes = True
         for warning in frame.warnings:
             log.warning("%s: %s", self.title, warning)
-        if time.monotonic() >= self._beat_at:
+        if _clock.now() >= self._beat_at:
             self._wake()

@@ -10,7 +10,7 @@ except ImportError as error:
         "slotcast.tracing needs OpenTelemetry: install opentelemetry-api, or this package with its extra [tracing]"
     ) from error
 
-from ._errors import RetryLater, log
+from ._errors import is_retry_later, log
 from ._failure import describe, read_failure, valid_text
 from ._middleware import Adding, Handling, Middleware
 from ._work_call import explain_loss
@@ -49,10 +49,9 @@ class Tracing(Middleware):
         with self._span("process", job.queue, trace.SpanKind.CONSUMER, _stored(handling), attributes) as span:
             try:
                 yield
-            except RetryLater:
-                raise
             except BaseException as error:
-                _record(span, error)
+                if not is_retry_later(error):
+                    _record(span, error)
                 raise
             finally:
                 # The attempt has not succeeded, whatever its handler did after that.
@@ -92,10 +91,10 @@ def _stored(handling: Handling) -> context.Context:
 def _record(span: trace.Span, error: BaseException) -> None:
     """`record_exception` would take texts of any size, and surrogates that make the exporter drop its whole batch."""
     if span.is_recording():
-        failure = read_failure(describe(error))
+        failure = read_failure(describe(error, hides_data=True))
         about = {"type": failure.type, "message": failure.message, "stacktrace": str(failure)}
         span.add_event("exception", {f"exception.{name}": text for name, text in about.items()})
-        _mark_failed(span, failure.type, failure.message)
+        _mark_failed(span, failure.type, failure.message or failure.type)
 
 
 def _mark_failed(span: trace.Span, kind: str, message: str) -> None:

@@ -51,8 +51,9 @@ export const CLIENT_PYTHON = plain.python
 /** Has the linters, pytest and OpenTelemetry too. */
 export const tools = environment('--requirement', 'requirements-dev.txt')
 
-/** Has what examples/fastapi and examples/django need. */
+/** Has what examples/fastapi and examples/django need, and the library of Django's Redis cache. */
 export const frameworks = environment(
+  'redis==8.2.1',
   ...['fastapi', 'django'].flatMap(name =>
     readFileSync(`${directory(name)}requirements.txt`, 'utf8')
       .trim()

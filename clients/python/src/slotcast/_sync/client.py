@@ -20,6 +20,7 @@ class Client(Closing[_client.Client]):
     consume = facing(_client.Client.consume, Consumer)
     publish = blocking(_client.Client.publish)
     subscribe = facing(_client.Client.subscribe, Subscription)
+    flush = blocking(_client.Client.flush)
     close = blocking(_client.Client.close)
 
     def __init__(self, core: _client.Client) -> None:

@@ -1,6 +1,7 @@
 """Queues, and workers whose handlers run in threads."""
 
 import builtins
+import contextvars
 import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -8,23 +9,22 @@ from dataclasses import dataclass
 from typing import Any, Unpack
 
 from .. import _queue, _worker
-from .._adding import NewJob
 from .._arguments import Duration, check_callable
-from .._errors import RetryLater, UnrecoverableError, log
+from .._errors import UnrecoverableError, is_retry_later, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
+from .._new_job import AddKeywords, NewJob, check_keywords
 from .._process import end_if_child
 from .._router import Added
-from .._settings import GROUP, QueueSettings, refuse_arguments, refuse_options
+from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
 from .._work_call import Attempt
 from .loop import Closing, Face, Rooted, background_loop, blocking, call, like
 from .threads import Threads
 
 _NEEDS_AIO = "an async handler needs slotcast.aio.connect()"
-_OPTIONS_OF_ADD = frozenset(NewJob.__dataclass_fields__)
 
 
 @dataclass(frozen=True)
@@ -75,32 +75,29 @@ class Queue(Face[_queue.Queue[Data]]):
     # Jobs are prepared here and not on the loop, so that their middleware runs in the caller's thread.
     @like(_queue.Queue[Any].add)
     def add(self, /, data: object, *misplaced: object, **options: Any) -> str:
-        refuse_arguments("add", misplaced)
-        refuse_options("add", [name for name in options if name not in _OPTIONS_OF_ADD])
+        check_keywords("add", AddKeywords, misplaced, options)
         with self._core._adder() as adder:
             entry_id: str = call(adder.add_one, adder.prepare(NewJob(data, **options)))
             return entry_id
 
     @like(_queue.Queue[Any].run)
-    def run(self, /, data: object, *misplaced: object, wait: Duration = 30, id: str | None = None, **more: Any) -> Any:
-        refuse_arguments("run", misplaced)
-        refuse_options("run", [name for name in more if name not in ("order", "timeout")])
-        id, adder = self._core._begin_run(id, wait)
+    def run(self, /, data: object, *misplaced: object, wait: Duration = 30, **options: Any) -> Any:
+        job, adder = self._core._begin_run(data, misplaced, wait, options)
         with adder:
-            call(adder.add_one, adder.prepare(NewJob(data, id=id, keep_result=True, **more)))
-        return call(self._core.wait, id, wait)
+            call(adder.add_one, adder.prepare(job))
+        return call(self._core.wait, job.id, wait)
 
     def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
-        It is not atomic: an `AddManyError` tells which were added.
+        It is not atomic: an `AddManyError` tells which were added. All jobs before an invalid one are sent.
         """
         adder = self._core._adder(is_many=True)
         with adder.telling_outcomes():
-            for job in jobs:
-                if adder.put(job):
-                    call(adder.flush)
-                    adder.leave_middleware()
+            rest = adder.take(jobs)
+            while adder.fill(rest):
+                call(adder.flush)
+                adder.leave_middleware()
             call(adder.flush)
         return adder.added
 
@@ -159,15 +156,17 @@ def start_worker(
             end_if_child(attempt.call.pid, error)
             outcome = raised(error)
             try:
-                if not isinstance(error, RetryLater):
-                    report(error, job)
+                if not is_retry_later(error):
+                    context = contextvars.copy_context() if attempt.failed_in is None else attempt.failed_in
+                    context.run(report, error, job)
             except BaseException:
                 log.exception("on_failure has failed")
             return outcome
         return returned(attempt, result)
 
     async def handle(attempt: Attempt) -> JobOutcome:
-        return await threads.run(lambda: in_thread(attempt))
+        # The thread goes on to other jobs, which must not see the variables of this one.
+        return await threads.run(lambda: contextvars.Context().run(in_thread, attempt))
 
     def start() -> _worker.Worker:
         locators = [queue._locator for queue in queues]

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
-from .. import _process
+from .. import _clock, _process
 from .._link import Reader
 
 Core = TypeVar("Core")
@@ -37,6 +37,8 @@ class _Background:
                 _process.refuse_patched("thread")
                 _process.refuse_patched("select")  # a green selector belongs to one thread
                 loop = asyncio.new_event_loop()
+                if isinstance(loop, asyncio.BaseEventLoop):  # uvloop's clock cannot be frozen
+                    vars(loop)["time"] = _clock.now
                 self.thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
                 self.thread.start()
                 self._loop = loop

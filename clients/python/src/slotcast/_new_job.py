@@ -1,0 +1,53 @@
+"""The options of a new job. Those that its entry stores as fields are generated from job.proto."""
+
+import inspect
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass, fields
+from datetime import datetime
+from typing import Any, TypeVar
+
+from ._arguments import Duration
+from ._generated.job_options import EntryKeywords, EntryOptions
+from ._settings import refuse_arguments, refuse_options
+
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+
+@dataclass(frozen=True, slots=True)
+class NewJob(EntryOptions):
+    """A job for `add_many`, with the arguments of `add`."""
+
+    data: object
+    _: KW_ONLY
+    delay: Duration | None = None
+    at: datetime | float | None = None
+    every: tuple[str, Duration | str] | None = None
+    skip_if_waiting: bool = False
+
+
+class AddKeywords(EntryKeywords, total=False):
+    delay: Duration | None
+    at: datetime | float | None
+    every: tuple[str, Duration | str] | None
+    skip_if_waiting: bool
+
+
+def check_keywords(function: str, known: Any, misplaced: tuple[object, ...], given: Any) -> None:
+    """`known` is a TypedDict."""
+    if misplaced or not given.keys() <= known.__optional_keys__:
+        refuse_arguments(function, misplaced)
+        refuse_options(function, [name for name in given if name not in known.__optional_keys__])
+
+
+def showing_keywords(known: Any) -> Callable[[Method], Method]:
+    """Lists the keys of a TypedDict in the signature of a method that unpacks it, for `help` and for mocks."""
+
+    def show(method: Method) -> Method:
+        signature, make = inspect.signature(method), inspect.Parameter
+        own = [each for each in signature.parameters.values() if each.kind != each.VAR_KEYWORD]
+        options = [each for each in fields(NewJob) if each.name in known.__optional_keys__]
+        own += [make(each.name, make.KEYWORD_ONLY, default=each.default, annotation=each.type) for each in options]
+        vars(method)["__signature__"] = signature.replace(parameters=[*own, make("unknown", make.VAR_KEYWORD)])
+        return method
+
+    return show
