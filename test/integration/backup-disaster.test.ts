@@ -117,8 +117,13 @@ test('one new job under the name of a partitioned queue holds up no key', () =>
     withClient(rig, async client => {
       await client.queue('orders').add('new')
       await restore()
-      const waiting = async (name: string) => (await client.queue(name).describe()).counts.waiting
+      const counts = async (name: string) => (await client.queue(name).describe()).counts
+      const waiting = async (name: string) => (await counts(name)).waiting
       assert.deepEqual([await waiting('mail'), await waiting('orders')], [JOBS, JOBS + 1])
+      // The application's workers still state the partitions that the queue had.
+      queueOf(client, 'orders', QUEUES.orders[0]).work(() => {})
+      const isDone = async () => (await counts('orders')).done === JOBS + 1
+      await until(isDone, 'all jobs of orders run', WITHIN_MS)
     }),
   ))
 

@@ -73,12 +73,28 @@ test('a wrong count, a taken name or a rate is refused, and changes nothing', ()
     const { queue = 'q', partitions, settings = {} } = request
     assert.match(site.call('configure', { ...request, settings }).text, why)
     const open = { queues: [queue], partitions: [partitions ?? 0], settings }
-    if (partitions !== 0) assert.match(site.worker(open).endings[0], why)
+    // The next test has the workers of these two.
+    if (partitions !== 0 && queue !== 'plain' && queue !== 'delayed')
+      assert.match(site.worker(open).endings[0], why)
   }
   assert.match(site.call('delete', { partitions: 2 }).text, /has 4 partitions, not 2/)
   assert.match(site.call('delete', { queue: 'plain', partitions: 2 }).text, /taken by a queue/)
   assert.equal(site.call('delete', { queue: 'delayed', partitions: 2 }), false)
   assert.deepEqual([site.keyCount, site.call('describe')], before)
+})
+
+test('a worker that states partitions runs the jobs of a queue that has to stay plain', () => {
+  const site = new Parted('stays plain', 4)
+  for (const [queue, job] of [
+    ['plain', {}],
+    ['delayed', { delayMs: 1_000 }],
+  ]) {
+    site.put([job], { queue })
+    const worker = site.worker({ queues: [queue], partitions: [4] })
+    site.nth(worker, 1)
+    assert.match(worker.warnings[0], /taken by a queue.*runs its jobs without partitions/)
+    assert.deepEqual([worker.endings, site.call('locate', { queue })], [[], []])
+  }
 })
 
 test('every call reaches the jobs of all partitions, also at a node that has never seen the queue', () => {

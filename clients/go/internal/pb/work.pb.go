@@ -147,8 +147,8 @@ type WorkOpen struct {
 	// For names that are not UTF-8: the key of each queue. `queues` then only labels them.
 	Keys [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Empty, or the number of partitions of each queue; 0: none or unknown. Without `resumes`, a missing queue is created
-	// with that many, and another number is an error. With it, the worker waits for such a queue. Repeat here what the
-	// node has last sent as `partitions`.
+	// with that many, and another number is an error, unless the queue has to stay plain. With it, the worker waits for
+	// such a queue. Repeat here what the node has last sent as `partitions`.
 	Partitions []uint32 `protobuf:"varint,9,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	// If the first queue turns out to have partitions, send `partitions` and end the call with `TRYAGAIN`. A worker that
 	// has come to the leader of the name can then choose any node, so that the workers are spread.

@@ -5,9 +5,9 @@ import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { latin1Of, partitionedFault } from '../../../machine/stream/jobs/queue-settings.ts'
-import { type Done, isTransient, onSuccess } from '../commands.ts'
+import { type Done, isTransient, onSuccess, reasonOf } from '../commands.ts'
 import { declare, queueDeleted, recreatePartition } from '../configuring.ts'
-import type { Layout } from '../layout.ts'
+import { Layout } from '../layout.ts'
 import { explained, isDeleting, Locator } from '../locator.ts'
 import type { Announcers } from './announcer.ts'
 import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
@@ -193,6 +193,7 @@ export class WorkedQueue implements ReaderHost {
         if (wrongType === null || found?.partitions !== 0) return this.#follow(found)
         this.#host.giveUp(wrongType)
       } else if (isGuess && !isTransient(found)) this.#use(0)
+      else if (creates && reasonOf(found) === 'QUEUE_IS_PLAIN') this.#workOnPlain(found)
       else {
         const delay = this.#link.failed(wrongType === null ? found : explained(wrongType, found))
         if (delay !== null) commands.after(delay, () => this.#locate(wrongType, creates))
@@ -201,6 +202,12 @@ export class WorkedQueue implements ReaderHost {
     }
     if (creates && this.partitions > 0) declare(commands, name, this.partitions, take)
     else new Locator(commands, name).lookUp(take, this.partitions)
+  }
+
+  /** A producer that knows only the name has come first, as after a disaster. Its jobs would otherwise never run. */
+  #workOnPlain({ text }: ErrorReply): void {
+    this.#link.warn(`${text} (the worker runs its jobs without partitions)`)
+    this.#follow(new Layout(this.#link.name))
   }
 
   #follow(layout: Layout | null): void {

@@ -62,8 +62,8 @@ export interface WorkOpen {
   keys: Buffer[];
   /**
    * Empty, or the number of partitions of each queue; 0: none or unknown. Without `resumes`, a missing queue is created
-   * with that many, and another number is an error. With it, the worker waits for such a queue. Repeat here what the
-   * node has last sent as `partitions`.
+   * with that many, and another number is an error, unless the queue has to stay plain. With it, the worker waits for
+   * such a queue. Repeat here what the node has last sent as `partitions`.
    */
   partitions: number[];
   /**
