@@ -158,6 +158,8 @@ func TestFlushWaitsOnlyForEarlierWrites(t *testing.T) {
 	}
 	later.reply("1-0")
 	check(t, s.Flush(ctx))
+	s.writes.mu.Lock()
+	defer s.writes.mu.Unlock()
 	equal(t, len(s.writes.waves), 1)
 }
 
