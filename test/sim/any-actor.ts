@@ -73,13 +73,15 @@ export class Anyone extends Actor {
     }
     const args = this.#next()
     const spec = machineTable.find(Argv.of(...args))
-    this.#send({ args }, !isError(spec) && spec.apply !== undefined)
+    // The command that a batch names may never have reached the log. With a mark, the batch is then refused for ever.
+    const follows = args[0] === 'xaddmany' && args.includes('AFTER')
+    this.#send({ args }, !isError(spec) && spec.apply !== undefined, !follows)
   }
 
-  #send(what: Pick<Task, 'args' | 'transaction'>, isWrite: boolean): void {
+  #send(what: Pick<Task, 'args' | 'transaction'>, isWrite: boolean, isMarked = true): void {
     this.#sequence += 1
     const producer =
-      this.#producer === null || !isWrite
+      this.#producer === null || !isWrite || !isMarked
         ? null
         : { id: this.#producer, epoch: 1, sequence: this.#sequence }
     const rest = { key: KEY, repeatable: !isWrite, block: BLOCK_MS, expects: 'any' as const }
