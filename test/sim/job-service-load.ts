@@ -1,7 +1,8 @@
 // Producers, waiters and workers of JobService at random nodes. No job may be lost or added twice, every wait must end,
 // and no state may contradict what the handlers did. A further group, with other options, must get its jobs too.
+// Some workers stall past their leases, and their late outcomes must not end the attempts of others.
 
-import { BATCH_LEVEL } from '../../src/base/level.ts'
+import { BATCH_LEVEL, FENCE_LEVEL } from '../../src/base/level.ts'
 import { isError } from '../../src/machine/command.ts'
 import type { Cluster } from './cluster.ts'
 import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
@@ -15,6 +16,8 @@ const ANSWER_US = 20 * SECOND
 const ENDS_WITHIN = 180 * SECOND
 /** Longer than any jump of the clocks. */
 const REMEMBER_MS = 1_000 * 86_400_000
+/** Longer than a lease and a backoff. */
+const STALL_US = 900_000
 const SETTINGS = { leaseMs: 600, maxDeliveries: 3, backoffMs: [10, 100] } as const
 
 const FURTHER_SETTINGS = {
@@ -32,6 +35,8 @@ export class JobServiceLoad {
   /** By their data. */
   readonly #jobs = new Map()
   readonly #queues = ['urgent', 'mail']
+  /** Every node fences acks from the start. */
+  readonly #isFenced: boolean
   #names = 0
   #isStopped = false
   #isOver = false
@@ -40,6 +45,7 @@ export class JobServiceLoad {
     this.#cluster = cluster
     this.#prng = prng
     this.#violations = violations
+    this.#isFenced = cluster.map.level >= FENCE_LEVEL
   }
 
   readonly #anyNode = () => this.#prng.pick(this.#cluster.nodes)
@@ -95,8 +101,18 @@ export class JobServiceLoad {
       // Progress takes a job out of its series.
       if (leased.pattern === undefined || this.#prng.chance(0.2))
         worker.send({ progress: [{ token: leased.token, value: Buffer.from('1') }] })
+      const stalls = !this.#isStopped && worker.answersPings && this.#prng.chance(0.1)
       const us = this.#prng.pick([0, 0, 1_000, 30_000, this.#isStopped ? 0 : 900_000])
-      this.#after(us, () => worker.finish(leased, this.#outcomeOf(job, leased)))
+      job.latest = leased
+      if (stalls) worker.answersPings = false
+      this.#after(stalls ? STALL_US : us, () => {
+        if (stalls) worker.answersPings = true
+        // A stalled worker has not noticed that it was told to stop.
+        const outcome = this.#outcomeOf(job, { ...leased, ...(stalls && { cancelled: null }) })
+        if (stalls && job.latest !== leased) this.#cluster.invariants.counts.add('late outcomes')
+        if (outcome.kind === 'done') job.results.set(leased.token, open.worker)
+        worker.finish(leased, outcome)
+      })
     }
   }
 
@@ -107,7 +123,6 @@ export class JobServiceLoad {
       job.reasons.add(token)
       return { kind: this.#prng.pick(['failed', 'failed', 'rejected']), reason: token }
     }
-    job.results.add(token)
     return done(token)
   }
 
@@ -145,7 +160,8 @@ export class JobServiceLoad {
           }
       const facts = {
         entries: new Set(),
-        results: new Set(),
+        /** The worker that has returned each result. */
+        results: new Map(),
         reasons: new Set(['lease', 'timeout']),
       }
       const job = { ...options, ...facts, queue, data: Buffer.from(`${sequence + i}`) }
@@ -167,7 +183,7 @@ export class JobServiceLoad {
     job.isAdded = true
     if (id === '') return
     this.#ask('wait', { queue, id, timeoutMs: 5_000 }, found => {
-      const { state = 'unknown', result, error } = found ?? {}
+      const { state = 'unknown', result, error, worker } = found ?? {}
       job.hasEnded = ['done', 'dead', 'unknown'].includes(state)
       const isTrue = state === 'done' ? job.results.has(String(result)) : job.reasons.has(error)
       // A full node ends a job without its result or reason.
@@ -177,6 +193,10 @@ export class JobServiceLoad {
         (state === 'dead' || (job.results.size > 0 && String(result) === ''))
       if (job.hasEnded && !isTrue && !isDropped)
         this.#violations.push(`${id} is ${state}: ${result} ${error}`)
+      const source = job.results.get(String(result))
+      // An unfenced late ack would store its result under the name of the worker that holds the job.
+      if (this.#isFenced && state === 'done' && source && worker && source !== worker)
+        this.#violations.push(`${id} has the result of ${source}, but ${worker} had the job`)
       if (job.hasEnded) this.#cluster.invariants.counts.add('job waits ended')
       return job.hasEnded
     })

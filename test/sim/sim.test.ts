@@ -36,6 +36,7 @@ const MUST_HAPPEN = [
   'imports with keys',
   'jobs finished',
   'job waits ended',
+  'late outcomes',
   'jobs delivered again',
   'batches acknowledged',
   'batches with duplicates',

@@ -16,6 +16,7 @@ import { delays } from './workloads/delays.ts'
 import { extents } from './workloads/extents.ts'
 import { histories } from './workloads/histories.ts'
 import { jobs } from './workloads/jobs.ts'
+import { lateOutcomes } from './workloads/late-outcomes.ts'
 import { moves } from './workloads/moves.ts'
 import { pubsub } from './workloads/pubsub.ts'
 import { scripts } from './workloads/scripts.ts'
@@ -28,6 +29,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   counters,
   batches,
   jobs,
+  lateOutcomes,
   pubsub,
   histories,
   moves,
