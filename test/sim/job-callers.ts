@@ -174,10 +174,14 @@ export class SimWorker {
     this.finishAll([job], outcome)
   }
 
-  /** Sends one frame. Jobs of a series that are done go in the short form. */
   finishAll(jobs, outcome: Outcome = done()): void {
+    this.report(jobs.map(job => [job, outcome]))
+  }
+
+  /** Sends one frame with the outcome of each job. Jobs of a series that are done go in the short form. */
+  report(ended): void {
     const frame = { outcomes: [], done: [] }
-    for (const { token, pattern, number } of jobs) {
+    for (const [{ token, pattern, number }, outcome] of ended) {
       this.running.delete(token)
       this.unconfirmed.set(token, outcome)
       const last = frame.done.at(-1)

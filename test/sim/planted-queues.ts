@@ -113,4 +113,160 @@ export const queueBugs: readonly Planted[] = [
     ],
     caughtBy: MODEL,
   },
+  {
+    name: 'ack-without-fence',
+    what: 'a late ack ends the attempt of another worker',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/fence.ts',
+        from: 'return fence !== null && group.ownerHere() !== null && !isOwnAttempt(group, fence)',
+        to: 'return false',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'failure-without-fence',
+    what: 'a late failure ends the attempt of another worker',
+    edits: [
+      {
+        file: 'src/machine/stream/commands/xnack.ts',
+        from: 'if (!isOwnAttempt(group, args)) return null',
+        to: '',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'results-are-mixed-up',
+    what: 'the jobs of one ack all get the result of the first',
+    edits: [
+      {
+        file: 'src/broker/jobs/work/outcome-sender.ts',
+        from: "words.push('VALUE', outcome.result)",
+        to: "words.push('VALUE', items[0].outcome.result)",
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'schedule-keeps-its-namesake',
+    what: 'a schedule that is added with another `order` leaves the old one in its partition',
+    edits: [
+      {
+        file: 'src/broker/jobs/adding.ts',
+        from: 'if (this.#layout.partitions <= 1 || !this.#commands.hasUniqueSchedules) return []',
+        to: 'return []',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'replaced-schedule-goes-on',
+    what: 'a schedule that was replaced goes on adding jobs',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/delaying.ts',
+        from: '    ends.remove(before.id)\n    remove(later, before.id)\n',
+        to: '',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'schedule-runs-twice',
+    what: 'a schedule adds two jobs in each interval',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/recurrence.ts',
+        from: 'return last + (Math.floor((now - last) / interval) + 1) * interval',
+        to: 'return now + Math.floor(interval / 2)',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'schedule-runs-once',
+    what: 'a schedule with an interval adds only its first job',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/recurrence.ts',
+        from: 'return last + (Math.floor((now - last) / interval) + 1) * interval',
+        to: 'return now + 1_000 * 86_400_000',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'redrive-has-no-end',
+    what: 'the later pages of a redrive take the jobs that have died again',
+    edits: [
+      {
+        file: 'src/machine/stream/commands/xgroup-settings.ts',
+        from: 'last: dead.topId() } : { ...cursor }',
+        to: 'last: dead.topId() } : { ...cursor, last: dead.topId() }',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'redrive-ends-early',
+    what: 'a redrive ends after its first page',
+    edits: [
+      {
+        file: 'src/broker/jobs/groups.ts',
+        from: 'const hasMore = isPaged && key !== undefined',
+        to: 'const hasMore = false',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'retention-resets-history',
+    what: 'a retention replaces the `keepFinished` that was given',
+    edits: [
+      {
+        file: 'src/machine/stream/jobs/keeping.ts',
+        from: 'const kept = keepFinished ?? (before || undefined)',
+        to: 'const kept = keepFinished',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'move-loses-alarm',
+    what: 'a stream whose slot has moved lets no delayed job arrive, and no schedule run',
+    edits: [
+      {
+        file: 'src/machine/moves/importer.ts',
+        from: 'keyspace.adopt(key, value, keyspace.nextNumber, expiry, index)',
+        to: 'keyspace.adopt(key, value, keyspace.nextNumber, expiry, index)\n    keyspace.alarms.remove(key)',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'restore-drops-failed-job',
+    what: 'a job that fails after a restore has set its group back is forgotten, as if a replay would bring it again',
+    edits: [
+      {
+        file: 'src/machine/stream/delivery/seeking.ts',
+        from: ' && !willSkip(stream, group, id)',
+        to: '',
+      },
+    ],
+    caughtBy: { tests: 'test/unit/machine/stream/delivery/superseded.test.ts' },
+  },
+  {
+    name: 'replay-runs-retry-too',
+    what: 'a replay runs both the first entry of a job and its retry',
+    edits: [
+      {
+        file: 'src/machine/stream/commands/xgroup.ts',
+        from: 'addSkips(found.stream, name, id, skips)',
+        to: '',
+      },
+    ],
+    caughtBy: MODEL,
+  },
 ]

@@ -21,6 +21,7 @@ const MUST_HAPPEN = [
     'slot moves under a fault',
     'late acks',
     'results of get',
+    'results of wait',
     'results among several',
   ],
   ...[
@@ -34,7 +35,7 @@ const MUST_HAPPEN = [
   ...(IS_FULL
     ? [
         'late failures',
-        'results of wait',
+
         'redrives of several pages',
         'deaths during a redrive',
         'runs in their turn',

@@ -110,7 +110,10 @@ function mayRunAgain(queue: QueueHistory, finished: Attempt[], attempt: Attempt)
   return finished.every((done, i) => {
     const next = finished[i + 1] ?? attempt
     // A replay also runs a job that is dead. Its dead letter stays, and can still be retried.
-    if (done.entry !== next.entry && resets.some(reset => reset.end >= job.add.begin)) return true
+    const retriedAt = Math.max(parseEntry(done.entry).ms, parseEntry(next.entry).ms)
+    const mayMeetLetter = (reset: Span): boolean =>
+      reset.end >= job.add.begin && queue.timeline.wall(reset.begin) <= retriedAt + CLOCK_MS
+    if (done.entry !== next.entry && resets.some(mayMeetLetter)) return true
     const since = { begin: done.begin - FRAME_MS, end: next.begin }
     const cause = [...unused].find(call => overlaps(call, since))
     if (cause?.tries === 1) unused.delete(cause)
@@ -148,7 +151,8 @@ function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[])
       passes.length > 0 && !keepsEntries(queue, { begin: other.job.add.begin, end: begin })
     return (
       !mayBeTrimmed &&
-      // A job that was retried after its death has left its first place.
+      // A replay runs only one of the entries of a job that was retried after its death.
+      attemptsIn(other.job, worker.group).every(each => each.entry === other.entry) &&
       !revivalsOf(queue, other.job, worker.group).some(call => overlaps(call, span)) &&
       !mayBeDeleted(queue, other.job, begin) &&
       !deletions.some(call => overlaps(call, span)) &&

@@ -3,7 +3,7 @@
 //   rounds   random steps and slot moves, in some rounds under a fault; between rounds the clocks may jump
 //   audit    every job is looked up
 //   drain    workers that never fail serve all groups, and dead letters are redriven, until no job is owed;
-//            some queues are then replayed
+//            some queues are then replayed, and the last results are fetched
 //   sweep    ids and records expire, the queues are deleted, and no key may be left
 
 import { keySettings } from '../../../src/machine/keys/key-settings.ts'
@@ -16,7 +16,7 @@ import { PLAIN_KNOBS, Scenario } from '../scenario.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Caller } from './caller.ts'
 import { checkDeliveries, type Debt, debtsOf } from './delivery-rules.ts'
-import { DAY_MS, QueueHistory, Timeline, type Violation } from './history.ts'
+import { DAY_MS, FRAME_MS, QueueHistory, Timeline, type Violation } from './history.ts'
 import { checkLookups } from './lookup-rules.ts'
 import { checkOutcomes } from './outcome-rules.ts'
 import { checkRedrives } from './redrive-rules.ts'
@@ -42,6 +42,7 @@ const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate:
 /** A run with fewer acknowledged jobs proves nothing, and goes on for further rounds. */
 const JOBS_MIN = 15
 const ROUNDS_MAX = 12
+const RESULTS_FETCHED = 6
 
 class Broken extends Error {
   readonly queue: string
@@ -150,10 +151,13 @@ class QueueRun {
       if (round === ROUNDS_MAX) throw new Error(`only ${this.#addedCount} jobs were added`)
       if (prng.chance(0.3) && this.#scenario.cluster.nodes.length > 1) this.#actUnderFault()
       else this.#act(prng.between(10, 30), prng.pick([3, 20, 50]))
+      // A jump or a fault in the middle of a stall would leave the rules on late outcomes without a case.
+      if (prng.chance(0.8)) this.#awaitSteps()
       if (prng.chance(0.4)) this.#jump(prng.pick(JUMPS_MS))
     }
     this.#audit()
     const debts = this.#drain()
+    this.#fetchResults()
     this.#judge(debts)
     this.#sweep()
   }
@@ -168,6 +172,14 @@ class QueueRun {
       this.#mover.step()
       this.#scenario.pass(0.01 + this.#prng.exponential(meanMs))
     }
+  }
+
+  /** Waits for the end of stalls and redrives, and for the outcomes that they have held back. */
+  #awaitSteps(): void {
+    const isBusy = (): boolean => this.#services.some(services => services.isBusy)
+    if (!isBusy()) return
+    this.#scenario.until('all steps have ended', () => !isBusy())
+    this.#scenario.pass(FRAME_MS)
   }
 
   #awaitAnswers(): void {
@@ -222,7 +234,7 @@ class QueueRun {
   }
 
   #audit(): void {
-    this.#scenario.until('all steps have ended', () => !this.#services.some(each => each.isBusy))
+    this.#awaitSteps()
     for (const services of this.#services) {
       services.call('describe')
       if (services.queue.schedules.length > 0) services.listSchedules()
@@ -279,6 +291,15 @@ class QueueRun {
       const isDone = debts.flat().length === 0 && !this.#services.some(each => this.#isSilent(each))
       if (isDone || round === DRAIN_ROUNDS_MAX) return debts
     }
+  }
+
+  #fetchResults(): void {
+    for (const services of this.#services) {
+      const jobs = services.queue.jobs.filter(job => job.keepResult && job.fate === 'added')
+      for (const job of jobs.slice(-RESULTS_FETCHED))
+        services.onJob(this.#prng.pick(['get', 'wait']), job, true)
+    }
+    this.#awaitAnswers()
   }
 
   #isSilent({ queue }: Services): boolean {

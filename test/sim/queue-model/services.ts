@@ -97,6 +97,8 @@ export class Services {
   readonly #processes: WorkerProcess[] = []
   /** Which services are deployed late: the producers, so that workers meet an empty queue, or those that own it. */
   readonly #late: 'producers' | 'owners' | null
+  /** The last redrive by pages. */
+  #paging: Paging | null = null
   #stepCount = 0
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
@@ -130,8 +132,7 @@ export class Services {
 
   /** Whether a step is still under way, although all calls may be answered. */
   get isBusy(): boolean {
-    const isPaging = this.queue.callsOf('redrive').some(({ paging }) => paging?.end === Infinity)
-    return isPaging || this.#processes.some(process => process.isStalled)
+    return this.#paging?.end === Infinity || this.#processes.some(process => process.isStalled)
   }
 
   get running(): WorkerProcess[] {
@@ -470,9 +471,10 @@ export class Services {
   /** The pages are small and slow, so that jobs die again between them. */
   #redriveByPages(): void {
     const { queue } = this
-    if (queue.callsOf('redrive').some(({ paging }) => paging?.end === Infinity)) return
+    if (this.#paging?.end === Infinity) return
     const group = this.#anyGroup()
     const paging: Paging = { begin: queue.timeline.now, end: Infinity, isAcked: false }
+    this.#paging = paging
     const count = this.#prng.pick([1, 2, 100])
     const ask = (pageToken: string): void => {
       const call = this.#caller.begin(queue, 'redrive', { group, paging })

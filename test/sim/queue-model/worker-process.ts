@@ -46,6 +46,7 @@ export class WorkerProcess {
   readonly #worker: SimWorker
   /** The attempts without a confirmed outcome, by their tokens. */
   readonly #attempts = new Map<string, Attempt>()
+  readonly #unsent: [job: unknown, Outcome][] = []
   #node = 0
   #hasJoined = false
   /** What the worker does when its stall ends. Null: it is not stalled. */
@@ -256,7 +257,9 @@ export class WorkerProcess {
       attempt.outcome = outcome.kind
       const how = outcome.kind === 'done' ? `done with ${result}` : outcome.kind
       this.#queue.tell(`${name} (${group}) ends job ${job.number}: ${how}`)
-      this.#worker.finish(leased, outcome)
+      // A library sends the outcomes of one moment in one frame.
+      if (this.#unsent.push([leased, outcome]) === 1)
+        scheduler.after(0, 0, 'outcomes', () => this.#worker.report(this.#unsent.splice(0)))
     }
     scheduler.after((lag + ms) * 1000, 0, 'handler', () => {
       if (!this.isRunning) return
