@@ -77,7 +77,7 @@ function parseFence(group: Group, argv: Argv, end: number): Fence | ErrorReply {
   let owner: string | null = null
   let delivery: Half | null = null
   for (let i = FIRST_ACK_WORD; i < end; i += 2)
-    if (argv.is(i, 'OWNER')) owner = argv.latin1(i + 1)
+    if (argv.is(i, 'OWNER')) owner = argv.key(i + 1)
     else {
       delivery = parseInteger(argv, i + 1)
       if (delivery === null) return notInteger

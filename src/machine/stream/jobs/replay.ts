@@ -81,7 +81,7 @@ export function skipsOfSeek(replay: Replay, name: string, group: Group, from: St
   )
 }
 
-/** What a new group at `from` must pass over. An earlier group with its name may have left its last retry unfinished. */
+/** What a new group at `from` must pass over. An earlier namesake may have left the last retry unfinished. */
 export function skipsOfNewGroup(replay: Replay, name: string, from: StreamId): IdRange[] {
   return rangesOf(repeatedJobs(replay, name, from).flatMap(({ all }) => all.slice(0, -1)))
 }

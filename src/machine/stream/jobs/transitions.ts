@@ -1,5 +1,6 @@
-// The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record, the queue's trail and
-// its counts in the same log entry. A record changes only if it names the very entry, since a later job may have its `id`.
+// The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record, the queue's trail
+// and its counts in the same log entry. A record changes only if it names the very entry, since a later job may have
+// its `id`.
 //
 //   From      Event               To                   New entry
 //   nothing   add                 waiting or delayed   in the queue, or in `{q}:later`
@@ -99,7 +100,7 @@ type EntryEvent =
   | (Pending & { readonly kind: 'acks'; readonly count: number })
   | Death
   | Retry
-  /** Follows the retries of one command, if the group was set back and has yet to reach one of the entries that died. */
+  /** Follows the retries of one command, if the group's replay has yet to reach an entry that died. */
   | { readonly kind: 'retries-in-replay'; readonly groupName: string; readonly group: Group }
 
 /** What happens to an `id`. The stream of its queue may not exist. */
