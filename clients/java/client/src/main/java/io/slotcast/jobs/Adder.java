@@ -44,6 +44,7 @@ final class Adder {
   }
 
   private final Cluster cluster;
+  private final long deadlineMs;
   private final Router router;
   private final List<JobMiddleware> middleware;
   private final JobProducers producers = new JobProducers();
@@ -54,6 +55,7 @@ final class Adder {
     this.middleware = middleware;
     this.cluster = cluster;
     this.router = router;
+    deadlineMs = cluster.deadline().toMillis();
   }
 
   /** Blocks, and returns the job's entry. It needs none of the threads of callbacks, so a callback may call it. */
@@ -101,7 +103,7 @@ final class Adder {
     Addition addition = null;
     try {
       addition = prepare.get();
-      addition.dueAt = since + cluster.deadline().toMillis();
+      addition.dueAt = since + deadlineMs;
       int weight = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
       cluster.takeRoom(room, weight, since);
       addition.whenComplete((added, error) -> {
@@ -170,7 +172,7 @@ final class Adder {
       boolean followsSuccess = lane.sent != null && failure == null;
       batch = new Batch(cluster, router, followsSuccess);
       for (Addition job = lane.waiting.peek(); job != null; job = lane.waiting.peek()) {
-        if (followsSuccess && job.caller != null) job.dueAt = now + cluster.deadline().toMillis();
+        if (followsSuccess && job.caller != null) job.dueAt = now + deadlineMs;
         if (isClosed || job.dueAt <= now || job.caller != null && job.caller.isDone()) unsent.add(job);
         else if (!batch.offer(job)) break;
         lane.waiting.remove();
@@ -189,7 +191,7 @@ final class Adder {
   }
 
   private RuntimeException lateBehind(@Nullable RuntimeException failure) {
-    if (failure == null) return Errors.expired(cluster.deadline().toMillis(), null);
+    if (failure == null) return Errors.expired(deadlineMs, null);
     String why = "an earlier one has failed: " + failure.getMessage();
     return new UnavailableException("the job was not sent, because " + why, null);
   }
@@ -291,7 +293,7 @@ final class Adder {
       if (full.all.isEmpty()) return;
       batch = new Batch(cluster, router, true);
       CompletableFuture.allOf(predecessorsOf(full)).whenComplete((none, error) -> {
-        long dueAt = Cluster.now() + cluster.deadline().toMillis();
+        long dueAt = Cluster.now() + deadlineMs;
         full.all.forEach(job -> job.dueAt = dueAt);
         send(full);
       });
