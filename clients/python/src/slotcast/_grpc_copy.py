@@ -12,6 +12,7 @@ import importlib.util
 import operator
 import os
 import shutil
+import sys
 import tempfile
 from collections.abc import Callable
 from functools import partial
@@ -37,6 +38,8 @@ def open_shared_channel(address: str, options: Options, pems: Pems | None) -> gr
 def copy_grpc() -> OpenChannel:
     """Raises OSError or ImportError if this system or this build of grpcio allows no copy."""
     native: Any = _load_copy(str(_SHARED.__file__))
+    # At exit, Python empties the listed modules before `sys`, and the destructors of channels rely on that order.
+    sys.modules[f"{__name__}_{id(native)}"] = native
     _start_without_fork_support(native)
     calls = _run_again("grpc.aio._call", {"cygrpc": native, "AioRpcError": grpc.aio.AioRpcError})
     own = {name: calls[name] for name in ("UnaryUnaryCall", "StreamStreamCall")}
