@@ -102,8 +102,8 @@ import java.util.Optional;
 import java.util.Set;
 import slotcast.v1.JobOuterClass;
 
-/** The part of {@link AddOptions} that a job's entry stores as fields. */
-abstract class EntryOptions {
+/** The part of {@link AddOptions} that a job's entry stores as fields. It is public for method references. */
+public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = ${FURTHER_FIELDS_MAX};
   static final Set<String> OWN_FIELDS = Set.of(
 ${ownFields.join(',\n')});
@@ -124,8 +124,11 @@ ${rows.flatMap(row => checksOf(row, rows)).join('')}    return false;
   void requireVersions(Jobs jobs) {
 ${rows.map(versionCheckOf).join('')}  }
 
-  abstract static class Setters {
+  /** The methods of {@link AddOptions.Builder} for these options. */
+  public abstract static class Setters {
     final JobOuterClass.NewJob.Builder job = JobOuterClass.NewJob.newBuilder();
+
+    Setters() {}
 
 ${rows.map(setterOf).join('\n')}  }
 }

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -90,6 +91,9 @@ public record CallChecks(Slotcast client, String address) {
       calls.add(queue.addAsync(data, options.id("id" + n).build()));
     }
     calls.forEach(CompletableFuture::join);
+    // Unlike a call, a method reference needs access to the class that declares the method.
+    same(Optional.of("id4"),
+        Optional.of("id4").map(options::id).map(AddOptions.Builder::build).flatMap(AddOptions::id));
     same(Set.of("1", "2", "3"), Set.copyOf((List<?>) client.call("SMEMBERS", "reused-set")));
     same(List.of("1", "2", "3"), client.range("reused", "-", "+", 9).stream().map(each -> each.get("n")).toList());
     same(List.of(1, 2, 3), waiting(queue).stream().map(each -> each[0]).toList());

@@ -7,8 +7,8 @@ import java.util.Optional;
 import java.util.Set;
 import slotcast.v1.JobOuterClass;
 
-/** The part of {@link AddOptions} that a job's entry stores as fields. */
-abstract class EntryOptions {
+/** The part of {@link AddOptions} that a job's entry stores as fields. It is public for method references. */
+public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = 64;
   static final Set<String> OWN_FIELDS = Set.of(
       "data",
@@ -62,8 +62,11 @@ abstract class EntryOptions {
   void requireVersions(Jobs jobs) {
   }
 
-  abstract static class Setters {
+  /** The methods of {@link AddOptions.Builder} for these options. */
+  public abstract static class Setters {
     final JobOuterClass.NewJob.Builder job = JobOuterClass.NewJob.newBuilder();
+
+    Setters() {}
 
     /**
      * A job with an {@code id} that the queue remembers is not added again. Only such jobs have progress and results.
