@@ -35,13 +35,13 @@ for (const partitions of [undefined, 2]) {
     )
   })
 
-  test(`a retention comes and goes in ${kind}, and lifts only a keepFinished of 0`, () => {
+  test(`a retention comes and goes in ${kind}, and suspends keepFinished meanwhile`, () => {
     const { configure } = start('retentions')
     for (const [i, [first, during, after]] of [
-      [{ keepFinished: 1000 }, 1000, 1000],
+      [{ keepFinished: 1000 }, -1, 1000],
       [{ keepFinished: -1 }, -1, -1],
       [{ keepFinished: -1, retentionMs: 5 * DAY_MS }, -1, -1],
-      [{ keepFinished: 7, retentionMs: 5 * DAY_MS }, 7, 7],
+      [{ keepFinished: 7, retentionMs: 5 * DAY_MS }, -1, 7],
       [{ keepFinished: 0 }, -1, 0],
       [{ retentionMs: 5 * DAY_MS }, -1, 0],
       [{}, -1, 0],
@@ -52,6 +52,24 @@ for (const partitions of [undefined, 2]) {
       )
       assert.deepEqual(kept, [during, after, after], JSON.stringify(first))
     }
+  })
+
+  test(`a retention keeps more jobs than an earlier keepFinished in ${kind}`, () => {
+    const { site, configure, keys } = start('by age')
+    const length = () => keys().reduce((sum, key) => sum + site.redis(`XLEN ${key}`), 0)
+    configure({ keepFinished: 10 })
+    configure({ retentionMs: DAY_MS })
+    if (partitions) site.redis(`DEL ${keys()[0]}`)
+    site.put(numbered(100))
+    const worker = site.worker({ concurrency: 100 })
+    site.nth(worker, 100)
+    worker.finishAll(worker.jobs, done())
+    site.until('all are done', () => worker.unconfirmed.size === 0)
+    site.pass(1_000)
+    assert.equal(length(), 100)
+    configure({ retentionMs: 0 })
+    site.pass(1_000)
+    assert.equal(length(), 10 * keys().length)
   })
 
   test(`no setting of ${kind} changes another, also in a partition that is made again`, () => {

@@ -223,11 +223,11 @@ export const queueBugs: readonly Planted[] = [
   },
   {
     name: 'retention-resets-history',
-    what: 'a retention replaces the `keepFinished` that was given',
+    what: 'the `keepFinished` that was given does not return when a retention ends',
     edits: [
       {
         file: 'src/machine/stream/jobs/keeping.ts',
-        from: 'const kept = keepFinished ?? (before || undefined)',
+        from: 'const kept = keepFinished ?? afterRetention(before, retentionMs ?? 0)',
         to: 'const kept = keepFinished',
       },
     ],

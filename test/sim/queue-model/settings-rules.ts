@@ -14,8 +14,9 @@ import {
 
 const DEFAULTS = { leaseMs: 30_000, maxDeliveries: 5, backoffMs: [1_000, 60_000], rate: [0, 0] }
 type Option = keyof typeof DEFAULTS
-/** The value of `keepFinished` while a retention lifts one of 0. */
-const BY_AGE = 'by age'
+/** The value of `keepFinished` while a retention suspends it. */
+type Suspended = { readonly returnsAs: unknown }
+const isSuspended = (value: unknown): value is Suspended => 'returnsAs' in Object(value)
 /** A worker that has crashed may count as running for this long. */
 const MISSED_AFTER_MS = 60_000
 /** A handler gets its signal at most this long after its time limit. */
@@ -134,7 +135,7 @@ function optionIn(queue: QueueHistory, group: string, name: Option, span: Span):
   ])
 }
 
-/** A `keepFinished` that was given changes only when it is given again. A retention lifts only one of 0, until it ends. */
+/** A `keepFinished` that was given changes only when it is given again. A retention suspends it until it ends. */
 function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
   const writes = [
     ...configured(queue, 'keepFinished'),
@@ -147,14 +148,14 @@ function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
       ({ settings }) => settings?.retentionMs !== undefined && settings.keepFinished === undefined,
     )
   for (const call of retentions) {
-    const [from, to] = call.settings?.retentionMs ? [[0, null], BY_AGE] : [[BY_AGE], 0]
-    const applies = valuesIn(call, null, writes).map(value => (from as unknown[]).includes(value))
     const isAlone = !retentions.some(other => other !== call && overlaps(other, call))
-    if (applies.includes(true) || !isAlone)
-      writes.push({
-        ...writeOf(call, to),
-        isAcked: call.isAcked && isAlone && !applies.includes(false),
-      })
+    const suspends = Boolean(call.settings?.retentionMs)
+    const before = valuesIn(call, null, writes)
+    for (const kept of new Set(before.map(each => (isSuspended(each) ? each.returnsAs : each)))) {
+      const [now, other] = suspends ? [{ returnsAs: kept }, kept] : [kept, { returnsAs: kept }]
+      writes.push({ ...writeOf(call, now), isAcked: call.isAcked && isAlone })
+      if (!isAlone) writes.push({ ...writeOf(call, other), isAcked: false })
+    }
   }
   const values = valuesIn(span, null, writes)
   // It is a worker that begins to delete finished jobs, so a queue that has had none may still keep them.
@@ -167,7 +168,7 @@ export function keepsEntries(queue: QueueHistory, span: Span): boolean {
   const age = queue.timeline.wall(span.end) - queue.timeline.wall(span.begin)
   const retentions = valuesIn(span, 0, configured(queue, 'retentionMs')) as number[]
   return (
-    keepFinishedIn(queue, span).every(value => value === -1 || value === BY_AGE) &&
+    keepFinishedIn(queue, span).every(value => value === -1 || isSuspended(value)) &&
     retentions.every(ms => ms === 0 || ms > age + 1_000)
   )
 }
@@ -239,7 +240,7 @@ export function* checkSettings(queue: QueueHistory): Generator<Violation> {
     )
     expected.push(['paused', pausedIn(queue, call)], ['keepFinished', keepFinishedIn(queue, call)])
     for (const [name, values] of expected) {
-      if (settings[name] === undefined || values.includes(BY_AGE)) continue
+      if (settings[name] === undefined || values.some(isSuspended)) continue
       if (values.some(value => `${value}` === `${settings[name]}`)) continue
       const text = `${name} of ${group} is ${settings[name]}, not ${[...new Set(values)].join(' or ')}`
       yield { at: call.end, rule: 'settings change only as the manual says', text }

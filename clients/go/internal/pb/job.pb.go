@@ -813,8 +813,8 @@ type QueueSettings struct {
 	Timeout *durationpb.Duration `protobuf:"bytes,6,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Whether workers get no jobs.
 	Paused *bool `protobuf:"varint,7,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
-	// Finished entries are kept until they are this old, for replays; zero: not by age. It replaces `keep_finished`,
-	// unless both are given. Only Configure sets it.
+	// Finished entries are kept until they are this old, for replays; zero: not by age. It suspends `keep_finished`
+	// until it is zero again, unless both are given. Only Configure sets it.
 	Retention *durationpb.Duration `protobuf:"bytes,8,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Groups beside `workers`, each of which gets every job. Only Configure sets it: missing groups are created at the
 	// oldest entry, and others stay.

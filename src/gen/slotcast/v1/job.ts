@@ -281,8 +281,8 @@ export interface QueueSettings {
     | boolean
     | undefined;
   /**
-   * Finished entries are kept until they are this old, for replays; zero: not by age. It replaces `keep_finished`,
-   * unless both are given. Only Configure sets it.
+   * Finished entries are kept until they are this old, for replays; zero: not by age. It suspends `keep_finished`
+   * until it is zero again, unless both are given. Only Configure sets it.
    */
   retention:
     | Duration

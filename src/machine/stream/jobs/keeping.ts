@@ -1,10 +1,11 @@
-// Turns `keepFinished` and `retentionMs` into the limits of a stream, so that neither changes the other.
+// Turns `keepFinished` and `retentionMs` into the limits of a stream.
 //
-// A stream deletes a finished entry when it exceeds MAXLEN or MAXAGE. A retention must therefore lift a `keepFinished`
-// of 0, which returns when the retention ends. To tell that from a `keepFinished` of -1, which stays, the latter is
-// stored as the largest MAXLEN while there is a retention. All of this applies from FENCE_LEVEL on.
+// A stream deletes a finished entry when it exceeds MAXLEN or MAXAGE. A retention that is given alone therefore suspends
+// `keepFinished`, which returns when the retention ends. Meanwhile a MAXLEN that no stream reaches remembers it: none
+// for 0, the largest for -1, and the largest less the count for any other. Below FENCE_LEVEL it returns as 0.
 
 import { FENCE_LEVEL, type Level } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
 import {
   NO_LIMIT,
   NO_RETENTION,
@@ -12,7 +13,21 @@ import {
   type Retention,
 } from '../delivery/stream-delivery.ts'
 import type { Stream } from '../stream.ts'
-import type { QueueSettings } from './queue-settings.ts'
+
+/** No stream reaches a larger count either, so such a count need not be suspended. */
+const SUSPENDED_MAX = 2 ** 32
+
+function isSuspended(count: number): boolean {
+  return count < RETAINED_MAX && count >= RETAINED_MAX - SUSPENDED_MAX
+}
+
+/** What `keepFinished` becomes when only the retention is given. Undefined: the default applies. */
+export function afterRetention(kept: number | undefined, retentionMs: Ms): number | undefined {
+  if (kept === undefined) return undefined
+  if (retentionMs === 0) return isSuspended(kept) ? RETAINED_MAX - kept : kept
+  if (kept === 0) return undefined
+  return kept > 0 && kept <= SUSPENDED_MAX ? RETAINED_MAX - kept : kept
+}
 
 /** The MAXLEN that stands for `keepFinished` in a stream with this MAXAGE. */
 export function maxLengthFor(keepFinished: number, maxAge: number, level: Level): number {
@@ -20,23 +35,28 @@ export function maxLengthFor(keepFinished: number, maxAge: number, level: Level)
   return keepsAll && level >= FENCE_LEVEL ? RETAINED_MAX : keepFinished
 }
 
-/** The reverse of `maxLengthFor`. */
+/** The `keepFinished` that applies now, as users see it. */
 export function keepFinishedOf({ maxLength }: Retention, level: Level): number {
-  return maxLength === RETAINED_MAX && level >= FENCE_LEVEL ? NO_LIMIT : maxLength
+  const keepsAll = maxLength === RETAINED_MAX || isSuspended(maxLength)
+  return keepsAll && level >= FENCE_LEVEL ? NO_LIMIT : maxLength
 }
 
-/** The `keepFinished` that the stream has, apart from its retention. Undefined: nobody has given one. */
+/** The `keepFinished` that the stream has, also if it is suspended. Undefined: nobody has given one. */
 export function givenKeepFinished({ delivery, queue }: Stream, level: Level): number | undefined {
   const retention = delivery?.retention ?? NO_RETENTION
   const isLifted = level >= FENCE_LEVEL && retention.maxAge !== NO_LIMIT
   const isGiven = retention.maxLength !== NO_LIMIT || (queue?.isPinned('maxLength') && !isLifted)
-  return isGiven ? keepFinishedOf(retention, level) : undefined
+  if (!isGiven) return undefined
+  return isSuspended(retention.maxLength) ? retention.maxLength : keepFinishedOf(retention, level)
 }
 
 /** What configuring the queue changes of the stream's limits. @returns null: nothing */
 export function limitsFor(
   stream: Stream,
-  { keepFinished, retentionMs }: QueueSettings,
+  {
+    keepFinished,
+    retentionMs,
+  }: { keepFinished?: number | undefined; retentionMs?: Ms | undefined },
   level: Level,
 ): Partial<Retention> | null {
   const ageBefore = stream.delivery?.retention.maxAge ?? NO_LIMIT
@@ -44,7 +64,7 @@ export function limitsFor(
   const staysWithout = level >= FENCE_LEVEL && maxAge === NO_LIMIT && ageBefore === NO_LIMIT
   if (keepFinished === undefined && (retentionMs === undefined || staysWithout)) return null
   const before = level >= FENCE_LEVEL ? givenKeepFinished(stream, level) : undefined
-  const kept = keepFinished ?? (before || undefined)
+  const kept = keepFinished ?? afterRetention(before, retentionMs ?? 0)
   const byDefault = maxAge === NO_LIMIT ? 0 : NO_LIMIT
   const maxLength = kept === undefined ? byDefault : maxLengthFor(kept, maxAge, level)
   return { maxLength, policy: 'acked', ...(retentionMs !== undefined && { maxAge }) }

@@ -10,6 +10,7 @@ import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
 import { conflictOf, DEFAULT_SETTINGS, NUMBER_MAX } from '../delivery/group-settings.ts'
 import { NO_LIMIT, RETAINED_MAX } from '../delivery/stream-delivery.ts'
 import { GROUPS_MAX, OPTION_BITS } from './format.ts'
+import { afterRetention } from './keeping.ts'
 
 /** See `QueueSettings` in job.proto. */
 export type QueueSettings = {
@@ -100,12 +101,10 @@ export function workerFault({ retentionMs, groups }: QueueSettings): ErrorReply 
 export function merged(stored: QueueSettings, change: QueueSettings, level: Level): QueueSettings {
   const given = Object.entries(change).filter(([, value]) => value !== undefined)
   const groups = [...new Set([...(stored.groups ?? []), ...(change.groups ?? [])])]
-  // A retention lifts a `keepFinished` of 0 (keeping.ts). Earlier levels replace any.
-  const lifts =
-    level < FENCE_LEVEL
-      ? change.retentionMs !== undefined
-      : Boolean(change.retentionMs) && stored.keepFinished === 0
-  const replaced = lifts ? { keepFinished: undefined } : {}
+  const { retentionMs } = change
+  const before = level < FENCE_LEVEL ? undefined : stored.keepFinished
+  const replaced =
+    retentionMs === undefined ? {} : { keepFinished: afterRetention(before, retentionMs) }
   return { ...stored, ...replaced, ...Object.fromEntries(given), groups }
 }
 
