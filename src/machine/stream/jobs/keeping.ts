@@ -1,8 +1,8 @@
 // Turns `keepFinished` and `retentionMs` into the limits of a stream.
 //
-// A stream deletes a finished entry when it exceeds MAXLEN or MAXAGE. A retention that is given alone therefore suspends
-// `keepFinished`, which returns when the retention ends. Meanwhile a MAXLEN that no stream reaches remembers it: none
-// for 0, the largest for -1, and the largest less the count for any other. Below FENCE_LEVEL it returns as 0.
+// A stream deletes a finished entry when it exceeds MAXLEN or MAXAGE. A retention that is given alone therefore
+// suspends `keepFinished`, which returns when the retention ends. Meanwhile a MAXLEN that no stream reaches remembers
+// it: none for 0, the largest for -1, and the largest less the count for any other. Below FENCE_LEVEL it returns as 0.
 
 import { FENCE_LEVEL, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
