@@ -180,6 +180,12 @@ function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
 function mayFail(queue: QueueHistory, call: Call): boolean {
   const { job, byId, method, partitions, error } = call
   if (queue.timeline.hasFault(call) || queue.mayChangeShape(call)) return true
+  // An add of a schedule gives up for now if several others keep changing its name.
+  const rivals = queue
+    .callsOf('addSchedule')
+    .filter(each => each !== call && each.schedule === call.schedule && overlaps(each, call))
+  if (method === 'addSchedule' && rivals.length > 1 && error?.text.startsWith('TRYAGAIN'))
+    return true
   // The token of a page belongs to the shape that the queue had at the first one.
   if (call.paging !== undefined && queue.mayChangeShape(call.paging)) return true
   if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
