@@ -267,6 +267,6 @@ export const queueBugs: readonly Planted[] = [
         to: '',
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, seeds: '1..500', likely: 161 },
   },
 ]
