@@ -20,10 +20,10 @@
 //
 //   replies per producer, and their bytes   drops the producer's oldest replies, but always keeps the last one
 //   bytes of all replies and waits          shortens first the producers above REPLY_BYTES_MAX, then those above
-//                                           an equal share; each time the one silent for the longest first
+//                                           a fair share; each time the one silent for the longest first
 //   number of producers                     retires the one silent for the longest
 //   number of tombstones                    drops the oldest, unless their producers may still repeat a command: then
-//                                           a new producer is refused
+//                                           a new producer is refused, but not one that has a tombstone
 //
 // A producer is also retired when it has been silent for PRODUCER_KEPT_MS (retire-step.ts). Its session becomes a
 // tombstone, whose floor is its highest number. So a late retry is in doubt, and a new number revives the session.
@@ -66,6 +66,7 @@ const WITHOUT_BUDGET: Bounds = {
   replyBytes: ALL_REPLY_BYTES_MAX,
   places: PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE,
   tombstones: 0,
+  youngTombstones: 0,
 }
 /** How long a producer is remembered after its last command: within this time it may repeat one. */
 export const PRODUCER_KEPT_MS: Ms = 10 * 60_000
@@ -78,6 +79,8 @@ const RETIRE_DELAY_MS: Ms = 2_000
 export const TOMBSTONE_KEPT_MS: Ms = 5 * 24 * 60 * 60_000
 /** Dropping tombstones takes a scan of all, so it is done for this much time at once. */
 const TOMBSTONE_STEP_MS: Ms = 60 * 60_000
+/** A producer that returns frees its tombstone, so the one that makes room for it may exceed the limit by so many rows. */
+const EXCHANGED_ROWS = 2 * (1 + WAITING_MAX)
 /** Memory per waiting command, as measured. */
 const WAIT_BYTES = 24
 
@@ -197,9 +200,14 @@ export class ProducerSessions {
    */
   begin(id: string, epoch: number, sequence: number, now: Ms): Reply | ProducerState {
     let producer = this.#producers.get(id)
-    if (epoch < (producer?.epoch ?? this.#retiredEpoch(id))) return staleEpoch
+    const known = producer ?? this.#tombstoneOf(id)
+    if (epoch < (known?.epoch ?? 0)) return staleEpoch
     if (this.firstReleaseEntry > 0) producer = this.#enterAsFirstRelease(id, epoch)
-    else if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
+    else if (
+      producer === undefined &&
+      !this.#hasRoom(ownerOf(id), now, known === null ? 0 : EXCHANGED_ROWS)
+    )
+      return tooManyProducers
     else if (producer?.epoch !== epoch || producer.lastSeenAt !== now)
       producer = this.enter(id, epoch, now)
     const kept = producer.replies.get(sequence)
@@ -208,9 +216,8 @@ export class ProducerSessions {
     return isForgotten ? forgotten : producer
   }
 
-  /** The epoch of the producer's tombstone; 0: it has none. */
-  #retiredEpoch(id: string): number {
-    return this.tombstones.size === 0 ? 0 : (this.tombstones.get(tombstoneKey(id))?.epoch ?? 0)
+  #tombstoneOf(id: string): Tombstone | null {
+    return this.tombstones.size === 0 ? null : this.tombstones.get(tombstoneKey(id))
   }
 
   /** The session for a command that was accepted, here or by the source of a move. */
@@ -285,7 +292,7 @@ export class ProducerSessions {
     this.#mergeTombstones(ledger.tombstones, slots)
     for (const theirs of ledger.#producers.values()) {
       const ours = this.#producers.get(theirs.id)
-      if ((ours?.epoch ?? this.#retiredEpoch(theirs.id)) > theirs.epoch) continue
+      if (((ours ?? this.#tombstoneOf(theirs.id))?.epoch ?? 0) > theirs.epoch) continue
       // A producer that may repeat a command is kept even if there is no room. With a budget, `retire` makes room later.
       if (ours === undefined && this.#budget === 0)
         if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.lastSeenAt >= PRODUCER_KEPT_MS)
@@ -337,9 +344,11 @@ export class ProducerSessions {
   #relieve(): void {
     if (this.firstReleaseEntry > 0) return
     const relieved = this.#bounds.replyBytes * RELIEVED_SHARE
-    // With a budget, equal shares fill only half, so the producers that are active keep all their replies.
-    const shared = this.#budget === 0 ? relieved : relieved / 2
-    for (const most of [this.#budget === 0 ? REPLY_BYTES_MAX : shared, shared / this.size])
+    // With a budget, fair shares fill only half, so the producers that are active keep all their replies.
+    const half = relieved / 2
+    const shares =
+      this.#budget === 0 ? [REPLY_BYTES_MAX, relieved / this.size] : [half, this.#fairShare(half)]
+    for (const most of shares)
       for (const producer of this.#producers.values()) {
         if (this.bytes <= relieved) return
         if (producer.bytes <= most) continue
@@ -348,6 +357,17 @@ export class ProducerSessions {
           if (producer.replies.size > 0) this.#dropReply(producer)
           else this.#dropWait(producer)
       }
+  }
+
+  /** The most that each producer may keep so that all fit `bytes`. What the small ones leave is for the others. */
+  #fairShare(bytes: number): number {
+    const sizes = Float64Array.from(this.#producers.values(), producer => producer.bytes).sort()
+    let left = bytes
+    for (const [i, size] of sizes.entries()) {
+      if (size * (sizes.length - i) > left) return left / (sizes.length - i)
+      left -= size
+    }
+    return bytes
   }
 
   /** Drops the oldest reply. */
@@ -375,8 +395,9 @@ export class ProducerSessions {
     const [oldest] = this.#producers.values()
     if (oldest !== undefined && oldest.lastSeenAt > now + limits.futureMsMax) return true
     const isDue = oldest !== undefined && this.#mustRetire(oldest, now - RETIRE_DELAY_MS)
-    const room = this.#bounds.tombstones - this.tombstones.size
-    if (room > 0 || (room === 0 && !isDue)) return isDue
+    const { size } = this.tombstones
+    if (isDue && size < this.#bounds.youngTombstones) return true
+    if (!isDue && size <= this.#bounds.tombstones) return false
     // Without room, a step helps only if it may drop a tombstone.
     return this.tombstones.hasUntil(now - PRODUCER_KEPT_MS - RETIRE_DELAY_MS)
   }
@@ -409,33 +430,33 @@ export class ProducerSessions {
   }
 
   /** Turns a session into a tombstone. @returns false: there is no room for one */
-  #retire(producer: ProducerState, now: Ms): boolean {
+  #retire(producer: ProducerState, now: Ms, spareRows = 0): boolean {
     const { id, lastSeenAt } = producer
     if (now - lastSeenAt >= PRODUCER_KEPT_MS)
       this.tombstones.dropUntil(lastSeenAt - (lastSeenAt % TOMBSTONE_STEP_MS) - TOMBSTONE_KEPT_MS)
-    if (!this.#hasTombstoneRoom(now)) return false
+    if (!this.#hasTombstoneRoom(now, spareRows)) return false
     this.#forget(producer)
     this.tombstones.add(tombstoneKey(id), producer.tombstone)
     return true
   }
 
   /** Makes room for a tombstone, if necessary by dropping those whose producers can no longer repeat a command. */
-  #hasTombstoneRoom(now: Ms): boolean {
+  #hasTombstoneRoom(now: Ms, spareRows = 0): boolean {
     const { tombstones } = this
     const most = this.#bounds.tombstones
     if (tombstones.size < most) return true
     tombstones.restamp(now)
     tombstones.shrink(Math.floor(most * RELIEVED_SHARE), now - PRODUCER_KEPT_MS)
-    return tombstones.size < most
+    return tombstones.size < this.#bounds.youngTombstones + spareRows
   }
 
   /** Makes room for one more producer of a user, at the cost of those that have been silent for the longest. */
-  #hasRoom(owner: string, now: Ms): boolean {
+  #hasRoom(owner: string, now: Ms, spareRows = 0): boolean {
     while (this.#isFullFor(owner)) {
       const [oldest] = this.#producers.values()
       if (oldest === undefined) return false
       if (this.#budget > 0) {
-        if (!this.#retire(oldest, now)) return false
+        if (!this.#retire(oldest, now, spareRows)) return false
         // After the budget has shrunk, the rest is left to `retire`, which bounds its work.
         if (this.size >= this.#bounds.places) return true
       } else if (now - oldest.lastSeenAt >= PRODUCER_KEPT_MS) this.#forget(oldest)

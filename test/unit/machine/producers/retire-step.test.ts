@@ -4,7 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RECLAIM_LEVEL } from '../../../../src/base/level.ts'
 import { BUDGET_BYTES_MIN, boundsOf } from '../../../../src/machine/producers/budget.ts'
-import { PRODUCER_KEPT_MS, TOMBSTONE_KEPT_MS } from '../../../../src/machine/producers/sessions.ts'
+import {
+  PRODUCER_KEPT_MS,
+  PRODUCERS_MAX,
+  TOMBSTONE_KEPT_MS,
+} from '../../../../src/machine/producers/sessions.ts'
 import { TOMBSTONE_BYTES } from '../../../../src/machine/producers/tombstones.ts'
 import { collect } from '../../../support/collect.ts'
 import { markOf, plain, restored, snapshotBytes } from '../run.ts'
@@ -161,11 +165,49 @@ test('too many producers are retired early, and are refused before a young tombs
   assert.equal(shard.tidy(), 0)
   const { machine } = shard
   shard.machine = restored(snapshotBytes(machine))
-  assert.match(send(shard, 'first', 1, 'INCR a'), /^!(INDOUBT|TRYAGAIN)/)
+  assert.match(send(shard, 'first', 1, 'INCR a'), IN_DOUBT)
   shard.machine = machine
   pass(SILENCE + MINUTE, shard)
   assert.equal(machine.producers.size, 0)
   assert.equal(crowd(shard, 'r', 5_000), 0)
+})
+
+test('a producer that was crowded out goes on while new ones are refused', () => {
+  const shard = shardOf()
+  send(shard, 'lasting', 1, 'INCR a')
+  shard.tidy()
+  assert.ok(crowd(shard, 'p', SMALL.tombstones + 1_000) > 0)
+  const { memoryBytes } = shard.machine.producers
+  assert.equal(send(shard, 'lasting', 2, 'INCR a'), '2')
+  for (let i = 0; i < 1_000; i += 1) assert.match(send(shard, `p${i}`, 2, 'INCR b'), /^\d+$/)
+  assert.equal(shard.machine.producers.memoryBytes, memoryBytes)
+  assert.equal(crowd(shard, 'q', 1), 1)
+})
+
+test('a shard of a small node takes as many producers in ten minutes as one without a budget', () => {
+  const budget = 4 * BUDGET_BYTES_MIN
+  const shard = shardOf('ab', budget)
+  send(shard, 'first', 1, 'INCR a')
+  shard.tidy()
+  assert.equal(crowd(shard, 'p', PRODUCERS_MAX), 0)
+  assert.equal(shard.tidy(), 0)
+  assert.ok(shard.machine.producers.memoryBytes <= 1.75 * budget)
+  pass(SILENCE + MINUTE, shard)
+  assert.ok(shard.machine.producers.memoryBytes <= budget / 4)
+})
+
+test('many clients with one reply each do not take the share of those with deep pipelines', () => {
+  const shard = shardOf('ab', 8 * BUDGET_BYTES_MIN)
+  const pipelines = Array.from({ length: 60 }, (_, i) => `deep${i}`)
+  crowd(shard, 'p', 1_500)
+  for (let sent = 0; sent < 1_000; sent += 100) {
+    pass(10, shard)
+    for (const id of pipelines)
+      shard.apply(Array.from({ length: 100 }, (_, i) => marked(id, sent + i, 'INCR a')))
+    // After a failover, each repeats what it has had in flight.
+    for (const id of pipelines) assert.match(send(shard, id, sent, 'INCR a'), /^\d+$/)
+  }
+  assert.equal(shard.run('GET', 'a'), '60000')
 })
 
 test('a replica that began with a snapshot retires and drops the same producers', () => {
