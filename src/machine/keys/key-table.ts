@@ -31,7 +31,7 @@ export class KeyTable {
     this.nextNumber = number + 1
     if (expiry !== 0) this.store.setExpiry(record, expiry)
     if (!(value instanceof Stream)) return record
-    if (!value.isPlain) this.alarms.adopt(key)
+    if (value.needsAlarm) this.alarms.adopt(key)
     this.longStreams.note(key, value)
     return record
   }

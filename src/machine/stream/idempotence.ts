@@ -2,8 +2,8 @@
 //
 // The last iids of each producer are remembered for a limited time after their entries. The time comes
 // with the commands: expired iids are dropped when their producer adds again, and each addition also drops
-// a few silent producers. All limits are deterministic: iids and bytes per producer, producers and bytes
-// per stream.
+// a few silent producers. From RECLAIM_LEVEL on, the stream's alarm drops the others. All limits are deterministic:
+// iids and bytes per producer, producers and bytes per stream.
 
 import type { Reader } from '../../base/bytes.ts'
 import { LinkedMap } from '../../base/linked-map.ts'
@@ -23,6 +23,8 @@ const PRODUCERS_MAX = 16_384
 const STREAM_BYTES_MAX = 64 * 1024 * 1024
 /** Most silent producers that one addition drops. */
 const SILENT_DROPPED_MAX = 4
+/** The leader waits so much longer, so that one log entry drops many silent producers. */
+const DROP_DELAY_MS = 10_000
 
 export type IdempotenceFacts = {
   /** Seconds for which an iid is remembered after the time of its entry. */
@@ -147,6 +149,31 @@ export class Idempotence {
     this.#bound(now)
   }
 
+  /** When a leader should have the silent producers dropped, Unix ms; Infinity: there are no producers. */
+  get dropsAt(): number {
+    const [oldest] = this.#producers.values()
+    return (oldest?.lastMs ?? Number.POSITIVE_INFINITY) + this.duration * 1000 + DROP_DELAY_MS
+  }
+
+  get producerCount(): number {
+    return this.#producers.size
+  }
+
+  /** Drops the producers whose iids have all expired. */
+  dropSilent(now: number): void {
+    const horizon = this.#horizon(now)
+    for (const [producer, iids] of this.#producers) {
+      if (iids.lastMs > horizon) return
+      this.#drop(producer, iids)
+    }
+  }
+
+  #drop(producer: string, iids: Iids): void {
+    this.#producers.delete(producer)
+    this.#count(iids, -1)
+    this.#bytes -= iids.size
+  }
+
   #bound(now: number): void {
     const horizon = this.#horizon(now)
     let dropped = 0
@@ -154,9 +181,7 @@ export class Idempotence {
       const isFull = this.#producers.size > PRODUCERS_MAX || this.#bytes > STREAM_BYTES_MAX
       const isSilent = iids.lastMs <= horizon && dropped < SILENT_DROPPED_MAX
       if (this.#producers.size === 1 || (!isFull && !isSilent)) return
-      this.#producers.delete(producer)
-      this.#count(iids, -1)
-      this.#bytes -= iids.size
+      this.#drop(producer, iids)
       dropped += 1
     }
   }

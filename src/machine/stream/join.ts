@@ -67,7 +67,7 @@ export class Join {
     this.#joinGroups()
     sweepAgain(stream)
     state.table.longStreams.note(key, stream)
-    if (!stream.isPlain) state.alarms.advance(key, 0)
+    if (stream.needsAlarm) state.alarms.advance(key, 0)
     state.touch(key)
   }
 

@@ -164,6 +164,11 @@ export class Stream implements Value {
     return this.delivery === null && this.groups.managed.length === 0
   }
 
+  /** Whether time alone may change it (delivery/alarms.ts). */
+  get needsAlarm(): boolean {
+    return !this.isPlain || this.idempotence !== null
+  }
+
   /** See `Runs.bytes`. */
   get bytes(): number {
     return this.runs.bytes

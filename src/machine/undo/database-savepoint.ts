@@ -145,7 +145,7 @@ export class DatabaseSavepoint {
   #finish(record: KeyRecord, { key, expiry }: SavedKey): void {
     this.#store.setExpiry(record, expiry)
     this.#store.noteFields(record)
-    if (record.value instanceof Stream && !record.value.isPlain) this.#alarms.adopt(key)
+    if (record.value instanceof Stream && record.value.needsAlarm) this.#alarms.adopt(key)
     else this.#alarms.remove(key)
     if (record.value instanceof Stream) this.#longStreams.note(key, record.value)
     this.#keyspace.queues?.keys.count(record, 1)

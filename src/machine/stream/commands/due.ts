@@ -1,6 +1,6 @@
 // The commands that a leader proposes when the alarm of a stream fires (delivery/alarm-clock.ts).
 //
-//   slotcast.due    key tasks [FULL]      ends leases and entries, and trims. FULL: recurring entries wait
+//   slotcast.due    key tasks [FULL]      ends leases, entries and idempotent IDs, and trims. FULL: recurring entries wait
 //   slotcast.arrive key tasks FULL|ALL [id how]...   the same, but ends only these entries (`Arrival`)
 //   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none
 //   slotcast.forget key group name ...    deletes consumers that have been silent for CONSUMERTTL
@@ -10,6 +10,7 @@
 
 import { Argv } from '../../../base/argv.ts'
 import { DATABASE_MARK, parseMarked } from '../../../base/database.ts'
+import { RECLAIM_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type CommandSpec, type Forecasting, isError } from '../../command.ts'
@@ -134,6 +135,7 @@ function runDue(unbounded: DeliveryStep, argv: Argv): void {
   if (argv.is(0, 'SLOTCAST.ARRIVE'))
     endNamed(step, argv.is(3, 'FULL') ? 'no-growth' : 'all', arrivalsOf(argv))
   else endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
+  if (step.at.level >= RECLAIM_LEVEL) step.stream.idempotence?.dropSilent(step.at.now)
   trimAndReschedule(step)
 }
 

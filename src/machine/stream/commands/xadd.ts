@@ -240,10 +240,20 @@ function firstOf(stream: Stream | null, args: XaddArgs, now: number): StreamId |
 }
 
 /** Remembers the idempotent ID that `firstOf` set. */
-function remember(stream: Stream, args: XaddArgs, id: StreamId, now: number): void {
+function remember(
+  state: Keyspace,
+  key: string,
+  stream: Stream,
+  args: XaddArgs,
+  id: StreamId,
+  now: number,
+): void {
   stream.idempotence ??= new Idempotence()
+  const { idempotence } = stream
   const producer = (args.argv as Argv).latin1(args.producer)
-  stream.idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
+  const isFirst = idempotence.producerCount === 0
+  idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
+  if (isFirst) state.alarms.advance(key, idempotence.dropsAt)
 }
 
 /** Whether no worker would get this job, because its queue has partitions and only their list is gone. */
@@ -276,7 +286,7 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (stream.append(id, argv, args.firstField, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)
-  if (args.producer > 0 && first === null) remember(stream, args, id, at.now)
+  if (args.producer > 0 && first === null) remember(state, key, stream, args, id, at.now)
   const ttl = args.delivery?.ttl ?? null
   if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
   if (state.shared.listener !== null) state.notify(EVENT.STREAM, 'xadd', key)
@@ -311,7 +321,7 @@ function appendLater(
   if (isError(later)) return later
   const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at))
   if (isError(id)) return id
-  if (args.producer > 0) remember(later.stream, args, id, at.now)
+  if (args.producer > 0) remember(state, key, later.stream, args, id, at.now)
   trimAndReschedule(later)
   return { kind: 'id', id }
 }

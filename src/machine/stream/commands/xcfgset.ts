@@ -225,6 +225,7 @@ export const xidmprecord = command('xidmprecord', {
     if (known !== null) return equalIds(known, id) ? OK : otherEntry
     idempotence.remember(producer, argv.buffer, argv.from(3), argv.to(3), id, at.now)
     stream.idempotence = idempotence
+    state.alarms.advance(argv.latin1(1), idempotence.dropsAt)
     noteUnannounced(state, argv.latin1(1))
     return OK
   },

@@ -4,6 +4,7 @@
 // readers, which time may have served, and sets the alarm anew.
 
 import type { Argv } from '../../../base/argv.ts'
+import { type Level, RECLAIM_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms, Term } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -22,6 +23,8 @@ import { type ArrivalEnv, type DueStream, StoredArrivals } from './stored-arriva
 
 /** Streams that one pass looks at. A managed group counts as one more. */
 const LOOKS_MAX = 500
+/** Idempotent producers that count as one look if they may be dropped. */
+const PRODUCERS_A_LOOK = 16
 /** Streams with tasks in one log entry. The same for consumers that are forgotten. */
 const NAMED_MAX = 250
 /** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
@@ -46,6 +49,7 @@ export interface AlarmEnv extends ArrivalEnv {
   /** null: recurring entries with cron rules end after their next occurrence. */
   readonly calendar: Calendar | null
   readonly nextAlarm: Ms
+  clusterLevel(): Level
   prefetchOwn(command: Argv, now: Ms): void
 }
 
@@ -140,6 +144,7 @@ export class AlarmClock {
       const names = silentConsumers(group, group.management as Management, pass)
       if (names.length > 0) commands.push(commandIn(keyspace, forgetCommand(key, name, names)))
     }
+    this.#dropIds(keyspace, key, stream, pass)
     // If only an extent can tell, the command finds out.
     const dueAt = stream.orElse(() => taskAt(stream, now, election.at), now)
     if (dueAt <= now) {
@@ -152,6 +157,14 @@ export class AlarmClock {
       keyspace.shared.changeNumber += 1
       keyspace.wake(key)
     }
+  }
+
+  /** Has the idempotent IDs of silent producers dropped, which takes no tasks. */
+  #dropIds(keyspace: Keyspace, key: string, { idempotence }: Stream, pass: Pass): void {
+    if (idempotence === null || idempotence.dropsAt > pass.now) return
+    if (this.#machine.clusterLevel() < RECLAIM_LEVEL) return
+    pass.looks += idempotence.producerCount / PRODUCERS_A_LOOK
+    pass.commands.push(commandIn(keyspace, dueCommand(key, 0, false)))
   }
 
   #plan(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {

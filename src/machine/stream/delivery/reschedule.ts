@@ -14,6 +14,8 @@ import { sweepAgain, trim, trimsAt } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
+/** Below RECLAIM_LEVEL expired idempotent IDs stay, and the leader looks at them this often. */
+const IDS_AGAIN_MS: Ms = 60_000
 
 /** The lowest ID that has an end although trimming has removed its entry, or null. */
 function trimmedEnd(stream: Stream): StreamId | null {
@@ -65,7 +67,8 @@ export function taskAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
 
 /** The exact time of the alarm; Infinity: the stream needs none. */
 export function alarmAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
-  let first = streamAlarmAt(stream, now)
+  const dropsAt = stream.idempotence?.dropsAt ?? NEVER
+  let first = Math.min(streamAlarmAt(stream, now), dropsAt > now ? dropsAt : now + IDS_AGAIN_MS)
   for (const [, group] of stream.groups.managed)
     first = Math.min(first, groupAlarmAt(group, now, electedAt))
   return first
