@@ -55,7 +55,7 @@ function addJobs(count: number): Promise<void> {
   })
 }
 
-test('40 clients in turn add jobs, and their replies stay within the budget', () => addJobs(40))
+fullTest('40 clients in turn add jobs, and their replies stay within the budget', () => addJobs(40))
 
 fullTest('5,000 clients in turn add jobs, and none is refused', () => addJobs(5_000))
 

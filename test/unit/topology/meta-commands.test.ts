@@ -96,6 +96,15 @@ test('a token admits as many nodes as it says until it expires, and a node may a
   refuses(joined, { ...joining(6), tokenHash: HASH }, /used up/)
 })
 
+test('the map keeps 256 tokens, and drops the expired ones with the next', () => {
+  const token = (i: number) =>
+    ({ kind: 'TOKEN', hash: String(i).padStart(64, '0'), uses: 1, ttlMs: 1_000 }) as const
+  const map = after(FOUR, ...Array.from({ length: 256 }, (_, i) => token(i)))
+  refuses(map, token(256), /256 join tokens/)
+  const later = applyCommand(map, token(256), NOW + 1_000)
+  assert.equal(typeof later === 'string' ? later : later.map.tokens.length, 1)
+})
+
 test('the number of a removed node is not given again', () => {
   const map = after(FOUR, joining(5), { kind: 'REMOVE', node: 5 })
   refuses(map, joining(5), /n5 was removed/)
