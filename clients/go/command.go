@@ -27,7 +27,6 @@ type command struct {
 	marked     bool // a shard recognizes it by its producer's mark
 	blocks     bool
 	small      bool // its reply has a few bytes
-	servesAdds bool // an add may need it, so it goes on while Close waits for those
 }
 
 func newCommand(args []any) (command, error) {

@@ -56,15 +56,20 @@ func (c *Client) run(ctx context.Context, cmd command) (reply any, err error) {
 		defer p.end(mark)
 	}
 	err = c.repeat(ctx, cmd, func(n *node, doubtSince time.Time) (inDoubt bool, err error) {
-		reply, inDoubt, err = n.execute(ctx, c.lifeOf(cmd), cmd, mark, doubtSince)
+		reply, inDoubt, err = n.execute(ctx, c.lifeOf(ctx), cmd, mark, doubtSince)
 		return inDoubt, err
 	})
 	return reply, err
 }
 
+type forAddsKey struct{}
+
+// forAdds marks the commands that an add needs, which go on while Close waits for the adds.
+func forAdds(ctx context.Context) context.Context { return context.WithValue(ctx, forAddsKey{}, true) }
+
 // lifeOf returns the context with which Close ends a command.
-func (c *Client) lifeOf(cmd command) context.Context {
-	if cmd.servesAdds {
+func (c *Client) lifeOf(ctx context.Context) context.Context {
+	if ctx.Value(forAddsKey{}) != nil {
 		return c.cluster.ctx
 	}
 	return c.serving
@@ -74,7 +79,7 @@ func (c *Client) lifeOf(cmd command) context.Context {
 func (c *Client) repeat(
 	ctx context.Context, cmd command, try func(n *node, doubtSince time.Time) (inDoubt bool, err error),
 ) error {
-	r, life := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}, c.lifeOf(cmd)
+	r, life := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}, c.lifeOf(ctx)
 	for {
 		if life.Err() != nil {
 			return r.giveUp(ErrClosed)

@@ -132,7 +132,7 @@ func (q *Queue[T]) needVersion(ctx context.Context, version int64, what string) 
 		return q.err
 	}
 	// Any answer tells the version, even a refusal.
-	_, err := q.client.run(ctx, command{argv: [][]byte{[]byte("PING")}, slot: noSlot, repeatable: true, servesAdds: true})
+	_, err := q.client.Do(ctx, "PING")
 	switch {
 	case q.client.cluster.version.isAtLeast(version):
 		return nil

@@ -33,9 +33,8 @@ func (q *Queue[T]) ask(ctx context.Context, method string, request, response pro
 	defer cancel()
 	// By the time of a repetition the job may have died again, or a new one may have its ID.
 	cmd := command{slot: q.slot(), repeatable: method != "Retry" && method != "Remove" && method != "Redrive"}
-	cmd.servesAdds = method == "Locate"
 	return q.client.repeat(ctx, cmd, func(n *node, _ time.Time) (bool, error) {
-		return n.invoke(ctx, q.client.lifeOf(cmd), method, request, response)
+		return n.invoke(ctx, q.client.lifeOf(ctx), method, request, response)
 	})
 }
 

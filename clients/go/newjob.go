@@ -75,7 +75,7 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 		return err
 	}
 	if name, version := o.newest(); version > 0 {
-		if err := q.needVersion(p.ctx, version, "the option "+name); err != nil {
+		if err := q.needVersion(forAdds(p.ctx), version, "the option "+name); err != nil {
 			return err
 		}
 	}

@@ -108,10 +108,12 @@ func (q *Queue[T]) locate(ctx context.Context, asked question) (layout, error) {
 		}
 		select {
 		case <-l.done:
-			// The end of another caller's context is no answer.
-			if l.question == asked && (l.err == nil || isPermanent(l.err)) {
+			// The end of another caller's context is no answer, and Close ends the question of a read before that of an add.
+			if l.question == asked && (l.err == nil || isPermanent(l.err) && !errors.Is(l.err, ErrClosed)) {
 				return l.found, l.err
 			}
+		case <-q.client.lifeOf(ctx).Done():
+			return layout{}, ErrClosed
 		case <-ctx.Done():
 			return layout{}, lateKeys(ctx.Err(), q.name)
 		}
@@ -140,9 +142,6 @@ func (q *Queue[T]) declared() uint32 { return uint32(q.options.Partitions) }
 func (q *Queue[T]) declare(ctx context.Context) error {
 	if q.err != nil || q.declared() == 0 || q.checked.Load() {
 		return q.err
-	}
-	if q.client.serving.Err() != nil {
-		return ErrClosed
 	}
 	_, err := q.locate(ctx, question{partitions: q.declared()})
 	return q.noteCheck(err)

@@ -1,6 +1,7 @@
 package slotcast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -9,7 +10,7 @@ import (
 )
 
 const (
-	redriveCallCount, redriveCommandCount = 1000, 100
+	redrivePageCount, redriveCommandCount = 1000, 100
 	// One XGROUP REDRIVE searches at least this many dead letters of 16 KiB.
 	redriveSearched = 1000
 )
@@ -30,27 +31,51 @@ func (g *Group[T]) RedriveN(ctx context.Context, n int) (done int, _ error) {
 	if n < 0 {
 		return 0, invalid("the number of dead letters is negative")
 	}
-	err := g.queue.needVersion(ctx, groupViewsVersion, "a redrive in pages")
-	for token := ""; err == nil && done < n; {
-		var page pb.JobServiceRedriveResponse
-		count := uint32(min(n-done, redriveCallCount))
-		request := &pb.JobServiceRedriveRequest{Queue: g.queue.name, Group: g.name, Count: count, PageToken: &token}
-		err = g.queue.call(ctx, "Redrive", request, &page)
-		if done, token = done+int(page.Count), page.NextPageToken; token == "" {
-			break
+	parts, err := g.parts(ctx) // Its answer tells the cluster version.
+	if err != nil {
+		return 0, err
+	}
+	if !g.queue.client.cluster.version.isAtLeast(groupViewsVersion) {
+		return g.redriveByCounts(ctx, parts, n)
+	}
+	isPlain := parts[0].suffix == ""
+	for token := ""; done < n; {
+		count, next, err := g.redrivePage(ctx, isPlain, token, min(n-done, redrivePageCount))
+		// The queue may have no group yet, or a node may not have heard of the version.
+		if token == "" && (isPlain && isOutcome(err) || hasReason(err, "NOT_UPGRADED") && !errors.Is(err, ErrInDoubt)) {
+			return g.redriveByCounts(ctx, parts, n)
+		}
+		if done, token = done+count, next; token == "" {
+			return done, err
 		}
 	}
-	// The commands need no right to XJOB, work at older clusters, and take a name that is not UTF-8.
-	isRefused := hasCode(err, "NOPERM") || hasReason(err, "NOT_UPGRADED") || errors.Is(err, ErrInvalid)
-	if isRefused && done == 0 && !errors.Is(err, ErrInDoubt) {
-		return g.redriveByCommands(ctx, n)
-	}
-	return done, err
+	return done, nil
 }
 
-// redriveByCommands takes from each stream only as many as were dead in it, so that it leaves those that die again.
-func (g *Group[T]) redriveByCommands(ctx context.Context, n int) (done int, _ error) {
-	parts, err := g.parts(ctx)
+// redrivePage returns an empty token after the last page, or with an error.
+//
+// A call of JobService cannot be repeated: its count would be lost, and a page that begins a stream would take the jobs
+// that have died again. A plain queue needs only one command, which its mark carries through a failover.
+func (g *Group[T]) redrivePage(ctx context.Context, isPlain bool, token string, most int) (int, string, error) {
+	if !isPlain {
+		var page pb.JobServiceRedriveResponse
+		request := &pb.JobServiceRedriveRequest{Queue: g.queue.name, Group: g.name, Count: uint32(most), PageToken: &token}
+		err := g.queue.call(ctx, "Redrive", request, &page)
+		return int(page.Count), page.NextPageToken, err
+	}
+	reply, err := g.queue.client.write(ctx, "XGROUP", "REDRIVE", g.queue.name, g.name, "COUNT", most, "CURSOR", cmp.Or(token, "0"))
+	page := as[[]any](reply)
+	if len(page) != 2 {
+		return 0, "", err
+	}
+	if token = as[string](page[0]); token == "0" {
+		token = ""
+	}
+	return int(as[int64](page[1])), token, nil
+}
+
+// redriveByCounts takes from each stream only as many as were dead in it, so that it leaves those that die again.
+func (g *Group[T]) redriveByCounts(ctx context.Context, parts []part, n int) (done int, err error) {
 	for i := 0; err == nil && i < len(parts) && done < n; i++ {
 		var dead int
 		dead, err = g.countDead(ctx, parts[i], i)

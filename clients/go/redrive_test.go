@@ -98,3 +98,30 @@ func TestDeadLettersOfOthersInASharedStreamAreLeftOut(t *testing.T) {
 	}
 	equal(t, got, want)
 }
+
+func TestARedriveOfAPlainQueueCarriesOnAfterAFailover(t *testing.T) {
+	s := newScripted(t, 15)
+	var count int
+	_, ended := begin(t, func(ctx context.Context) (err error) {
+		count, err = NewQueue[int](s.Client, "q", nil).RedriveN(ctx, 1200)
+		return err
+	})
+	s.expect("0 XINFO SETTINGS q workers").answer(null)
+	s.expect("1 XGROUP REDRIVE q workers COUNT 1000 CURSOR 0").answer(fails("INDOUBT", ""))
+	s.expect("1 XGROUP REDRIVE q workers COUNT 1000 CURSOR 0").reply([]any{"5-0.9-0", 1000})
+	s.expect("2 XGROUP REDRIVE q workers COUNT 200 CURSOR 5-0.9-0").reply([]any{"6-0.9-0", 200})
+	check(t, next(t, ended))
+	equal(t, count, 1200)
+}
+
+func TestARedriveOfAnUnusedQueueFindsNothing(t *testing.T) {
+	t.Parallel()
+	c, name := live(t, nil)
+	q := NewQueue[int](c, name, nil)
+	for range 2 {
+		count, err := q.Redrive(t.Context())
+		equal(t, []any{count, err}, []any{0, nil})
+		equal(t, isMissing(second(q.Group("misspelt").Redrive(t.Context()))), true)
+		add(t, q, 1, nil)
+	}
+}

@@ -63,9 +63,9 @@ func (l *lane) sendSchedule() {
 
 // addSchedule repeats its call like a marked write, since adding the same schedule again changes nothing.
 func (c *Client) addSchedule(ctx context.Context, request *pb.JobServiceAddRequest) (id string, err error) {
-	ctx, cancel := withDefaultTimeout(ctx)
+	ctx, cancel := withDefaultTimeout(forAdds(ctx))
 	defer cancel()
-	err = c.repeat(ctx, command{slot: everySlot, marked: true, servesAdds: true}, func(n *node, _ time.Time) (bool, error) {
+	err = c.repeat(ctx, command{slot: everySlot, marked: true}, func(n *node, _ time.Time) (bool, error) {
 		var response pb.JobServiceAddResponse
 		inDoubt, err := n.invoke(ctx, c.cluster.ctx, "Add", request, &response)
 		for _, added := range response.Jobs {

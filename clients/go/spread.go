@@ -87,7 +87,7 @@ func (a *appender) locate(l *lane, job *addition) {
 	queue, bounce := job.queue, job.bounce
 	go func() {
 		// Each call ends by its own context meanwhile, so none of them may end the question.
-		ctx, found := context.Background(), a.client.directory.known(a.name)
+		ctx, found := forAdds(context.Background()), a.client.directory.known(a.name)
 		var err error
 		switch {
 		case bounce == errNoPartition:

@@ -74,6 +74,36 @@ func TestCloseWaitsForValidationButNotForReads(t *testing.T) {
 	equal(t, do(t, admin, "XLEN", name), any(int64(1+len(jobs))))
 }
 
+// The first question for the partitions is a read's for one queue, and an add's for the other.
+func TestCloseEndsTheQuestionsOfReadsButNotThoseOfAdds(t *testing.T) {
+	t.Parallel()
+	f, asked, goOn := newFake(t, noAnswer), make(chan bool, 9), make(chan bool)
+	f.jobs = func(call grpc.ServerStream) error {
+		asked <- true
+		<-goOn
+		return call.SendMsg(&pb.JobServiceLocateResponse{Keys: []string{"p0", "p1"}})
+	}
+	c := f.connect(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	one, two := NewQueue(c, "one", inTwo), NewQueue(c, "two", inTwo)
+	_, version := begin(t, func(context.Context) error { return second(NewQueue[int](c, "q", nil).Group("g").Get(ctx, "a")) })
+	eventually(t, func() bool { return len(f.marks()) == 1 })
+	_, own := begin(t, func(context.Context) error { return one.Wait(ctx, "a", nil) })
+	adds := []*PendingAdd{two.AddAsync(ctx, 2, nil)}
+	next(t, asked)
+	next(t, asked)
+	adds = append(adds, one.AddAsync(ctx, 1, nil))
+	_, shared := begin(t, func(context.Context) error { return two.Wait(ctx, "a", nil) })
+	time.Sleep(50 * time.Millisecond) // lets both join the questions; the outcome is the same if they come later
+	_, closed := begin(t, func(context.Context) error { return c.Close() })
+	for _, read := range []chan error{version, own, shared} {
+		is(t, next(t, read), ErrClosed)
+	}
+	close(goOn)
+	check(t, errors.Join(second(adds[0].Wait()), second(adds[1].Wait()), next(t, closed)))
+}
+
 func TestAHandlerAddsWhileCloseWaitsForIt(t *testing.T) {
 	t.Parallel()
 	admin, name := live(t, nil)
