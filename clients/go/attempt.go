@@ -77,7 +77,7 @@ func (a *attempt) run() {
 		handler = func(context.Context) error { return Unrecoverable(unreadable) }
 	}
 	err = catch(func() error {
-		a.inner = a.worker.client.withTrace(a.ctx, entryOf(a.Entry, a.Fields))
+		a.inner = a.worker.client.withTrace(a.ctx, a.Fields)
 		if a.Timeout != nil {
 			a.start()
 			defer a.stop()

@@ -129,7 +129,12 @@ func lengthOf(arg any) int {
 }
 
 func appendArgument(buffer []byte, arg any) (_ []byte, ok bool) {
-	if _, ok := arg.(time.Duration); ok {
+	switch arg := arg.(type) {
+	case string:
+		return append(buffer, arg...), true
+	case []byte:
+		return append(buffer, arg...), true
+	case time.Duration:
 		return nil, false // some commands take seconds, and others milliseconds
 	}
 	switch value := reflect.ValueOf(arg); {

@@ -127,13 +127,13 @@ func (c *Client) traceFields(ctx context.Context, own []any) (fields []any) {
 	return fields
 }
 
-func (c *Client) withTrace(ctx context.Context, entry Entry) context.Context {
+func (c *Client) withTrace(ctx context.Context, fields []*pb.Field) context.Context {
 	if c.propagator == nil {
 		return ctx
 	}
 	carrier := map[string]string{}
-	for i := len(entry.Fields) - 2; i >= 0; i -= 2 {
-		carrier[entry.Fields[i]] = entry.Fields[i+1]
+	for _, field := range slices.Backward(fields) {
+		carrier[string(field.Name)] = string(field.Value)
 	}
 	return c.propagator.Extract(ctx, carrier)
 }

@@ -121,7 +121,7 @@ func (c *consumer) start(found *pb.ConsumedEntry, deliveries int) {
 		if deleted {
 			_, _ = d.Ack(ctx) // nothing is left to handle, and it would stay pending
 		} else {
-			c.handler(c.client.withTrace(ctx, d.Entry), d)
+			c.handler(c.client.withTrace(ctx, found.Entry.GetFields()), d)
 		}
 	}()
 }
