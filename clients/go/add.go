@@ -50,20 +50,16 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (_ stri
 		return "", err
 	}
 	defer func() { wave.end(1, err) }()
-	o := orZero(options)
-	if q.wrapsAdds() {
-		w := q.wrap(&pending{ctx: ctx}, data, o)
-		if err := q.prepare(w.call, data, o); err != nil {
-			return "", err
-		}
-		w.run()
-		return w.added.EntryID, w.added.Err
-	}
-	p := q.client.borrowPending(ctx)
+	p, o := q.client.borrowPending(ctx), orZero(options)
 	if err := q.prepare(p, data, o); err != nil {
 		return "", err
 	}
-	return q.client.await(q.name, p)
+	if !q.wrapsAdds() {
+		return q.client.await(q.name, p)
+	}
+	w := q.wrap(p, data, o)
+	w.run()
+	return w.added.EntryID, w.added.Err
 }
 
 func (q *Queue[T]) beginAdds(count int) (*wave, error) {

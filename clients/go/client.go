@@ -109,10 +109,10 @@ func (c *Client) Flush(ctx context.Context) error {
 // Redirects counts how often a node has named another one as the leader.
 func (c *Client) Redirects() int64 { return c.cluster.redirects.Load() }
 
-// untilClose returns a context that Close ends too.
-func (c *Client) untilClose(ctx context.Context) (context.Context, context.CancelFunc) {
+// untilEither returns a child of ctx that the other context ends too.
+func untilEither(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	detach := context.AfterFunc(c.closing, cancel)
+	detach := context.AfterFunc(other, cancel)
 	return ctx, func() { detach(); cancel() }
 }
 

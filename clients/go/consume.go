@@ -71,7 +71,7 @@ func (c *consumer) run(ctx context.Context) error {
 	c.Concurrency = cmp.Or(c.Concurrency, 1)
 	c.held, c.finished = map[string]*Delivery{}, recent{size: max(c.Concurrency, 1024)}
 	c.wakeGrant, c.wakeRenew, c.wakeDrain = newSignal(), newSignal(), newSignal()
-	c.reading, c.stopReading = c.client.untilClose(ctx)
+	c.reading, c.stopReading = untilEither(ctx, c.client.closing)
 	defer c.stopReading()
 
 	var background sync.WaitGroup

@@ -55,9 +55,8 @@ func (n *node) invoke(ctx, life context.Context, method string, request, respons
 	}()
 	n.waiting.Add(1)
 	defer n.waiting.Add(-1)
-	calling, hangUp := context.WithCancel(n.ctx)
+	calling, hangUp := untilEither(n.ctx, ctx)
 	defer hangUp()
-	defer context.AfterFunc(ctx, hangUp)()
 	defer context.AfterFunc(life, hangUp)()
 	call, err := n.open(calling, jobService+method)
 	if err != nil {

@@ -54,7 +54,7 @@ func (c *Client) Subscribe(ctx context.Context, handler func(Message), options S
 	case c.closing.Err() != nil:
 		return ErrClosed
 	}
-	ctx, cancel := c.untilClose(ctx)
+	ctx, cancel := untilEither(ctx, c.closing)
 	defer cancel()
 	s := &subscription{handler: handler, onSubscribed: options.OnSubscribed}
 	var calls sync.WaitGroup
@@ -111,9 +111,8 @@ type subscription struct {
 
 // listen makes one call. It reads no faster than the handler, so a backlog stays at the node, which limits it.
 func (s *subscription) listen(ctx context.Context, n *node, changes []*pb.SubscriptionChange) error {
-	calling, hangUp := context.WithCancel(n.ctx)
+	calling, hangUp := untilEither(n.ctx, ctx)
 	defer hangUp()
-	defer context.AfterFunc(ctx, hangUp)()
 	call, err := n.open(calling, "/slotcast.v1.PubSubService/Subscribe")
 	if err != nil {
 		return err

@@ -50,9 +50,8 @@ func (w *worker) call(ctx context.Context, n *node) error {
 func (w *worker) converse(calling context.Context, n *node) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	ctx, hangUp := context.WithCancel(n.ctx)
+	ctx, hangUp := untilEither(n.ctx, calling)
 	defer hangUp()
-	defer context.AfterFunc(calling, hangUp)()
 	call, err := n.open(ctx, jobService+"Work")
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	w.held, w.progress = map[string]*attempt{}, map[string][]byte{}
 	w.wakeSend, w.wakeDrain = newSignal(), newSignal()
 	var stopTaking context.CancelFunc
-	w.taking, stopTaking = w.client.untilClose(ctx)
+	w.taking, stopTaking = untilEither(ctx, w.client.closing)
 	defer stopTaking()
 
 	var calls sync.WaitGroup
