@@ -6,7 +6,6 @@
 package slotcast
 
 import (
-	"cmp"
 	"sync"
 	"time"
 )
@@ -49,28 +48,27 @@ type appender struct {
 
 // submit starts prepared calls, in their order. It does not block.
 func (c *Client) submit(name string, calls ...*pending) {
-	now := time.Now()
-	a := c.lockAppender(name, now)
+	a := c.lockAppender(name)
 	defer a.unlock()
 	for _, p := range calls {
 		a.serial++
-		p.appender, p.serial, p.since = a, a.serial, cmp.Or(p.since, now)
+		p.appender, p.serial = a, a.serial
 		l := a.laneOf(p)
 		if l.waiting = append(l.waiting, p); len(calls) == 1 {
-			l.joined(now)
+			l.joined()
 		}
 	}
 	if len(calls) > 1 {
-		a.pumpAll(now)
+		a.pumpAll(time.Now())
 	}
 }
 
-func (c *Client) lockAppender(name string, now time.Time) *appender {
+func (c *Client) lockAppender(name string) *appender {
 	for {
 		c.appenders.mu.Lock()
 		a := c.appenders.byName[name]
 		if a == nil {
-			a = &appender{client: c, name: name, lanes: map[string]*lane{}, sweepAt: now.Add(sweepInterval)}
+			a = &appender{client: c, name: name, lanes: map[string]*lane{}, sweepAt: time.Now().Add(sweepInterval)}
 			a.layout = c.directory.known(name)
 			c.appenders.byName[name] = a
 		}

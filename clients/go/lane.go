@@ -46,10 +46,10 @@ type lane struct {
 }
 
 // joined is called for a new call. If others wait before it, an answer or the timer is going to send them.
-func (l *lane) joined(now time.Time) {
+func (l *lane) joined() {
 	switch count := len(l.waiting); {
 	case count == 1 && len(l.batches) == 0:
-		l.pump(now)
+		l.pump(time.Now())
 	case count == 1 || count == batchEntries:
 		go func() {
 			runtime.Gosched() // lets other calls join the batch
@@ -58,7 +58,7 @@ func (l *lane) joined(now time.Time) {
 			l.pump(time.Now())
 		}()
 	case len(l.busyOrders) > 0:
-		l.appender.wakeBy(now.Add(holdTime)) // it may pass the calls that wait for their Order
+		l.appender.wakeBy(time.Now().Add(holdTime)) // it may pass the calls that wait for their Order
 	}
 }
 
@@ -263,6 +263,9 @@ func (l *lane) fail(b *batch, err error) {
 func (l *lane) expiry(p *pending, now time.Time) error {
 	if l.appender.client.cluster.ctx.Err() != nil {
 		return ErrClosed
+	}
+	if p.since.IsZero() {
+		p.since = now
 	}
 	return p.expiry(now, l.progressAt)
 }

@@ -40,8 +40,8 @@ type pending struct {
 	wave    *wave     // nil if its caller or its middleware ends the write
 
 	appender *appender
-	serial   uint64 // its place among the calls of its appender
-	since    time.Time
+	serial   uint64    // its place among the calls of its appender
+	since    time.Time // is set by the first cut or sweep, because the clock would cost a tenth of an append
 
 	// A borrowed call gets a value here at its end. For another, the first waiter makes a channel, which is closed.
 	done    chan struct{}

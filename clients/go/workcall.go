@@ -118,9 +118,10 @@ func (w *worker) take(frame *pb.JobServiceWorkResponse) (cancelled []*attempt) {
 			cancelled = append(cancelled, a)
 		}
 	}
+	values := context.WithoutCancel(w.taking)
 	for _, job := range frame.Jobs {
 		a := &attempt{LeasedJob: job, worker: w}
-		a.ctx, a.cancel = context.WithCancelCause(context.WithoutCancel(w.taking))
+		a.ctx, a.cancel = context.WithCancelCause(values)
 		w.held[job.Token] = a
 		w.running++
 		if w.taking.Err() == nil {
