@@ -277,6 +277,23 @@ export function isRefusal(error: unknown): error is LoadError {
   )
 }
 
+/** The entry of a schedule among the delayed jobs of `queue`. Both names are latin1 text. @returns null: there is none */
+export async function scheduleEntry(
+  target: Executor,
+  queue: string,
+  name: string,
+): Promise<StreamId | null> {
+  const key = Buffer.from(queue, 'latin1')
+  const words = ['XJOB', 'GET', key, 'SCHEDULE', Buffer.from(name, 'latin1')]
+  const reply = await ask(target, words, key).catch((error: unknown) => {
+    // A key of another type has no schedules.
+    const cause = error instanceof LoadError ? error.cause : null
+    if (cause instanceof ReplyError && cause.code === 'WRONGTYPE') return null
+    throw error
+  })
+  return reply === null ? null : idOf(fieldsOf(reply).text('entry').replace('later:', ''))
+}
+
 async function finish(target: Executor, word: 'END' | 'ABORT', id: number): Promise<void> {
   let state = ''
   for await (const _ of attempts(retryClock, RETRIES)) {

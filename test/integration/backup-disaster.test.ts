@@ -11,6 +11,7 @@ import {
   type Build,
   earlierBuild,
   NO_EARLIER_BUILD,
+  RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
 } from '../support/earlier-build.ts'
@@ -31,23 +32,34 @@ const QUEUES = {
 } as const
 
 type Connect = typeof connect
-type Setting = { readonly nodes: number; readonly old?: string; readonly live?: string }
+type Setting = {
+  readonly nodes: number
+  readonly old?: string
+  readonly live?: string
+  /** The library of a release without partitions, which fills the lost cluster. */
+  readonly plainOnly?: Connect
+}
 
 const queueOf = (client: Client, name: string, partitions: number) =>
   client.queue<string>(name, partitions === 0 ? {} : { partitions })
 
 /** `story` gets a new cluster, and a real process that restores the backup of the lost one into it. */
 function afterLoss(
-  { nodes, old, live }: Setting,
+  { nodes, old, live, plainOnly }: Setting,
   story: (rig: Rig, restore: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
   return LocalCluster.run({ nodes: 1, ...(old && { main: old }) }, async lost => {
     const source = await Rig.emptied(lost)
-    await withClient(source, async client => {
-      for (const [name, [partitions]] of Object.entries(QUEUES))
+    const client = await (plainOnly ?? connect)({ seeds: [lost.grpcAddress(1)] })
+    try {
+      for (const [name, [partitions]] of Object.entries(QUEUES)) {
+        const queue = queueOf(client, name, plainOnly ? 0 : partitions)
         for (const n of upTo(JOBS))
-          await queueOf(client, name, partitions).add(`old ${n}`, { order: `o${n % ORDERS}` })
-    })
+          await queue.add(`old ${n}`, { order: `o${n % ORDERS}`, ...(n % 2 && { id: `old ${n}` }) })
+      }
+    } finally {
+      await client.close()
+    }
     await source.backUp()
     await lost.node(1).kill()
     await LocalCluster.run({ nodes, ...(live && { main: live }) }, async cluster => {
@@ -156,6 +168,17 @@ for (const build of [RELEASE_0_4, RELEASE_0_5]) {
     )
   })
 }
+
+fullTest('a backup of 0.3 is restored beside a running application, once', async t => {
+  const source = sourceOf(t, RELEASE_0_3)
+  if (source === null) return
+  const earlier: { connect: Connect } = await import(join(source, 'client/client.ts'))
+  const setting = { nodes: 1, old: join(source, 'main.ts'), plainOnly: earlier.connect }
+  await afterLoss(setting, async (rig, restore) => {
+    await runApplication(rig, restore, connect)
+    await assert.rejects(restore(), { actual: 10 })
+  })
+})
 
 test('producers that ran through the loss work again, whichever form the queue has', () =>
   LocalCluster.run({ nodes: 1 }, async cluster => {

@@ -26,7 +26,7 @@ const CASES = [
   ...variants(Object.entries(SINGLE_KEYS)),
   ...variants(Object.entries(QUEUES)),
   ...variants(Object.entries(PARTITIONED)),
-  ...variants(Object.entries(NEW_APPLICATION), 3),
+  ...variants(Object.entries(NEW_APPLICATION), 4),
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),

@@ -1,11 +1,13 @@
 // Builds one stream from entries of several others, so that each group gets what it had not finished there.
 
 import { FENCE_LEVEL, type Level } from '../../base/level.ts'
+import { limits } from '../../base/limits.ts'
 import { confineDeadLetters } from '../../machine/stream/delivery/companions.ts'
 import { deliveryOf } from '../../machine/stream/delivery/due-entries.ts'
 import { asArgv, type EntryFields } from '../../machine/stream/delivery/notes.ts'
 import { Group } from '../../machine/stream/groups/group.ts'
 import { joinSettings, takeOverPendingHere } from '../../machine/stream/groups/group-join.ts'
+import { Trail } from '../../machine/stream/jobs/trail.ts'
 import { type IdRange, isSkipped, NO_LINEAGE } from '../../machine/stream/lineage.ts'
 import { BLOCK_ENTRIES, Stream, type StreamEntry } from '../../machine/stream/stream.ts'
 import {
@@ -81,6 +83,9 @@ export class MergedStream {
     stream.append(id, asArgv(fields), 0, BLOCK_ENTRIES)
     const end = source.delivery?.ends.of(oldId) ?? null
     if (end !== null) deliveryOf(stream).ends.set(id, end.at, end.kind)
+    const owner = source.delivery?.redrives.groupOf(oldId) ?? null
+    if (owner !== null && deliveryOf(stream).redrives.size < limits.redrivesMax)
+      deliveryOf(stream).redrives.add({ after, last: id, group: owner })
     for (const reader of this.#readers) {
       const { name, group, skips } = reader
       const former = source.groups.get(name)
@@ -98,6 +103,12 @@ export class MergedStream {
       if (former?.pending.seek(oldId) === true) takeOverPendingHere(stream, group, former, id)
     }
     return id
+  }
+
+  /** The entry `entryId` is a retry of `earlier`, so a replay runs only one of them. */
+  noteRetry(entryId: StreamId, earlier: StreamId): void {
+    this.stream.trail ??= new Trail()
+    this.stream.trail.retries.add({ entryId, earlier })
   }
 
   /** The stream takes the earliest origin of its sources, by which a second join finds nothing to do. */

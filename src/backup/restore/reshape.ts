@@ -6,7 +6,7 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
-import { partitionKeysOf, settingsKeyOf } from '../../base/partitions.ts'
+import { partitionKeysOf, partitionOfKey, settingsKeyOf } from '../../base/partitions.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { Layout } from '../../broker/jobs/layout.ts'
 import type { KeyRecord } from '../../machine/keys/key-record.ts'
@@ -16,6 +16,8 @@ import { deliveryOf } from '../../machine/stream/delivery/due-entries.ts'
 import {
   type EntryFields,
   findValue,
+  idOf,
+  type Notes,
   readNotes,
   withNotes,
   wordAt,
@@ -26,9 +28,10 @@ import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { decodeRecord, encodeRecord, type JobRecord } from '../../machine/stream/jobs/record.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
-import { formatId, type StreamId } from '../../machine/stream/stream-id.ts'
+import { compareIds, formatId, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
 import { contentFrom, Text } from '../../machine/string/text.ts'
 import { entriesOf, MergedStream } from './merged-stream.ts'
+import { dropSchedule } from './namesakes.ts'
 import { type PastKey, type QueueForm, type QueuePart, queuePartOf } from './past-keys.ts'
 
 /** The companion that has the entry of a job, by the location in its record. */
@@ -36,10 +39,16 @@ const SUFFIXES = { queue: '', done: '', later: 'later', dead: `dead:${WORKERS}` 
 const SHARES_DELAYS =
   'it shares the stream of its delayed jobs with another queue. Restore it into another cluster'
 const TOO_MANY_GROUPS = `its partitions have over ${limits.managedGroupsMax} groups. Restore it into another cluster`
+const NO_NOTES: Notes = new Map()
 
 type Source = QueuePart & { readonly record: KeyRecord }
 /** Where an entry is after the reshaping. */
 type Place = { readonly index: number; readonly entryId: StreamId }
+
+/** Names an entry of the backup by its queue or partition, its companion and its ID. */
+function nameOf(stream: string, suffix: string, id: StreamId): string {
+  return `${stream} ${suffix} ${formatId(id)}`
+}
 
 function textOf(latin1: string): Text {
   return new Text(contentFrom(Buffer.from(latin1, 'latin1'), 0, latin1.length))
@@ -51,8 +60,14 @@ class Reshaping {
   readonly #layout: Layout
   /** The streams of the live queue. */
   readonly #keys: readonly string[]
-  /** The entries of jobs with an id, by their former stream, companion and ID. */
+  /** The entries of jobs with an id, and the linked ones, by `nameOf`. */
   readonly #places = new Map<string, Place>()
+  /** The entries that a dead letter or a retry names. */
+  readonly #linked = new Set<string>()
+  /** By a retry, the entry whose death has led to it. */
+  readonly #retried = new Map<string, StreamId>()
+  /** The new streams of the queue, without their companions. */
+  #queues: readonly Stream[] = []
   /** The partitions of the records, by their former stream and the id of their job. */
   readonly #indexes = new Map<string, number>()
   readonly #made = new Map<string, PastKey>()
@@ -69,16 +84,18 @@ class Reshaping {
   run(sources: readonly Source[]): PastKey[] | string {
     const streams = sources.filter(({ record }) => record.value.type === 'stream')
     const bySuffix = Map.groupBy(streams, ({ suffix }) => suffix as string)
-    const made: PastKey[] = []
-    // The queue's own streams come last, since their jobs need the ids and records as soon as they run.
-    for (const suffix of [...bySuffix.keys()].sort().reverse()) {
+    const made: PastKey[][] = []
+    this.#findLinks(streams)
+    // The queue's own streams are merged first, since dead letters name their entries.
+    for (const suffix of [...bySuffix.keys()].sort()) {
       const merged = this.#merge(suffix, bySuffix.get(suffix) as Source[])
       if (typeof merged === 'string') return merged
-      for (const key of merged) made.push(key)
+      // They are sent last, since their jobs need the ids and records as soon as they run.
+      made.unshift(merged)
     }
     for (const source of sources) if (source.suffix?.startsWith('job:')) this.#moveRecord(source)
     for (const source of sources) if (source.suffix?.startsWith('id:')) this.#moveId(source)
-    return [...this.#settings(sources), ...this.#made.values(), ...made]
+    return [...this.#settings(sources), ...this.#made.values(), ...made.flat()]
   }
 
   #keyOf(index: number, suffix: string, like: KeyRecord, value: Value): PastKey {
@@ -93,6 +110,22 @@ class Reshaping {
     }
   }
 
+  /** Finds the entries that dead letters and retries name by their IDs. */
+  #findLinks(sources: readonly Source[]): void {
+    for (const { stream: from, suffix, record } of sources) {
+      const stream = record.value as Stream
+      for (const { entryId, earlier } of stream.trail?.retries.after(MIN_ID) ?? []) {
+        this.#retried.set(nameOf(from, '', entryId), earlier)
+        this.#linked.add(nameOf(from, '', earlier))
+      }
+      if (!suffix?.startsWith('dead')) continue
+      for (const [, letter] of entriesOf([stream])) {
+        const diedAs = idOf(readNotes(letter)?.notes ?? NO_NOTES, '@id')
+        if (diedAs !== null) this.#linked.add(nameOf(from, '', diedAs))
+      }
+    }
+  }
+
   #merge(suffix: string, sources: readonly Source[]): PastKey[] | string {
     const streams = sources.map(({ record }) => record.value as Stream)
     const names = new Set(streams.flatMap(({ groups }) => groups.managed.map(([name]) => name)))
@@ -100,29 +133,38 @@ class Reshaping {
     const targets = this.#keys.map(
       key => new MergedStream(key, streams, this.#to.count > 0, this.#level),
     )
+    if (suffix === '') this.#queues = targets.map(({ stream }) => stream)
     let turn = 0
     for (const [i, entry] of entriesOf(streams)) {
       const from = (sources[i] as Source).stream
+      const oldName = nameOf(from, suffix, entry.id)
       const noted = suffix === '' ? null : readNotes(entry)
       const isOwn = noted?.notes.get('@key') === from
       if (suffix === 'later' && noted !== null && !isOwn) return SHARES_DELAYS
       const own = noted?.own ?? entry
       const word = orderOf(own) || jobIdOf(own) || noted?.notes.get('@name')
-      const index = word ? this.#indexOf(word) : turn++ % targets.length
+      // A dead letter and a retry stay beside the entry that has died.
+      const diedAs = isOwn ? idOf(noted.notes, '@id') : (this.#retried.get(oldName) ?? null)
+      const earlier = diedAs === null ? undefined : this.#places.get(nameOf(from, '', diedAs))
+      const index = earlier?.index ?? (word ? this.#indexOf(word) : turn++ % targets.length)
       const key = this.#keys[index] as string
       const notes = isOwn ? new Map(noted.notes).set('@key', key) : null
       // The last job of a schedule may have another ID now.
       if (notes?.has('@last')) notes.set('@last', '0-0')
+      if (diedAs !== null)
+        notes?.set('@id', formatId(earlier?.entryId ?? this.#unused(diedAs, index)))
       const target = targets[index] as MergedStream
       const source = streams[i] as Stream
       // The name of a schedule begins with the length of its queue's key.
       const name = source.delivery?.ends.nameOf(entry.id)?.replace(/^\d+/, String(key.length))
-      // Earlier releases let two partitions have schedules with one name.
-      if (name !== undefined && target.stream.delivery?.ends.named(name)) continue
+      // Earlier releases let two partitions have schedules with one name. The one that was added last stays.
+      const namesake = name === undefined ? null : deliveryOf(target.stream).ends.named(name)
+      if (namesake !== null) dropSchedule(target.stream, namesake)
       const entryId = target.add(source, entry.id, notes === null ? entry : withNotes(own, notes))
       if (name !== undefined) deliveryOf(target.stream).ends.name({ name, id: entryId })
-      if (jobIdOf(own) !== '')
-        this.#places.set(`${from} ${suffix} ${formatId(entry.id)}`, { index, entryId })
+      if (suffix === '' && earlier !== undefined) target.noteRetry(entryId, earlier.entryId)
+      if (jobIdOf(own) !== '' || this.#linked.has(oldName))
+        this.#places.set(oldName, { index, entryId })
     }
     const like = (sources[0] as Source).record
     return targets.flatMap((target, index) =>
@@ -132,17 +174,32 @@ class Reshaping {
     )
   }
 
+  /** What a dead letter names whose entry is gone. Its retry would make a group pass over another job with that ID. */
+  #unused(id: StreamId, index: number): StreamId {
+    const queue = this.#queues[index]
+    return queue?.length && compareIds(queue.firstId(), id) <= 0 ? MIN_ID : id
+  }
+
+  /** For a job whose entry is gone. Its former partition tells its order's, if the new count divides the old one. */
+  #guessIndex(from: string, id: string): number {
+    const former = partitionOfKey(from)
+    const { length } = this.#keys
+    return former !== null && former.count % length === 0
+      ? former.index % length
+      : this.#indexOf(id)
+  }
+
   #indexOf(word: string): number {
     return this.#layout.indexOf(Buffer.from(word, 'latin1'))
   }
 
-  /** A record does not tell the order of its job, so one whose entry is gone goes by its id. */
+  /** A record does not tell the order of its job, so it follows its entry. */
   #moveRecord({ stream, suffix, record: like }: Source): void {
     const id = (suffix as string).slice('job:'.length)
     const record = decodeRecord(stream, like.value) as JobRecord
     const { location, entryId } = record
-    const place = this.#places.get(`${stream} ${SUFFIXES[location]} ${formatId(entryId)}`)
-    const index = place?.index ?? this.#indexOf(id)
+    const place = this.#places.get(nameOf(stream, SUFFIXES[location], entryId))
+    const index = place?.index ?? this.#guessIndex(stream, id)
     const key = this.#keys[index] as string
     const value = encodeRecord(key, { ...record, entryId: place?.entryId ?? entryId })
     const moved = this.#keyOf(index, suffix as string, like, value)
@@ -160,7 +217,8 @@ class Reshaping {
     const place = this.#places.get(
       `${stream} ${prefix.slice(0, -1)} ${location.slice(prefix.length)}`,
     )
-    const index = this.#indexes.get(`${stream} ${id}`) ?? place?.index ?? this.#indexOf(id)
+    const index =
+      this.#indexes.get(`${stream} ${id}`) ?? place?.index ?? this.#guessIndex(stream, id)
     const value = place === undefined ? like.value : textOf(prefix + formatId(place.entryId))
     const moved = this.#keyOf(index, suffix as string, like, value)
     getOrMake(this.#made, moved.record.key, () => moved)

@@ -22,6 +22,7 @@ import {
   unitFormOf,
   wholeBytesOf,
 } from './forecast.ts'
+import { withoutNamesakes } from './namesakes.ts'
 import type { PastCluster } from './past-cluster.ts'
 import {
   detached,
@@ -274,11 +275,15 @@ export class Sender {
     addOmission(this.#changes, { database, name, why })
   }
 
-  /** @param from the queue of the backup, if `key` is of its new form */
-  async #send(key: Placed, mark?: Mark, from?: QueueForm): Promise<void> {
+  /** @param from the queue of the backup, if `whole` is of its new form */
+  async #send(whole: Placed, mark?: Mark, from?: QueueForm): Promise<void> {
     const load = this.#load
+    const { conflict } = this.#terms
+    const liveStays = from !== undefined || conflict === 'keep' || conflict === 'merge'
+    const mayHaveNamesakes = liveStays && whole.queue?.isWhole === true && whole.parent !== null
+    const key = mayHaveNamesakes ? await withoutNamesakes(whole, this.#target) : whole
     const to = queuePartOf(key)?.form
-    if (this.#terms.conflict !== null) this.#sent.note(key, from ?? to, to)
+    if (conflict !== null) this.#sent.note(key, from ?? to, to)
     const end = this.#bytes + key.name.length + wholeBytesOf(key.record.value, 1)
     // Only the shard of the new name can tell: the others pass the mark without the key.
     if (mark === undefined || !load.hasPassed(Buffer.from(key.name, 'latin1'), mark))

@@ -150,6 +150,56 @@ export const NEW_APPLICATION: Cases = {
     assert.deepEqual([await rig.lines('XLEN mail'), `${await rig.lines('GET newer')}`], [1, 'new'])
   },
 
+  async 'a schedule that was added again with another order exists once'(_, rig) {
+    const schedule = (client: Client, partitions: number, side: string, shift: number) =>
+      Promise.all(
+        upTo(8).map(n =>
+          queueOf(client, partitions).add(side, {
+            every: { name: `s${n + shift}`, rule: DAY_MS },
+            order: `${side}${n}`,
+          }),
+        ),
+      )
+    for (const [old, live] of FORMS.slice(1, 4)) {
+      await rig.empty()
+      await withClient(rig, client => schedule(client, old, 'old', 0))
+      await rig.backUp()
+      await rig.empty()
+      await withClient(rig, async client => {
+        await schedule(client, live, 'new', 1)
+        await rig.restore(...ALL)
+        const all = (await queueOf(client, 0).schedules()).map(
+          ({ name, data }) => `${name} ${data}`,
+        )
+        assert.deepEqual(all.sort(), ['s0 old', ...upTo(8).map(n => `s${n + 1} new`)])
+      })
+    }
+  },
+
+  async 'a queue that is too large to be rearranged is left out, and comes with more memory'(
+    _,
+    rig,
+  ) {
+    for (const [old, live] of FORMS.slice(0, 3)) {
+      await rig.empty()
+      await withClient(rig, client => fill(client, old, 'old'))
+      await rig.lines('XADD mail * data 1')
+      await rig.backUp()
+      await rig.empty()
+      await withClient(rig, async client => {
+        await fill(client, live, 'new')
+        const memory = mock.method(process, 'availableMemory', () => 4_096)
+        const omitted = await rig.incomplete(rig, ...ALL).finally(() => memory.mock.restore())
+        assert.deepEqual(Object.keys(omitted), ['orders'])
+        assert.match(`${Object.values(omitted)}`, /too little memory/)
+        const { counts } = await queueOf(client, 0).describe()
+        assert.deepEqual([await rig.lines('XLEN mail'), counts.waiting], [1, JOBS])
+        await rig.restore('--keys', 'orders')
+        await checkBothSides(client, live)
+      })
+    }
+  },
+
   async 'a restore that is interrupted at any step doubles no job'(_, rig) {
     for (const [old, live] of FORMS.slice(0, 4))
       for (let step = 1, goesOn = true; goesOn; step += 1) {
@@ -163,6 +213,35 @@ export const NEW_APPLICATION: Cases = {
           else assert.equal((await queueOf(client, 0).describe()).counts.waiting, JOBS)
         })
       }
+  },
+
+  async 'a restore with --before that is interrupted in any shard skips no key'(_, rig) {
+    const { drain } = Load.prototype
+    for (const count of [10, 40, 75]) {
+      await rig.empty()
+      await rig.lines(...upTo(80).map(n => (n < 12 ? `XADD s${n} * n ${n}` : `SET k${n} ${n}`)))
+      const before = await rig.contents()
+      await rig.backUp()
+      await rig.lines('FLUSHALL')
+      await rig.backUp()
+      const { stdout } = await command('backup', 'find', rig.store, '--command', 'FLUSHALL')
+      const byShard = Map.groupBy(stdout.match(/^\d+\/\d+\+\d+/gm) ?? [], at => at.split('/')[0])
+      const flags = [...ALL, '--before', ...Array.from(byShard.values(), all => `${all.at(-1)}`)]
+      assert.ok(byShard.size > 1)
+      let left = count
+      const isFull = mock.getter(Load.prototype, 'isFull', () => true)
+      const cut = mock.method(Load.prototype, 'drain', async function (this: Load) {
+        if (--left > 0) return
+        for (const mocked of [isFull, cut]) mocked.mock.restore()
+        await drain.call(this)
+        await this.flush()
+        throw new LoadError('interrupted')
+      })
+      const { code, stderr } = await command('restore', rig.store, ...rig.address, ...flags)
+      assert.deepEqual([code, left], [1, 0], stderr)
+      await rig.restore(...flags)
+      assert.deepEqual(await rig.contents(), before, `after ${count} keys`)
+    }
   },
 
   async 'a queue that was only configured gets its partitions back, and keeps its new settings'(

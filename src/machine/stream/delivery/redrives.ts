@@ -51,6 +51,12 @@ export class Redrives {
     return redrive !== undefined && redrive.group !== group && compareIds(redrive.after, id) < 0
   }
 
+  /** The group for which the entry `id` was redriven; null: it is for all. */
+  groupOf(id: StreamId): string | null {
+    const redrive = this.#all[this.#find(id)]
+    return redrive !== undefined && compareIds(redrive.after, id) < 0 ? redrive.group : null
+  }
+
   /** Whether the entry `id` or a later one may have been redriven. */
   reaches(id: StreamId): boolean {
     return this.#find(id) < this.#all.length

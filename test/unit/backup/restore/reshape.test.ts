@@ -119,3 +119,74 @@ test('each group gets what it has finished on neither side, once and in order', 
   }
   assert.ok(total > 1_000)
 })
+
+/** Both sides keep finished jobs, and a job dies at its first failure. The old one has `count` partitions. */
+function sides(count: number, liveCount: number): [old: Side, live: Side] {
+  const all = [count, liveCount].map(
+    (n, i) => new Side(LEVELS.max, n, (i + 1) * 1_000_000, new Prng('sides')),
+  ) as [Side, Side]
+  for (const { shard, layout } of all)
+    for (const key of layout.keys)
+      shard.lines(`XJOB DEFINE ${key} {"keepFinished":1000,"maxDeliveries":1}`)
+  all[1].shard.begin({ isExclusive: false })
+  return all
+}
+
+/** Adds a job, and lets it die. @returns its entry */
+function addDead(side: Side, key: string, data: string): Entry {
+  side.shard.lines(`XADD ${key} * data ${data}`)
+  const [entry] = side.read(key, 'workers', 1) as [Entry]
+  side.shard.lines(`XNACK ${key} workers FAIL IDS 1 ${entry.id}`)
+  return entry
+}
+
+test('the retry of a dead job hides no job that had the same ID in another partition', () => {
+  for (const isGone of [false, true]) {
+    const [old, live] = sides(2, 0)
+    const [first, second] = old.layout.keys as [string, string]
+    old.shard.lines(`XADD ${first} * data waiting`)
+    const { id } = addDead(old, second, 'dead')
+    if (isGone) old.shard.lines(`XDEL ${second} ${id}`)
+    restore(old, live)
+    assert.equal(live.shard.lines('XGROUP REDRIVE q workers'), 1)
+    assert.deepEqual(live.drain('workers'), ['waiting', 'dead'])
+    live.shard.lines('XGROUP SETID q workers 0')
+    assert.deepEqual(live.drain('workers'), ['waiting', 'dead'])
+  }
+})
+
+test('a replay and a new group get a job once that was retried before the backup', () => {
+  for (const [count, liveCount] of [
+    [2, 0],
+    [0, 3],
+  ] as const) {
+    const [old, live] = sides(count, liveCount)
+    const key = old.layout.keys[0] as string
+    addDead(old, key, 'retried')
+    old.shard.lines(`XGROUP REDRIVE ${key} workers`)
+    assert.deepEqual(old.drain('workers'), ['retried'])
+    for (const each of live.layout.keys)
+      live.shard.lines(`XJOB DEFINE ${each} {"groups":["fresh"]}`)
+    restore(old, live)
+    live.shard.restart()
+    assert.deepEqual(live.drain('workers'), [])
+    for (const group of [...GROUPS, 'fresh']) {
+      for (const each of live.layout.keys) live.shard.lines(`XGROUP SETID ${each} ${group} 0`)
+      assert.deepEqual(live.drain(group), ['retried'], group)
+    }
+  }
+})
+
+test('the id of an ordered job whose entry is gone stops a duplicate, if the new count divides the old one', () => {
+  const [old, live] = sides(8, 4)
+  const add = ({ shard, layout }: Side, n: number): unknown =>
+    shard.lines(
+      `XADD ${layout.keys[layout.indexOf(`o${n}`)]} JOB 86400000 * data d${n} id j${n} order o${n}`,
+    )
+  for (let n = 0; n < 16; n += 1) add(old, n)
+  assert.equal(old.drain('workers').length, 16)
+  for (const key of old.layout.keys) old.shard.lines(`XTRIM ${key} MAXLEN 0`)
+  restore(old, live)
+  for (let n = 0; n < 16; n += 1) add(live, n)
+  assert.deepEqual(live.drain('workers'), [])
+})
