@@ -228,17 +228,17 @@ export const NEW_APPLICATION: Cases = {
       const byShard = Map.groupBy(stdout.match(/^\d+\/\d+\+\d+/gm) ?? [], at => at.split('/')[0])
       const flags = [...ALL, '--before', ...Array.from(byShard.values(), all => `${all.at(-1)}`)]
       assert.ok(byShard.size > 1)
-      let left = count
+      const sent = mock.method(Load.prototype, 'endKey')
       const isFull = mock.getter(Load.prototype, 'isFull', () => true)
       const cut = mock.method(Load.prototype, 'drain', async function (this: Load) {
-        if (--left > 0) return
-        for (const mocked of [isFull, cut]) mocked.mock.restore()
+        if (sent.mock.callCount() < count) return
+        for (const mocked of [sent, isFull, cut]) mocked.mock.restore()
         await drain.call(this)
         await this.flush()
         throw new LoadError('interrupted')
       })
       const { code, stderr } = await command('restore', rig.store, ...rig.address, ...flags)
-      assert.deepEqual([code, left], [1, 0], stderr)
+      assert.deepEqual([code, stderr.endsWith('interrupted\n')], [1, true], stderr)
       await rig.restore(...flags)
       assert.deepEqual(await rig.contents(), before, `after ${count} keys`)
     }
