@@ -1,9 +1,11 @@
 // The cases of the contract for jobs. Each gets a client's `program`, those of `all` clients, a `queue` of its own, an
 // `admin` to look at the cluster, and `another`, which returns a program of the same client for it to end.
+// Each also runs on a queue that has `partitions`, unless job-layouts.ts says why not.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../../support/until.ts'
+import { entriesOf, lengthOf, placeOf, queueLike, streamsOf } from './job-layouts.ts'
 
 const GROUP = 'workers'
 export const HOUR_MS = 3_600_000
@@ -20,7 +22,7 @@ export const soon = (what, holds) => until(holds, what, 30_000, 100)
 
 /** Waits until every job is acknowledged and deleted. */
 export const drained = (admin, queue) =>
-  soon(`${queue} is empty`, async () => (await admin.streams.length(queue)) === 0)
+  soon(`${queue} is empty`, async () => (await lengthOf(admin, queue)) === 0)
 
 async function deadLetters(admin, queue, count) {
   const list = () => admin.queue(queue).deadLetters()
@@ -92,9 +94,10 @@ export const CASES = {
   },
 
   async 'an unreadable or rejected job is a dead letter at once'({ program, admin, queue }) {
-    await admin.streams.append(queue, { item: 'book' })
+    const [key] = await streamsOf(admin, queue)
+    await admin.streams.append(key, { item: 'book' })
     for (const data of ['{"to":', 'NaN', '1 2', Buffer.from('"\xff"', 'latin1')])
-      await admin.streams.append(queue, { data })
+      await admin.streams.append(key, { data })
     await program.add(queue, { reject: 'no such user' })
     await program.add(queue, 'fine')
     program.work(queue)
@@ -105,14 +108,15 @@ export const CASES = {
     assert.equal(program.told('started', queue).length, 2)
   },
 
-  async 'takes as many jobs as its concurrency, and no more'({ program, admin, queue }) {
+  async 'takes as many jobs as its concurrency, and no more'(scene) {
+    const { program, admin } = scene
     for (const concurrency of [1, 3]) {
-      const name = `${queue}-${concurrency}`
+      const name = await queueLike(scene, concurrency)
       for (let i = 0; i < 5; i += 1) await program.add(name, { sleepMs: 3_000 })
       program.work(name, { concurrency })
       await program.until('started', name, concurrency)
       await sleep(300)
-      assert.equal((await admin.groups.describe(name, GROUP)).leased, concurrency)
+      assert.equal((await admin.queue(name).describe()).counts.running, concurrency)
     }
   },
 
@@ -131,8 +135,11 @@ export const CASES = {
     )
   },
 
-  async 'a job can be delayed, recur, and be limited in rate'({ program, admin, queue }) {
-    program.work(queue, { rate: { count: 7, perMs: 900 } })
+  async 'a job can be delayed, recur, and be limited in rate'(scene) {
+    const { program, admin, queue } = scene
+    // A queue with partitions cannot have a rate.
+    const rate = scene.partitions ? null : { count: 7, perMs: 900 }
+    program.work(queue, rate ? { rate } : {})
     const timeOf = id => Number.parseInt(id.replace('later:', ''), 10)
     const waiting = await program.add(queue, 'once', { delayMs: 700 })
     const [once] = await program.until('started', queue)
@@ -142,35 +149,34 @@ export const CASES = {
     assert.equal(await program.add(queue, 'again', { every }), schedule)
     await program.until('finished', queue, 3)
     assert.ok(await admin.queue(queue).cancel(schedule))
-    const { settings } = await admin.groups.describe(queue, GROUP)
-    assert.deepEqual(settings.rate, { count: 7, perMs: 900 })
+    assert.deepEqual((await admin.queue(queue).describe()).settings.rate, rate)
   },
 
   async 'a lease renews itself, and the handler learns when it is lost'({ program, admin, queue }) {
     program.work(queue, { leaseMs: 4_000, concurrency: 2 })
-    const id = await program.add(queue, { sleepMs: 60_000 })
+    const [key, id] = await placeOf(admin, queue, await program.add(queue, { sleepMs: 60_000 }))
     await program.until('started', queue)
     await sleep(6_000)
     assert.equal(program.told('started', queue).length, 1)
     assert.deepEqual(program.told('lost', queue), [])
-    await admin.command('XGROUP', 'CFGSET', queue, GROUP, 'PAUSE', -1)
-    await admin.command('XCLAIM', queue, GROUP, 'other', 0, id)
+    await admin.command('XGROUP', 'CFGSET', key, GROUP, 'PAUSE', -1)
+    await admin.command('XCLAIM', key, GROUP, 'other', 0, id)
     await program.until('lost', queue)
     await sleep(1_000)
-    assert.equal(await admin.groups.ack(queue, GROUP, [id]), 1, 'its return acknowledged nothing')
+    assert.equal(await admin.groups.ack(key, GROUP, [id]), 1, 'its return acknowledged nothing')
   },
 
   async 'a worker outlasts the deletion of its queue'({ program, admin, queue }) {
     program.work(queue)
     await program.add(queue, 1)
     await drained(admin, queue)
-    await admin.command('DEL', queue)
+    for (const key of await streamsOf(admin, queue)) await admin.command('DEL', key)
     await program.add(queue, 2)
     await program.until('finished', queue, 2)
   },
 
   async 'SIGTERM lets a job of 10 s end, and takes no other'({ admin, queue, another }) {
-    const program = another()
+    const program = await another()
     await program.add(queue, { sleepMs: 10_000 })
     const next = await program.add(queue, 'next')
     program.work(queue, { leaseMs: 6_000 })
@@ -179,8 +185,9 @@ export const CASES = {
     assert.equal(await program.ended, 0)
     assert.equal(program.told('started', queue).length, 1)
     assert.equal(program.told('finished', queue).length, 1)
-    assert.deepEqual(await admin.groups.pending(queue, GROUP), [])
-    const left = await admin.streams.range(queue)
+    for (const key of await streamsOf(admin, queue))
+      assert.deepEqual(await admin.groups.pending(key, GROUP), [])
+    const left = await entriesOf(admin, queue)
     assert.deepEqual(
       left.map(entry => entry.id),
       [next],
@@ -189,7 +196,7 @@ export const CASES = {
 
   async 'after SIGKILL another client gets the job'({ program, all, admin, queue, another }) {
     const options = { leaseMs: 3_000, backoffMs: [0, 0] }
-    const doomed = another()
+    const doomed = await another()
     doomed.work(queue, options)
     const id = await doomed.add(queue, { sleepMs: 3_000 })
     await doomed.until('started', queue)

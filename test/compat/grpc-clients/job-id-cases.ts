@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HOUR_MS, NONE, soon } from './job-cases.ts'
+import { placeOf } from './job-layouts.ts'
 
 const waitMs = 30_000
 const WEEK_MS = 7 * 24 * HOUR_MS
@@ -11,24 +12,23 @@ const SHORTLY = { rememberIdsMs: 200 }
 const countsOf = async (program, queue) => (await program.ask('describe', queue)).counts
 const stateOf = async (program, queue, which) => (await program.ask('get', queue, which))?.state
 
-/** Runs `run` on a plain and on a partitioned queue. */
-export function onBothKinds(run) {
-  return async scene => {
-    const partitioned = `${scene.queue}-p`
-    await scene.admin.queue(partitioned, { partitions: 4 }).configure({})
-    await Promise.all([run(scene), run({ ...scene, queue: partitioned })])
-  }
-}
-
 export const ID_CASES = {
   async 'by default, the id of a delayed job is taken until a day after it is due'(scene) {
     const { program, admin, queue } = scene
     const first = await program.add(queue, 'first', { id: 'r', delayMs: WEEK_MS })
-    const leftMs = await admin.command('PTTL', `{${queue}}:id:r`)
+    const takenMs = async (added, id) => {
+      const [key] = await placeOf(admin, queue, added)
+      return await admin.command('PTTL', `${key === queue ? `{${key}}` : key}:id:${id}`)
+    }
+    const leftMs = await takenMs(first, 'r')
     assert.ok(leftMs === -1 || leftMs > WEEK_MS + 23 * HOUR_MS, `${leftMs} ms`)
     assert.equal(await program.add(queue, 'second', { id: 'r' }), first)
-    await program.add(queue, 1, { id: 'own', delayMs: WEEK_MS, rememberIdsMs: 86_400_001 })
-    const ownMs = await admin.command('PTTL', `{${queue}}:id:own`)
+    const own = await program.add(queue, 1, {
+      id: 'own',
+      delayMs: WEEK_MS,
+      rememberIdsMs: 86_400_001,
+    })
+    const ownMs = await takenMs(own, 'own')
     assert.ok(ownMs > 0 && ownMs <= 24 * HOUR_MS, `${ownMs} ms`)
     for (const id of ['r', 'own']) assert.equal(await program.ask('remove', queue, { id }), true)
     assert.deepEqual(await countsOf(program, queue), NONE)
@@ -55,7 +55,7 @@ export const ID_CASES = {
     assert.deepEqual(await countsOf(program, queue), { ...NONE, done: 1 })
   },
 
-  'what add returns finds the job': onBothKinds(async ({ program, queue }) => {
+  async 'what add returns finds the job'({ program, queue }) {
     const named = await program.add(queue, 1, { id: 'named' })
     await assert.rejects(program.ask('wait', queue, { id: named, waitMs: 500 }), { why: 'timeout' })
     assert.equal(await program.ask('remove', queue, { id: named }), true)
@@ -74,9 +74,9 @@ export const ID_CASES = {
     assert.match(String(moved), /^(?:running|JOB_NEEDS_ID)$/)
     assert.equal(await program.ask('remove', queue, { id: job.id }), true)
     await program.until('lost', queue)
-  }),
+  },
 
-  'what addMany returns finds the job after it has moved': onBothKinds(async scene => {
+  async 'what addMany returns finds the job after it has moved'(scene) {
     const { program, queue } = scene
     const jobs = [
       { data: 'unwanted', id: 'c', delayMs: 200 },
@@ -97,7 +97,7 @@ export const ID_CASES = {
       assert.equal(await program.ask(verb, queue, { added: 3 }), true)
     }
     assert.deepEqual(await countsOf(program, queue), { ...NONE, done: 1 })
-  }),
+  },
 
   async 'an id that is added again names the newer job'({ program, queue }) {
     const job = { id: 'r', delayMs: HOUR_MS }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { splitEntry } from '../../../src/base/partitions.ts'
 import { drained, NONE, soon } from './job-cases.ts'
-import { onBothKinds } from './job-id-cases.ts'
 
 const waitMs = 30_000
 
@@ -18,7 +17,7 @@ const allDone = (program, queue, done) =>
   })
 
 export const SERVICE_CASES = {
-  'a further group that starts first leaves the jobs to workers': onBothKinds(async scene => {
+  async 'a further group that starts first leaves the jobs to workers'(scene) {
     const { program, queue } = scene
     await program.ask('addMany', queue, twenty)
     program.work(queue, { group: 'search', concurrency: 20 })
@@ -27,9 +26,9 @@ export const SERVICE_CASES = {
     assert.equal((await program.ask('get', queue, { id: 'j3' })).state, 'waiting')
     program.work(queue, { concurrency: 20 })
     await program.until('finished', queue, 40)
-  }),
+  },
 
-  'the time limit of a further group is its own': onBothKinds(async ({ program, queue }) => {
+  async 'the time limit of a further group is its own'({ program, queue }) {
     await program.ask('configure', queue, {
       groups: ['search'],
       timeoutMs: 60_000,
@@ -41,7 +40,7 @@ export const SERVICE_CASES = {
     program.work(queue)
     await program.ask('wait', queue, { id: 'a', waitMs })
     assert.equal((await settingsOf(program, queue)).timeoutMs, 60_000)
-  }),
+  },
 
   async 'a worker inherits the options of a running one, until it clears them'(scene) {
     const { program, admin, queue } = scene

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { drained, HOUR_MS, NONE, soon } from './job-cases.ts'
+import { entriesOf, lengthOf, queueLike, streamsOf } from './job-layouts.ts'
 
 const waitMs = 30_000
 const MIB = 1024 * 1024
@@ -21,15 +22,13 @@ async function statusOnce(program, queue, id, holds) {
 }
 
 export const STATE_CASES = {
-  async 'a job is delayed, waits, runs with progress, and is done'({ program, queue }) {
+  async 'a job is delayed, waits, runs with progress, and is done'({ program, queue, partitions }) {
     const id = 'für-ann'
     const get = () => program.ask('get', queue, { id })
     assert.equal(await get(), null)
-    assert.deepEqual(await program.ask('describe', queue), {
-      counts: NONE,
-      settings: null,
-      partitions: [],
-    })
+    const unused = await program.ask('describe', queue)
+    assert.deepEqual([unused.counts, unused.partitions.length], [NONE, partitions ?? 0])
+    assert.equal(unused.settings === null, partitions === undefined)
     const data = { progress: { page: 4 }, sleepMs: 4_000, result: ['Zoë <b>', 1.5] }
     await program.add(queue, data, { id, delayMs: HOUR_MS, keepResult: true })
     const delayed = await get()
@@ -76,7 +75,7 @@ export const STATE_CASES = {
     assert.partialDeepStrictEqual(added.pop(), { entryId: added[1].entryId, duplicate: true })
     assert.deepEqual(
       added.map(({ entryId, duplicate }, n) => [entryId, `${n}`, duplicate]),
-      (await admin.streams.range(queue)).map(entry => [entry.id, entry.get('data'), false]),
+      (await entriesOf(admin, queue)).map(entry => [entry.id, entry.get('data'), false]),
     )
     assert.deepEqual(dataOf(await program.ask('list', queue, { state: 'waiting' })), dataOf(jobs))
     assert.deepEqual(await program.ask('addMany', queue, { jobs: [] }), [])
@@ -86,7 +85,7 @@ export const STATE_CASES = {
 
   async 'a dead job is listed, retried and removed'({ program, admin, queue }) {
     const [id, data] = ['bad', { reject: '<no> such user' }]
-    await admin.streams.append(queue, { data: '{"to":' })
+    await admin.streams.append((await streamsOf(admin, queue))[0], { data: '{"to":' })
     await program.add(queue, data, { id })
     program.work(queue)
     const dies = () => assert.rejects(program.ask('wait', queue, { id, waitMs }), { why: 'dead' })
@@ -164,12 +163,18 @@ export const STATE_CASES = {
     assert.equal((await program.ask('get', queue, { id: 'long' })).state, 'waiting')
   },
 
-  async 'configured settings yield only to explicit options'({ program, admin, queue }) {
+  async 'configured settings yield only to explicit options'(scene) {
+    const { program, admin, queue, partitions } = scene
+    const rate = partitions ? null : { count: 50, perMs: 1_000 }
     const settings = {
       ...{ leaseMs: 20_000, maxDeliveries: 20, backoffMs: [500, 2_000], keepFinished: 10 },
-      ...{ rate: { count: 50, perMs: 1_000 }, timeoutMs: 300_000, paused: true },
+      ...{ rate, timeoutMs: 300_000, paused: true },
     }
-    const stored = async () => (await program.ask('describe', queue)).settings
+    const stored = async () => {
+      const { settings } = await program.ask('describe', queue)
+      // Java describes a queue without a limit by a rate of 0.
+      return { ...settings, rate: settings.rate?.count ? settings.rate : null }
+    }
     await program.ask('configure', queue, settings)
     const expected = { ...settings, retentionMs: 0, groups: [] }
     assert.deepEqual(await stored(), expected)
@@ -181,7 +186,7 @@ export const STATE_CASES = {
     await program.ask('configure', queue, { paused: false })
     await program.ask('wait', queue, { id: 'kept', waitMs })
     assert.deepEqual(await stored(), { ...expected, maxDeliveries: 7, paused: false })
-    assert.equal(await admin.streams.length(queue), 1)
+    assert.equal(await lengthOf(admin, queue), 1)
   },
 
   async 'a schedule keeps its time, skips arrivals, and ends by name'({ program, queue }) {
@@ -203,9 +208,12 @@ export const STATE_CASES = {
     assert.deepEqual(await program.ask('schedules', queue), [hourly])
   },
 
-  async 'a worker on several queues takes earlier ones first'({ program, admin, queue }) {
-    // These tags belong to three shards.
-    const queues = ['a', 'b', 'c'].map(tag => `{${tag}}${queue}`)
+  async 'a worker on several queues takes earlier ones first'(scene) {
+    const { program, admin, queue, partitions } = scene
+    // These tags belong to three shards. The name of a queue with partitions cannot have a tag.
+    const queues = await Promise.all(
+      ['a', 'b', 'c'].map(tag => (partitions ? queueLike(scene, tag) : `{${tag}}${queue}`)),
+    )
     for (const name of queues.toReversed())
       await program.ask('addMany', name, { jobs: [{ data: 1 }, { data: 2 }] })
     program.work(queues[0], { queues })

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HOUR_MS, soon } from './job-cases.ts'
-import { onBothKinds } from './job-id-cases.ts'
+import { queueLike, streamsOf } from './job-layouts.ts'
 
 const waitMs = 30_000
 
@@ -12,12 +12,14 @@ const jobsOf = (length, jobOf) => ({ jobs: Array.from({ length }, (_, n) => jobO
 const countsOf = async (program, queue) => (await program.ask('describe', queue)).counts
 
 export const WORKER_CASES = {
-  async 'a last attempt does not hold up an earlier queue'({ program, admin, queue: urgent }) {
-    const bulk = `${urgent}-bulk`
+  async 'a last attempt does not hold up an earlier queue'(scene) {
+    const { program, admin, queue: urgent } = scene
+    const bulk = await queueLike(scene, 'bulk')
     await program.ask('configure', bulk, { leaseMs: 100, maxDeliveries: 2, backoffMs: [0, 0] })
     await program.add(bulk, 'crashes')
     // This consumer stands for a worker that dies with the job.
-    await admin.command('XREADGROUP', 'GROUP', 'workers', 'gone', 'STREAMS', bulk, '>')
+    for (const key of await streamsOf(admin, bulk))
+      await admin.command('XREADGROUP', 'GROUP', 'workers', 'gone', 'STREAMS', key, '>')
     await soon('the lease has ended', async () => (await countsOf(program, bulk)).running === 0)
     await program.ask('configure', bulk, { leaseMs: 30_000, paused: true })
     await program.add(urgent, { sleepMs: 60_000 }, { id: 'long' })
@@ -37,7 +39,7 @@ export const WORKER_CASES = {
     await program.until('finished', bulk)
   },
 
-  'a replay keeps the order of a key whose job is under way': onBothKinds(async scene => {
+  async 'a replay keeps the order of a key whose job is under way'(scene) {
     const { program, queue } = scene
     await program.ask('configure', queue, { groups: ['search'], retentionMs: HOUR_MS })
     program.work(queue, { group: 'search', concurrency: 3 })
@@ -56,7 +58,7 @@ export const WORKER_CASES = {
         .join('')
     await soon('the replay has ended', () => /1.*1.*5\.$/.test(story()))
     assert.match(story(), /^1\.2\.3\.(?:4\.(?:5\.)?)?1\.2\.3\.4\.5\.$/)
-  }),
+  },
 
   async 'the last progress of a job is stored'({ program, queue }) {
     const dataOf = n => ({ progress: 100, ...(n % 10 === 0 && { reject: 'no' }) })

@@ -11,7 +11,9 @@ import { makeCertificates } from '../../support/certificates.ts'
 import { IS_FULL } from '../../support/full.ts'
 import { CASES } from './job-cases.ts'
 import { outlastFaults, plainJobs } from './job-faults.ts'
+import { HISTORY_CASES } from './job-history-cases.ts'
 import { ID_CASES } from './job-id-cases.ts'
+import { onPartitions } from './job-layouts.ts'
 import { QUOTA_CASES } from './job-order-cases.ts'
 import { PARTITION_CASES } from './job-partition-cases.ts'
 import { JobProgram } from './job-program.ts'
@@ -21,18 +23,31 @@ import { trackedJobs } from './job-tracking.ts'
 import { BLOCKING_CASES, WORKER_CASES } from './job-worker-cases.ts'
 import { chosenLanguages } from './languages.ts'
 
+const ON_PARTITIONS = onPartitions({
+  ...{ ...CASES, ...STATE_CASES, ...ID_CASES },
+  ...{ ...SERVICE_CASES, ...WORKER_CASES, ...HISTORY_CASES },
+})
+const BLOCKING_ON_PARTITIONS = onPartitions(BLOCKING_CASES)
 /** The cases of one round run at the same time. */
 const ROUNDS = [
   CASES,
   STATE_CASES,
-  PARTITION_CASES,
+  { ...PARTITION_CASES, ...HISTORY_CASES },
   { ...ID_CASES, ...SERVICE_CASES, ...WORKER_CASES },
+  ON_PARTITIONS,
   BLOCKING_CASES,
+  ...(IS_FULL ? [BLOCKING_ON_PARTITIONS] : []),
 ]
 /** These cases ask mostly the broker. The default run gives each to the first program, and to one more in turn. */
-const IN_TURN = new Set(
-  IS_FULL ? [] : Object.keys({ ...STATE_CASES, ...PARTITION_CASES, ...ID_CASES }),
-)
+const IN_TURN = { ...STATE_CASES, ...PARTITION_CASES, ...ID_CASES }
+
+/** Whether the case with this `number` in its round runs in program `i` of `count`. */
+function runsIn(title: string, number: number, i: number, count: number): boolean {
+  if (IS_FULL) return true
+  if (title in ON_PARTITIONS) return i === number % count
+  return !(title in IN_TURN) || i === 0 || i === 1 + (number % (count - 1))
+}
+
 const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
@@ -63,14 +78,15 @@ test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
           await Promise.all(commands.map(each => start(each))),
         ]
         const own = all.map((_, i) => spares.map(round => round[i]))
+        const another = i => own[i].pop() ?? start(commands[i])
         const runAll = (cases, round, programs) => {
           const runs = Object.entries(cases).flatMap(([title, run], number) =>
             programs.map(
               (program, i) =>
-                (!IN_TURN.has(title) || i === 0 || i === 1 + (number % (programs.length - 1))) &&
+                runsIn(title, number, i, programs.length) &&
                 t.test(`${program.name}: ${title}`, () => {
                   const queue = `${program.name}-${round}-${number}`
-                  return run({ program, all, admin, queue, another: () => own[i].pop() })
+                  return run({ program, all, admin, queue, another: () => another(i) })
                 }),
             ),
           )
