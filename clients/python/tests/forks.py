@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import os
+import signal
 import sys
 import threading
 from collections.abc import Callable
@@ -55,6 +56,17 @@ def preload(is_lazy: bool) -> None:
     busy.join()
 
 
+def as_daemon() -> None:
+    queue = slotcast.connect(addresses).queue(name)
+    queue.add("parent")
+    if not (child := os.fork()):
+        signal.alarm(30)
+        os.closerange(3, 1024)
+        queue.add("daemon")
+        os._exit(0)
+    join(child)
+
+
 def with_asyncio() -> None:
     async def connect() -> slotcast.aio.Queue[str]:
         queue = (await slotcast.aio.connect(addresses)).queue(name)
@@ -95,6 +107,7 @@ def in_handler() -> None:
 programs: dict[str, Callable[[], None]] = {
     "eager": lambda: preload(False),
     "lazy": lambda: preload(True),
+    "daemon": as_daemon,
     "asyncio": with_asyncio,
     "handler": in_handler,
 }

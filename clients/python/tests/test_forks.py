@@ -28,6 +28,10 @@ def test_an_asyncio_client_moves_to_the_loop_of_a_child(client: slotcast.Client,
     assert jobs_after("asyncio", client, addresses, name) == ["before", "inherited", "own", "after"]
 
 
+def test_a_child_may_close_the_files_of_its_parent(client: slotcast.Client, addresses: str, name: str) -> None:
+    assert jobs_after("daemon", client, addresses, name) == ["parent", "daemon"]
+
+
 def test_the_child_of_a_handler_gets_the_client_but_not_the_worker(
     client: slotcast.Client, addresses: str, name: str
 ) -> None:

@@ -9,6 +9,7 @@ import ctypes
 import importlib
 import importlib.machinery
 import importlib.util
+import itertools
 import operator
 import os
 import shutil
@@ -27,6 +28,7 @@ OpenChannel = Callable[[str, Options, Pems | None], grpc.aio.Channel]
 
 _FORK_SUPPORT = "GRPC_ENABLE_FORK_SUPPORT"
 _SHARED = importlib.import_module("grpc._cython.cygrpc")
+_copy_numbers = itertools.count()
 
 
 def open_shared_channel(address: str, options: Options, pems: Pems | None) -> grpc.aio.Channel:
@@ -74,10 +76,11 @@ def _run_again(name: str, replaced: dict[str, object]) -> dict[str, Any]:
 def _load_copy(path: str) -> ModuleType:
     with open(path, "rb") as original:
         if hasattr(os, "memfd_create"):
-            # Memory needs no folder that is writable and executable. It stays open, so that no later copy has its path.
+            # Memory needs no folder that is writable and executable.
             with open(memory := os.memfd_create("cygrpc"), "wb", closefd=False) as file:
                 shutil.copyfileobj(original, file)
-            return _load(f"/proc/self/fd/{memory}", path)
+            # The loader knows a library by its path, and a child that closes its files gets the same descriptor again.
+            return _load(f"/proc/self/fd/{'./' * next(_copy_numbers)}{memory}", path)
         with tempfile.NamedTemporaryFile(suffix=".so") as copy:
             shutil.copyfileobj(original, copy)
             copy.flush()
