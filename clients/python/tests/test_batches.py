@@ -46,7 +46,7 @@ async def batching(deadline: float = 10) -> AsyncIterator[tuple[FakeNode, aio.Cl
         await client.command("PING", deadline=10)
         node.calls.clear()
         yield node, client
-        await soon(lambda: not client._link.lanes.by_key and not client._link.routers.by_key)
+        await soon(lambda: not client._link.lanes and not client._link.routers.by_key)
 
 
 def appends(client: aio.Client, numbers: Iterable[int], maxlen: int | None = None) -> list[asyncio.Task[str]]:
@@ -107,7 +107,7 @@ async def test_a_cancelled_call_leaves_a_batch_that_is_unsent_or_refused() -> No
         calls = appends(client, range(4)) + appends(client, [4], 5)
         await asyncio.sleep(0)
         calls.pop(0).cancel()
-        lane = client._link.lanes.by_key[b"k"]
+        lane = client._link.lanes[b"k"]
         await soon(lambda: len(node.calls) == 2 and not any(batch.attempt for batch in list(lane._batches)))
         calls.pop(1).cancel()
         lane._resume()
@@ -152,7 +152,7 @@ async def test_a_late_call_names_the_first_refusal_and_fails_no_other(code: str,
         outcomes = await asyncio.gather(calls[0], calls[3], return_exceptions=True)
         assert list(map(type, outcomes)) == [raised, DeadlineError]
         assert all(f"{code} first" in str(each) for each in outcomes)
-        client._link.lanes.by_key[b"k"]._resume()
+        client._link.lanes[b"k"]._resume()
         assert await asyncio.gather(*calls[1:3]) == ["1-1", "1-2"]
         assert len(node.calls) == 3 and sent(node)[2].startswith(again)
 
@@ -181,7 +181,7 @@ async def test_another_write_keeps_its_place_but_waits_for_no_refused_append() -
         assert [call.argv[0] for call in node.calls][:2] == [b"XADDMANY", b"DEL"]
         node.outcomes = [error("OOM full", passes=True, delay=60)]
         calls = appends(client, [3])
-        await soon(lambda: not node.outcomes and client._link.lanes.by_key[b"k"]._pause)
+        await soon(lambda: not node.outcomes and client._link.lanes[b"k"]._pause)
         calls += appends(client, [4])
         assert await asyncio.create_task(client.command("XTRIM", "k", "MAXLEN", 0)) == 1
         for call in calls:

@@ -1,14 +1,17 @@
 """Queues beside nodes that are old, or that fail at a bad moment."""
 
 import asyncio
+import contextlib
 from collections.abc import AsyncIterator
 from typing import Any
 
 import grpc
 import pytest
+from google.protobuf.message import Message
 from support import Outcome, error, fake_node, soon
 
 from slotcast import InDoubtError, NewJob, ReplyError
+from slotcast._generated import job_service_pb2 as wire
 from slotcast._generated.work_pb2 import JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob
 from slotcast.aio import connect
 
@@ -73,6 +76,48 @@ async def test_a_removal_is_repeated_only_if_it_was_refused() -> None:
         with pytest.raises(InDoubtError):
             await client.queue("q").remove("a")
     assert len(trailers) == 1
+
+
+def answering(*answers: Message | grpc.StatusCode) -> tuple[Any, list[bytes]]:
+    """Returns a handler that gives these answers in turn, and the list of its requests."""
+    requests: list[bytes] = []
+
+    async def handle(request: bytes, context: Any) -> bytes:
+        requests.append(request)
+        if isinstance(answer := answers[len(requests) - 1], grpc.StatusCode):
+            await context.abort(answer, "ERR no")
+        assert isinstance(answer, Message)
+        return answer.SerializeToString()
+
+    return grpc.unary_unary_rpc_method_handler(handle), requests
+
+
+async def test_cancel_is_repeated_and_in_doubt_only_if_that_removes_nothing() -> None:
+    lost, refused = grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.INVALID_ARGUMENT
+    found, missing = wire.JobServiceRemoveResponse(removed=True), wire.JobServiceRemoveResponse()
+    handler, requests = answering(lost, found, lost, missing, lost, refused)
+    async with fake_node(Remove=handler) as node, connect(node.address) as client:
+        assert await client.queue("q").cancel("later:1-0")
+        for _ in range(2):
+            with pytest.raises(InDoubtError):
+                await client.queue("q").cancel("later:1-0")
+    assert (len(requests), node.calls) == (6, [])
+
+
+@pytest.mark.parametrize(
+    ("token", "count", "is_repeated"),
+    [("1-0.9-0", None, True), ("1-0.9-0", 5000, False), ("1-0.9-0@0", None, False), ("", None, False)],
+)
+async def test_a_page_of_redrive_is_repeated_only_within_its_bound(
+    token: str, count: int | None, is_repeated: bool
+) -> None:
+    first = [wire.JobServiceRedriveResponse(count=1000, next_page_token=token)] if token else []
+    handler, requests = answering(*first, grpc.StatusCode.UNAVAILABLE, wire.JobServiceRedriveResponse(count=7))
+    async with fake_node(Redrive=handler) as node, connect(node.address) as client:
+        node.version = 15
+        with contextlib.nullcontext() if is_repeated else pytest.raises(InDoubtError):
+            assert await client.queue("q").redrive(count) == 1007
+    assert len(requests) == len(first) + 1 + is_repeated
 
 
 async def test_a_worker_leaves_a_silent_call_with_its_unconfirmed_outcomes(caplog: pytest.LogCaptureFixture) -> None:

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import copy
+import dataclasses
 from collections import deque
 from collections.abc import AsyncIterable, Iterable, Iterator, MutableSequence, Sequence
 from typing import Any, Self
@@ -65,6 +67,7 @@ class Adder:
         self._bytes = 0
         self._quick_until = 0.0
         self._outcomes: list[Added | SlotcastError] = []
+        self._captured: deque[bytes | Exception | None] = deque()
         self._in_middleware: deque[tuple[OpenAdding, Addition]] = deque()
 
     @property
@@ -78,6 +81,23 @@ class Adder:
         ended = [job.outcome.result() for job in self._sent if job.outcome.done() and not job.outcome.cancelled()]
         known = max(len(self._listed), len(self._outcomes) + len(self._sent) + len(self._chunk))
         return known - sum(isinstance(outcome, Added) for outcome in (*self._outcomes, *ended))
+
+    def capture(self, job: NewJob) -> NewJob:
+        """Keeps what the job holds now, since its owner may change that before `prepare` gets to it."""
+        written: bytes | Exception | None = None
+        if isinstance(job, NewJob):
+            if isinstance(every := job.every, list):
+                job = dataclasses.replace(job, every=tuple(every))
+            given = job
+            if self._link.middleware.adding:  # it may read or change the data, so it gets a copy if there can be one
+                with contextlib.suppress(Exception):
+                    job = dataclasses.replace(job, data=copy.deepcopy(job.data))
+            try:
+                written = self._format.write_data(job.data) if job is given else None
+            except Exception as error:
+                written = error
+        self._captured.append(written)
+        return job
 
     def prepare(self, job: NewJob) -> Addition:
         """Enters the job's middleware, which lasts until `leave_middleware`."""
@@ -121,6 +141,20 @@ class Adder:
         finally:
             self._calls.end(self, error)
 
+    async def add(self, job: NewJob, number: int) -> str:
+        self._calls.admit()
+        with self:
+            if not self._calls.is_next(number):
+                await self._calls.start(number)
+            return await self.add_one(self.prepare(job))
+
+    async def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob], number: int) -> list[Added]:
+        self._calls.check_loop()
+        with self.telling_outcomes():
+            await self._calls.start(number)
+            await (self._add_arriving(jobs) if isinstance(jobs, AsyncIterable) else self._add_all(jobs))
+        return self.added
+
     async def add_one(self, job: Addition) -> str:
         link, routers = self._link, self._link.routers
         link.cluster.check_open()
@@ -145,7 +179,7 @@ class Adder:
         assert isinstance(outcome, Added)
         return outcome.entry_id
 
-    async def add_all(self, jobs: Iterable[NewJob]) -> None:
+    async def _add_all(self, jobs: Iterable[NewJob]) -> None:
         """Later calls wait for the orders that are known to come: all of a list, or else those of the first chunk."""
         is_full = self.fill(rest := self.take(jobs))
         async with self._link.routers.turn(self._key, self._orders() | _orders_of(self._listed if is_full else ())):
@@ -157,7 +191,7 @@ class Adder:
             await self._send()
         await self._collect()
 
-    async def add_arriving(self, jobs: AsyncIterable[NewJob]) -> None:
+    async def _add_arriving(self, jobs: AsyncIterable[NewJob]) -> None:
         rest, is_full = aiter(jobs), True
         while is_full and not self._invalid:
             is_full = False
@@ -261,9 +295,11 @@ class Adder:
         self._quick_until = _clock.now() + _QUICK_SECONDS
 
     def _encode(self, job: NewJob, further_fields: dict[str, str] | None) -> Addition:
-        options = [encode(word) for word in arrival(job.delay, job.at, job.every)]
+        options = arrival(job.delay, job.at, job.every)
         prefix = LATER if options else ""
-        fields = [b"data", self._format.write_data(job.data)]
+        if isinstance(written := self._captured.popleft() if self._captured else None, Exception):
+            raise written
+        fields = [b"data", written or self._format.write_data(job.data)]
         if flag(job.skip_if_waiting, "skip_if_waiting"):
             if job.every is None:
                 raise ValueError("skip_if_waiting needs every")
@@ -277,7 +313,7 @@ class Adder:
         if job.every is None:
             fields += self._format.write_fields(further_fields)
         head, outcome = (*options, b"*"), self._link.lanes.loop.create_future()
-        schedule = encode(job.every[0]) if job.every else None
+        schedule = options[1] if job.every else None
         size = size_of(self._key, head, fields)
         id, order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
         addition = Addition(self._caller, head, fields, size, outcome, prefix, id, order, schedule)

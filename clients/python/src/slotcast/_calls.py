@@ -2,12 +2,22 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator
-from typing import Protocol
+import inspect
+import itertools
+import sys
+import threading
+from collections.abc import AsyncIterator, Callable, Coroutine
+from typing import Any, Never, Protocol, TypeVar
 
 from ._errors import ClosedError, DeadlineError, InDoubtError, log
 
+Method = TypeVar("Method", bound=Callable[..., Any])
+Result = TypeVar("Result")
+Pending = Coroutine[Any, Any, Result]
+
 CLOSE_SECONDS = 10.0
+# A task starts in the next iteration of the loop. Each wrapper such as `wait_for` may add one.
+_START_ITERATIONS = 4
 
 
 class Write(Protocol):
@@ -23,21 +33,25 @@ class Calls:
 
     def __init__(self, is_closing: bool) -> None:
         self.is_closing = is_closing
-        self._loop: asyncio.AbstractEventLoop | None = None
+        self.numbers = itertools.count(1)
+        """Numbers the writes as they are called, which may be before their coroutines start."""
+        self._started = 0
+        self.loop: asyncio.AbstractEventLoop | None = None
         self._flush_loop: asyncio.AbstractEventLoop
         self._timers: set[asyncio.Timeout] = set()
-        self._writes: set[Write] = set()
-        self._flushes: dict[asyncio.Event, set[Write]] = {}
+        self.writes: set[Write] = set()
+        self.flushes: dict[asyncio.Event, set[Write]] = {}
         self._given_up: list[int] = []
 
     def check_loop(self) -> None:
         """A client belongs to the loop in which it first reaches for the cluster."""
-        self._loop = require_loop(self._loop)
+        self.loop = require_loop(self.loop)
 
     def admit(self) -> None:
         if self.is_closing:
             raise ClosedError("the client is closed")
-        if asyncio.get_running_loop() is not self._loop:
+        # This spares the system call of `get_running_loop` where the loop tells in which thread it runs.
+        if getattr(self.loop, "_thread_id", None) != threading.get_ident():
             self.check_loop()
 
     @contextlib.asynccontextmanager
@@ -59,33 +73,49 @@ class Calls:
         finally:
             self._timers.discard(timer)
 
+    def is_next(self, number: int) -> bool:
+        """Does the work of `start` if no wait is needed, which spares the hot paths a coroutine."""
+        if is_next := number == self._started + 1:
+            self._started = number
+        return is_next
+
+    async def start(self, number: int) -> None:
+        """Lets the tasks of earlier calls start first. It waits only briefly, since nobody may ever await those."""
+        for _ in range(_START_ITERATIONS):
+            if number <= self._started + 1:
+                break
+            await asyncio.sleep(0)
+        self._started = max(self._started, number)
+
     def begin(self, write: Write) -> None:
         # In this order, a write of another thread is either refused or seen by `finish`.
-        self._writes.add(write)
+        self.writes.add(write)
         if self.is_closing:
             self.end(write, None)
             raise ClosedError("the client is closed")
 
     def end(self, write: Write, outcome: object) -> None:
-        if self.is_closing and isinstance(outcome, DeadlineError | InDoubtError) and write in self._writes:
+        if self.is_closing and isinstance(outcome, DeadlineError | InDoubtError) and write in self.writes:
             self._given_up.append(write.unstored)
-        self._writes.discard(write)
-        if self._flushes:
+        self.writes.discard(write)
+        if self.flushes:
             self._flush_loop.call_soon_threadsafe(self._notice_end, write)
 
     async def flush(self) -> None:
+        await self.start(next(self.numbers))
         self._flush_loop = asyncio.get_running_loop()
         # In this order, a write that ends in another thread is either not copied or noticed.
-        left = self._flushes[done := asyncio.Event()] = set[Write]()
-        left.update(self._writes.copy())
+        left = self.flushes[done := asyncio.Event()] = set[Write]()
+        left.update(self.writes.copy())
         try:
             if left:
                 await done.wait()
         finally:
-            del self._flushes[done]
+            del self.flushes[done]
 
-    def refuse(self) -> None:
+    async def refuse(self) -> None:
         """Refuses new calls, and ends those that are no writes."""
+        await self.start(next(self.numbers))
         self.is_closing = True
         for timer in self._timers:
             if not timer.expired():
@@ -96,14 +126,28 @@ class Calls:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(CLOSE_SECONDS):
                 await self.flush()
-        if count := sum(self._given_up) + sum(write.unstored for write in self._writes.copy()):
+        if count := sum(self._given_up) + sum(write.unstored for write in self.writes.copy()):
             log.warning("the client has closed, and gave up %d adds and appends that may not be stored", count)
 
     def _notice_end(self, write: Write) -> None:
-        for done, left in self._flushes.items():
+        for done, left in self.flushes.items():
             left.discard(write)
             if not left:
                 done.set()
+
+
+def eager(method: Method) -> Method:
+    """Marks a method that reads its arguments at once and returns a coroutine, so that mocks take it for async."""
+    if sys.version_info >= (3, 12):
+        inspect.markcoroutinefunction(method)
+    else:  # only `inspect` reads this flag, since the bytecode decides what a call returns
+        method.__code__ = method.__code__.replace(co_flags=method.__code__.co_flags | inspect.CO_COROUTINE)
+    return method
+
+
+async def raising(error: Exception) -> Never:
+    """The error of an `eager` method arises where its call is awaited."""
+    raise error
 
 
 def require_loop(own: asyncio.AbstractEventLoop | None) -> asyncio.AbstractEventLoop:

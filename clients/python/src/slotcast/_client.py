@@ -19,7 +19,8 @@ from ._arguments import (
     time_limit,
     whole,
 )
-from ._batch import Entry
+from ._batch import Entry, Head
+from ._calls import Pending, eager, raising
 from ._cluster import Cluster
 from ._command import Command, size_of, value_of
 from ._consumer import Consumer, unique_name
@@ -51,36 +52,24 @@ class Client:
         """How often a node has pointed to another."""
         return self._link.cluster.slots.redirects
 
-    async def command(self, *words: Word, binary: bool = False, deadline: Duration | None = None) -> Any:
+    @eager
+    def command(self, *words: Word, binary: bool = False, deadline: Duration | None = None) -> Pending[Any]:
         """Sends any command. Strings in the reply are str, or bytes with `binary`."""
-        limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
-        command = Command(words)
-        self._link.calls.admit()
-        turn = self._link.lanes.turn_after(command.key) if command.is_marked else None
-        return value_of(await self._link.dispatcher.execute(command, limit, turn=turn), binary)
+        return self._command(next(self._link.calls.numbers), words, binary, deadline)
 
-    async def append(self, stream: Name, fields: Mapping[str, Word], *, maxlen: int | None = None) -> str:
+    @eager
+    def append(self, stream: Name, fields: Mapping[str, Word], *, maxlen: int | None = None) -> Pending[str]:
         """Appends an entry exactly once, and returns its ID. `maxlen` trims the stream to about that length.
 
-        Appends to one stream that run at the same time travel in batches, and are stored in the order of their start.
+        Appends to one stream that run at the same time travel in batches, and are stored in the order of their calls.
         """
-        words = encode_fields(fields)
-        head = (b"*",) if maxlen is None else (b"MAXLEN", b"~", b"%d" % whole(maxlen, "maxlen"), b"*")
-        key, lanes, calls = name_of(stream, "the name of a stream"), self._link.lanes, self._link.calls
-        calls.admit()
-        entry, outcome = Entry(head, words, size_of(key, head, words), lanes.loop.create_future()), None
-        calls.begin(entry)
         try:
-            lanes.add(key, entry)
-            outcome = await entry.outcome
-        except asyncio.CancelledError:
-            lanes.notice_withdrawal(key)
-            raise
-        finally:
-            calls.end(entry, outcome)
-        if isinstance(outcome, Exception):
-            raise outcome
-        return str(outcome)
+            words = encode_fields(fields)
+            head = (b"*",) if maxlen is None else (b"MAXLEN", b"~", b"%d" % whole(maxlen, "maxlen"), b"*")
+            key = name_of(stream, "the name of a stream")
+            return self._append(key, head, words, size_of(key, head, words), next(self._link.calls.numbers))
+        except Exception as error:
+            return raising(error)
 
     @overload
     def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
@@ -199,6 +188,37 @@ class Client:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
+    async def _command(self, number: int, words: Sequence[Word], binary: bool, deadline: Duration | None) -> Any:
+        await self._link.calls.start(number)
+        limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
+        command = Command(words)
+        self._link.calls.admit()
+        turn = self._link.lanes.turn_after(command.key) if command.is_marked else None
+        return value_of(await self._link.dispatcher.execute(command, limit, turn=turn), binary)
+
+    async def _append(self, key: bytes, head: Head, words: list[bytes], size: int, number: int) -> str:
+        """This path is hot, so it does the usual cases of `Calls.begin` and `Calls.end` in place."""
+        lanes, calls = self._link.lanes, self._link.calls
+        calls.admit()
+        entry, outcome = Entry(head, words, size, asyncio.Future(loop=calls.loop)), None
+        calls.writes.add(entry)
+        try:
+            if not calls.is_next(number):
+                await calls.start(number)
+            lanes[key].add(entry)
+            outcome = await entry.outcome
+        except asyncio.CancelledError:
+            lanes.notice_withdrawal(key)
+            raise
+        finally:
+            if calls.flushes:
+                calls.end(entry, outcome)
+            else:
+                calls.writes.discard(entry)
+        if isinstance(outcome, Exception):
+            raise outcome
+        return str(outcome)
+
     def _queues(self, queues: Sequence[Any], core_of: Callable[[Any], Any] = lambda queue: queue) -> list[Queue[Any]]:
         if isinstance(queues, str | bytes) or not isinstance(queues, Sequence):
             raise TypeError(f"queues must be a list, with the most urgent first, not {type(queues).__name__}")
@@ -217,7 +237,7 @@ class Client:
 
     async def _close(self) -> None:
         await asyncio.gather(*(worker.close() for worker in self._workers()))
-        self._link.calls.refuse()
+        await self._link.calls.refuse()
         await asyncio.gather(self._link.calls.finish(), *(reader.close() for reader in self._link.readers))
         self._link.lanes.close()
         await self._link.dispatcher.close()

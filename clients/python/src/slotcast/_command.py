@@ -28,7 +28,9 @@ _INSTEAD = {
 
 def size_of(key: bytes, head: Sequence[bytes], fields: list[bytes]) -> int:
     """What an entry adds to a batch. Raises ValueError if its XADD would be over a limit."""
-    size = sum(map(len, fields)) + _BYTES_AN_ARGUMENT * (len(fields) + 1)
+    size = _BYTES_AN_ARGUMENT
+    for word in fields:  # this is faster than `sum` for the few words of most entries
+        size += len(word) + _BYTES_AN_ARGUMENT
     # The head of a recurring job has words that the caller chooses.
     if size + len(key) > LARGE or head[0] == b"EVERY":
         return Command([b"XADD", key, *head, *fields]).size

@@ -53,7 +53,11 @@ async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
         request = JobServiceRedriveRequest(queue=name, group=group, page_token="")
         while moved < wanted:
             request.count = int(min(wanted - moved, _REDRIVE_MOVES))
-            page = await queue.ask("Redrive", request, JobServiceRedriveResponse)
+            # A token bounds only the stream that it names. Without a bound, a repetition would take the jobs that have
+            # died again. It also moves a further page, which a caller's count does not allow.
+            is_bounded = request.page_token and split_entry(request.page_token)[1] is None and wanted == math.inf
+            ends_doubt = (lambda _: True) if is_bounded else None
+            page = await queue.ask("Redrive", request, JobServiceRedriveResponse, ends_doubt=ends_doubt)
             moved, request.page_token = moved + page.count, page.next_page_token
             if not page.next_page_token:
                 break

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 
 import grpc
 from google.protobuf.message import Message
@@ -68,10 +68,14 @@ async def ask(
     response: type[Response],
     deadline: float | None,
     blocks: float = 0,
+    ends_doubt: Callable[[Response], bool] | None = None,
 ) -> Response:
-    """One call, with its retries. The node may take `blocks` seconds longer."""
+    """One call, with its retries. The node may take `blocks` seconds longer.
+
+    With `ends_doubt`, a write is safe to repeat, but only some answers make up for one that was lost.
+    """
     # By a second time the job may have died again, or a new one may have its id.
-    is_once = method in ("Retry", "Remove", "Redrive")
+    is_once = method in ("Retry", "Remove", "Redrive") and not ends_doubt
     serves_adds = method in ("Locate", "Add")
     cluster, backoff, patience = route.cluster, Backoff(), PATIENCE
     retry, in_doubt, is_sent = Retry("no answer came"), False, False
@@ -83,18 +87,23 @@ async def ask(
                 address = route.next_address()
                 state = await cluster.dial(address)
                 # The status of a failed call does not tell whether it was sent.
-                if state in DIALLING or (is_once and state != grpc.ChannelConnectivity.READY):
+                if state in DIALLING or ((is_once or ends_doubt) and state != grpc.ChannelConnectivity.READY):
                     retry = Retry(route.unreachable(address, f"{address} cannot be reached"))
                     continue
                 is_sent = True
                 try:
                     async with _while_alive(cluster, address, blocks, patience):
-                        return await cluster.ask(address, f"JobService/{method}", request, response)
+                        answer = await cluster.ask(address, f"JobService/{method}", request, response)
+                    if in_doubt and ends_doubt and not ends_doubt(answer):
+                        break
+                    return answer
                 except TimeoutError:
                     retry = Silence(route.unreachable(address, f"{address} does not answer"), in_doubt=True)
                     patience = min(patience + PATIENCE, 12 * PATIENCE)  # it may be a large page on a slow network
                 except grpc.aio.AioRpcError as error:
                     if isinstance(failure := route.failure(error, address), ReplyError):
+                        if in_doubt and ends_doubt:
+                            break
                         raise failure from None
                     retry = failure
                 in_doubt, is_sent = in_doubt or retry.in_doubt, False
@@ -105,7 +114,7 @@ async def ask(
         end = DeadlineError(f"the deadline passed: {retry}")
     except ClosedError as closed:
         end = closed
-    if (in_doubt or is_sent) and (is_once or method in ("Add", "Configure", "Seek", "Delete")):
+    if (in_doubt or is_sent) and (is_once or ends_doubt or method in ("Add", "Configure", "Seek", "Delete")):
         raise InDoubtError(f"the write may or may not have happened: {end}")
     raise end
 

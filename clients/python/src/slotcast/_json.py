@@ -13,7 +13,7 @@ _CONVERTED_KEY = re.compile(r'"(?:-?[0-9][-+.e0-9]*|true|false|null)":')
 
 def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> bytes:
     try:
-        text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
+        text = _ENCODER.encode(data)
         if _CONVERTED_KEY.search(text):
             json.loads(text, object_pairs_hook=_check_keys)
     except (TypeError, ValueError, RecursionError) as error:
@@ -45,6 +45,9 @@ def _plain(value: object) -> object:
     if (fields := _models.fields_of(value)) is None:
         raise TypeError(f"it has a value of type {type(value).__name__}")
     return fields
+
+
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
 
 
 def _check_keys(pairs: list[tuple[str, object]]) -> None:

@@ -26,8 +26,8 @@ from ._slots import slot_of
 _SWEEP_GAP = 0.025
 
 
-class Lanes:
-    """A client's lanes. Each exists only while it has entries."""
+class Lanes(dict[bytes, "Lane"]):
+    """A client's lanes by their keys. Each exists only while it has entries."""
 
     def __init__(
         self, dispatcher: Dispatcher, deadline: float | None, find_loop: Callable[[], asyncio.AbstractEventLoop]
@@ -36,7 +36,6 @@ class Lanes:
         self.deadline = deadline or math.inf
         self._find_loop = find_loop
         self._loop: asyncio.AbstractEventLoop | None = None
-        self.by_key: dict[bytes, Lane] = {}
         self.batches_stored = 0
 
     @property
@@ -45,26 +44,20 @@ class Lanes:
         self._loop = self._loop or self._find_loop()
         return self._loop
 
-    def add(self, key: bytes, entry: Entry) -> None:
-        if (lane := self.by_key.get(key)) is None:
-            lane = self.by_key[key] = Lane(self, key)
-        if entry.expires and not entry.is_patient:
-            lane.sweep_at(entry.expires)  # it has spent some of its time elsewhere
-        else:
-            entry.expires = self.loop.time() + self.deadline
-        lane.add(entry)
+    def __missing__(self, key: bytes) -> "Lane":
+        return self.setdefault(key, Lane(self, key))
 
     def turn_after(self, key: bytes | None) -> asyncio.Future[object] | None:
         """What another write must await, in order not to overtake the entries that were started before it."""
-        lane = self.by_key.get(key) if key else None
+        lane = self.get(key) if key else None
         return lane.turn() if lane else None
 
     def notice_withdrawal(self, key: bytes) -> None:
-        if lane := self.by_key.get(key):
+        if lane := self.get(key):
             lane.sweep_at(self.loop.time())
 
     def close(self) -> None:
-        for lane in list(self.by_key.values()):
+        for lane in list(self.values()):
             lane.close()
 
 
@@ -94,6 +87,10 @@ class Lane:
         self._stored_at_quota = 0
 
     def add(self, entry: Entry) -> None:
+        if entry.expires and not entry.is_patient:
+            self.sweep_at(entry.expires)  # it has spent some of its time elsewhere
+        else:
+            entry.expires = self._loop.time() + self._lanes.deadline
         self._waiting.append(entry)
         if not self._is_flush_due:
             self._flush_soon()
@@ -351,8 +348,8 @@ class Lane:
         self._flush()
 
     def _retire(self) -> None:
-        if self._lanes.by_key.get(self._key) is self:
-            del self._lanes.by_key[self._key]
+        if self._lanes.get(self._key) is self:
+            del self._lanes[self._key]
         self._producer.stop_waiting(self._flush)
         self._leave_session()
         for timer in (self._pause, self._sweeper):

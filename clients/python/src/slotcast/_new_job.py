@@ -4,13 +4,12 @@ import inspect
 from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, fields
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 from ._arguments import Duration
+from ._calls import Method
 from ._generated.job_options import EntryKeywords, EntryOptions
 from ._settings import refuse_arguments, refuse_options
-
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 @dataclass(frozen=True, slots=True)

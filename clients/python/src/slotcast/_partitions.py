@@ -6,6 +6,7 @@ import random
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Any
 from weakref import WeakValueDictionary
 
 from google.protobuf.message import Message
@@ -71,8 +72,8 @@ class Locator:
     def route(self) -> Route:
         return Route(self._directory.cluster, None if self.declared or self.known.keys else self.key)
 
-    async def ask(self, method: str, request: Message, response: type[Response], blocks: float = 0) -> Response:
-        return await ask(self.route(), method, request, response, self._directory.deadline, blocks)
+    async def ask(self, method: str, request: Message, response: type[Response], **how: Any) -> Response:
+        return await ask(self.route(), method, request, response, self._directory.deadline, **how)
 
     async def declare(self) -> None:
         self._directory.cluster.calls.admit()

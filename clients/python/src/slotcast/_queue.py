@@ -5,9 +5,10 @@ import builtins
 import contextlib
 import functools
 import math
+import operator
 import re
 import uuid
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, MutableSequence
 from datetime import datetime
 from typing import Any, Generic, Never, Unpack
 
@@ -16,6 +17,7 @@ from google.protobuf.message import Message
 from . import _clock, _dead_letters
 from ._adding import LATER, REMEMBER_DEFAULT, Adder
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
+from ._calls import Pending, eager, raising
 from ._cluster import Response
 from ._duplex import PATIENCE
 from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
@@ -55,39 +57,44 @@ class Queue(Generic[Data]):
         self._format = format
         self._remember_ms = None if remember_ids is None else milliseconds(remember_ids, "remember_ids", 0.001)
 
+    @eager
     @showing_keywords(AddKeywords)
-    async def add(self, /, data: object, *misplaced: Never, **options: Unpack[AddKeywords]) -> str:
+    def add(self, /, data: object, *misplaced: Never, **options: Unpack[AddKeywords]) -> Pending[str]:
         """Adds a job exactly once, and returns the ID of its entry.
 
         A job with an `id` that the queue remembers is not added again. Jobs with the same `order` run one at a time.
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
         `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
         """
-        check_keywords("add", AddKeywords, misplaced, options)
-        adder = self._adder()
-        self._link.calls.admit()
-        with adder:
-            return await adder.add_one(adder.prepare(NewJob(data, **options)))
+        try:
+            check_keywords("add", AddKeywords, misplaced, options)
+            adder = self._adder()
+            return adder.add(adder.capture(NewJob(data, **options)), next(self._link.calls.numbers))
+        except Exception as error:
+            return raising(error)
 
-    async def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob]) -> builtins.list[Added]:
+    @eager
+    def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob]) -> Pending[builtins.list[Added]]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
         It is not atomic: an `AddManyError` tells which were added. All jobs before an invalid one are sent.
         """
         adder = self._adder(is_many=True)
-        self._link.calls.check_loop()
-        with adder.telling_outcomes():
-            await (adder.add_arriving(jobs) if isinstance(jobs, AsyncIterable) else adder.add_all(jobs))
-        return adder.added
+        if isinstance(jobs, MutableSequence | tuple):
+            jobs = tuple(map(adder.capture, jobs))
+        return adder.add_many(jobs, next(self._link.calls.numbers))
 
+    @eager
     @showing_keywords(RunKeywords)
-    async def run(self, /, data: object, *misplaced: Never, wait: Duration = 30, **options: Unpack[RunKeywords]) -> Any:
+    def run(
+        self, /, data: object, *misplaced: Never, wait: Duration = 30, **options: Unpack[RunKeywords]
+    ) -> Pending[Any]:
         """Adds a job, and returns its handler's result. Raises `JobError` if there is none within `wait`."""
-        job, adder = self._begin_run(data, misplaced, wait, options)
-        self._link.calls.admit()
-        with adder:
-            await adder.add_one(adder.prepare(job))
-        return await self.wait(str(job.id), wait)
+        try:
+            job, adder = self._begin_run(data, misplaced, wait, options)
+            return self._run(adder, adder.capture(job), next(self._link.calls.numbers), wait)
+        except Exception as error:
+            return raising(error)
 
     async def get(self, job: JobName, *, group: str | None = None) -> JobInfo | None:
         """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown.
@@ -264,11 +271,16 @@ class Queue(Generic[Data]):
         id = str(uuid.uuid4()) if id is None else text_name(id, "id")
         return NewJob(data, id=id, keep_result=True, **options), self._adder(None if is_own_enough else remember_ms)
 
+    async def _run(self, adder: Adder, job: NewJob, number: int, wait: Duration) -> Any:
+        await adder.add(job, number)
+        return await self.wait(str(job.id), wait)
+
     async def _cancel(self, entry_id: str) -> bool:
         # XDEL needs fewer rights, takes any name, and finds nothing where the call refuses the ID of an earlier queue.
         with contextlib.suppress(ReplyError, ValueError):
             request = wire.JobServiceRemoveRequest(queue=self._text, job={"entry": entry_id}, before_arrival=True)
-            return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed
+            found = operator.attrgetter("removed")
+            return (await self._ask("Remove", request, wire.JobServiceRemoveResponse, ends_doubt=found)).removed
         entry, index = split_entry(entry_id.removeprefix(LATER))
         keys = [self._key] if index is None else (await self._locator.locate()).keys[index : index + 1]
         return any([await self._link.ask("XDEL", companion(key, b"later"), entry) for key in keys])
@@ -281,16 +293,16 @@ class Queue(Generic[Data]):
             return isinstance(error, ReplyError) and error.reason == "JOB_NEEDS_ID"
         return job is not None and job.state not in ("done", "dead")
 
-    async def _ask(self, method: str, request: Message, response: type[Response], blocks: float = 0) -> Response:
+    async def _ask(self, method: str, request: Message, response: type[Response], **how: Any) -> Response:
         await self._locator.declare()
-        return await self._locator.ask(method, request, response, blocks)
+        return await self._locator.ask(method, request, response, **how)
 
     async def _wait_a_while(self, request: wire.JobServiceWaitRequest, end: float) -> wire.JobServiceWaitResponse:
         async with self._link.waits:
             longest = _CROWDED_WAIT_SLICE if self._link.waits.locked() else _WAIT_SLICE
             blocks = max(0, min(longest, end - _clock.now()))
             request.timeout.FromMilliseconds(math.ceil(blocks * 1000))
-            return await self._ask("Wait", request, wire.JobServiceWaitResponse, blocks)
+            return await self._ask("Wait", request, wire.JobServiceWaitResponse, blocks=blocks)
 
     def _pages_of(self, state: JobState, group: str, newest_first: bool) -> AsyncIterator[builtins.list[JobInfo]]:
         if state not in STATES:

@@ -231,7 +231,7 @@ class _Router:
             self._last_schedule = asyncio.create_task(self._add_schedule(job, job.as_schedule, self._last_schedule))
         else:
             job.aim(layout)
-            self._lanes.add(job.lane_key, job)
+            self._lanes[job.lane_key].add(job)
 
     async def _add_schedule(self, job: Addition, message: NewJob, earlier: asyncio.Task[None] | None) -> None:
         """Schedules take turns, so that the later of two with one name wins."""

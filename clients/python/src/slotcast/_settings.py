@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import NamedTuple, TypedDict
 
-from ._arguments import Duration, Word, milliseconds, name_of, whole
+from ._arguments import Duration, milliseconds, name_of, whole
 from ._generated import job_pb2
 
 GROUP = "workers"
@@ -104,20 +104,20 @@ def write_settings(function: str, given: QueueSettings) -> job_pb2.QueueSettings
 
 def arrival(
     delay: Duration | None, at: datetime | float | None, every: tuple[str, Duration | str] | None
-) -> list[Word]:
-    if sum(option is not None for option in (delay, at, every)) > 1:
+) -> list[bytes]:
+    if (delay is not None) + (at is not None) + (every is not None) > 1:
         raise ValueError("only one of delay, at and every can be given")
     if delay is not None:
-        return ["DELAY", milliseconds(delay, "delay")]
+        return [b"DELAY", b"%d" % milliseconds(delay, "delay")]
     if at is not None:
-        return ["AT", unix_ms(at, "at")]
+        return [b"AT", b"%d" % unix_ms(at, "at")]
     if every is None:
         return []
     _check_pair(every, "every", "a name and a rule")
     name, rule = every
     what = "the rule of every"
-    word: Word = name_of(rule, what) if isinstance(rule, str) else milliseconds(rule, what, 0.1)
-    return ["EVERY", name_of(name, "the name of every"), word]
+    word = name_of(rule, what) if isinstance(rule, str) else b"%d" % milliseconds(rule, what, 0.1)
+    return [b"EVERY", name_of(name, "the name of every"), word]
 
 
 def unix_ms(at: datetime | float, what: str) -> int:

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
 from .. import _clock, _process
+from .._calls import Method
 from .._link import Reader
 
 Core = TypeVar("Core")
@@ -111,18 +112,23 @@ def facing(
 ) -> Callable[Concatenate[Face[Core], Params], Result]:
     """Like `blocking`, for a method whose result needs a face too."""
 
-    @functools.wraps(method)
     def wait(self: Face[Core], /, *args: Params.args, **options: Params.kwargs) -> Result:
         return face(call(method, self._core, *args, **options))
 
-    return wait
+    return _named_after(method, wait)
 
 
 def like(
     method: Callable[Concatenate[Core, Params], Awaitable[Result]],
 ) -> Callable[[Callable[..., Result]], Callable[Concatenate[Face[Core], Params], Result]]:
     """Gives a method of a face the signature and the docstring of this method of its core."""
-    return lambda own: functools.wraps(method)(own)
+    return lambda own: _named_after(method, own)
+
+
+def _named_after(method: Callable[..., object], own: Method) -> Method:
+    """The attributes of `method` stay behind, since they may mark it as a coroutine function."""
+    functools.update_wrapper(own, method, updated=())
+    return own
 
 
 def facing_function(function: Callable[Params, object], face: Callable[[Any], Result]) -> Callable[Params, Result]:
