@@ -162,13 +162,8 @@ public abstract sealed class Subscription implements AutoCloseable permits Group
   }
 
   private void submit(Runnable task) {
-    Thread loop = Thread.currentThread();
     try {
-      // An executor that runs tasks in its caller would stop the renewals.
-      cluster.executor().execute(() -> {
-        if (Thread.currentThread() == loop) cluster.spawn(task);
-        else task.run();
-      });
+      cluster.runHandler(task);
     } catch (RejectedExecutionException refusal) {
       if (!stopping && cluster.executor() instanceof ExecutorService service && service.isShutdown()) {
         fail(new SlotcastException("the executor is shut down", refusal));

@@ -149,6 +149,7 @@ public record CallChecks(Slotcast client, String address) {
 
   public void redriveWithoutPages() {
     redrive(client.queue("dying", Integer.class), 1200);
+    redrive(client.queue("dying-parts", Integer.class, PARTITIONS), 2400);
   }
 
   /** All jobs die, and those with an even number die again. */
@@ -172,7 +173,10 @@ public record CallChecks(Slotcast client, String address) {
     same(0L, numbers(count).stream().filter(n -> runs.get(n) != 2).count());
   }
 
-  /** The three jobs of each order are neighbours, and the client knows the queue only by its name. */
+  /**
+   * The three jobs of each order are neighbours, and the client knows the queue only by its name. OldClusterTest of the
+   * library counts the commits.
+   */
   public void manyOrders() {
     client.queue("orders", Integer.class, PARTITIONS).describe();
     try (var other = another().connect()) {

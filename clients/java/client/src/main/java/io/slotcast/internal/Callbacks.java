@@ -4,9 +4,8 @@ package io.slotcast.internal;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,12 +13,13 @@ import org.jspecify.annotations.Nullable;
  * threads are doubled up to a bound.
  *
  * <p>A callback may wait for a call that it has made, and all threads may have such a callback. So while a callback
- * runs, the futures of its calls have a level with further threads. A level waits only for deeper ones, and the
- * deepest one can always go on.
+ * runs, the futures of its calls have the next level, which has further threads. The first level follows the last one,
+ * because a chain of callbacks that start calls may have no end.
  */
 public final class Callbacks {
+  static final int LAST_DEPTH = 8;
   private static final int THREADS_MAX = 64;
-  private static final int NESTED_THREADS_MAX = 16;
+  private static final int NESTED_THREADS_MAX = 8;
   /** With more futures waiting for a thread, new calls are slowed down. */
   private static final int BACKLOG_MAX = 4096;
   private static final long PATIENCE_MS = 2;
@@ -27,10 +27,7 @@ public final class Callbacks {
   static final ThreadLocal<@Nullable Outcome<?>> RUNNING = new ThreadLocal<>();
 
   private final Cluster cluster;
-  /** The levels that have threads, by their depth. */
-  private final Map<Integer, Level> levels = new HashMap<>();
-  /** How many levels have too large a backlog. */
-  private volatile int fullLevels;
+  private final List<Level> levels = IntStream.rangeClosed(0, LAST_DEPTH).mapToObj(Level::new).toList();
 
   Callbacks(Cluster cluster) {
     this.cluster = cluster;
@@ -38,41 +35,38 @@ public final class Callbacks {
 
   /** Takes futures that are settled. */
   public synchronized void deliver(List<? extends Outcome<?>> outcomes) {
-    Level level = null;
-    for (Outcome<?> outcome : outcomes) {
-      int depth = outcome.neededDepth();
-      if (level == null || level.depth != depth) level = levels.computeIfAbsent(depth, Level::new);
-      level.waiting.add(outcome);
-    }
-    levels.values().forEach(Level::advance);
+    for (Outcome<?> outcome : outcomes) levels.get(outcome.neededDepth()).waiting.add(outcome);
+    levels.forEach(Level::advance);
   }
 
   /** Holds up the thread that has just made a call while callbacks lag, at most until the call's deadline. */
   public <T> Outcome<T> pace(Outcome<T> outcome) {
-    if (fullLevels > 0) awaitRoom(outcome.neededDepth(), outcome.since + cluster.deadline().toMillis());
+    Level level = levels.get(outcome.neededDepth());
+    // The callbacks of the first level may be waiting for one of the last.
+    if (level.isFull && (level.depth > 0 || RUNNING.get() == null)) {
+      awaitRoom(level, outcome.since + cluster.deadline().toMillis());
+    }
     return outcome;
   }
 
-  private synchronized void awaitRoom(int depth, long until) {
+  private synchronized void awaitRoom(Level level, long until) {
     try {
-      while (levels.containsKey(depth) && levels.get(depth).isFull && !cluster.isClosed() && Cluster.now() < until) {
-        wait(Math.max(1, until - Cluster.now()));
-      }
+      while (level.isFull && !cluster.isClosing() && Cluster.now() < until) wait(Math.max(1, until - Cluster.now()));
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
     }
   }
 
-  /** A closed client has no timers, so each level gets the threads that it may need at once. */
-  synchronized void close() {
-    levels.values().forEach(Level::advance);
+  /** Releases the calls that are held up. A closed client has no timers, so its levels get their threads at once. */
+  synchronized void noteClosing() {
+    levels.forEach(Level::advance);
     notifyAll();
   }
 
   private final class Level {
     final int depth;
     final Deque<Outcome<?>> waiting = new ArrayDeque<>();
-    boolean isFull;
+    volatile boolean isFull;
     private int threads;
     private long taken;
     private boolean isWatched;
@@ -82,13 +76,11 @@ public final class Callbacks {
     }
 
     void advance() {
-      if (!isFull && waiting.size() > BACKLOG_MAX) {
-        isFull = true;
-        fullLevels++;
-      }
+      if (waiting.isEmpty()) return;
+      if (waiting.size() > BACKLOG_MAX) isFull = true;
       if (cluster.isClosed()) addThreads(THREADS_MAX);
       else if (threads == 0) addThreads(1);
-      if (isWatched || waiting.isEmpty() || threads == threadsMax()) return;
+      if (isWatched || threads == threadsMax()) return;
       isWatched = true;
       long end = taken + waiting.size();
       cluster.after(PATIENCE_MS, () -> {
@@ -125,12 +117,11 @@ public final class Callbacks {
       synchronized (Callbacks.this) {
         if (isFull && waiting.size() < BACKLOG_MAX) {
           isFull = false;
-          fullLevels--;
           Callbacks.this.notifyAll();
         }
         Outcome<?> outcome = waiting.poll();
         if (outcome != null) taken++;
-        else if (--threads == 0) levels.remove(depth);
+        else threads--;
         return outcome;
       }
     }

@@ -39,8 +39,8 @@ public final class Cluster {
   private static final Log LOG = new Log(Slotcast.class);
   /** How long a close waits for the adds and appends that have begun. */
   private static final long CLOSE_MS = 10_000;
-  /** How long it then waits for the futures of those that it has given up. */
-  private static final long FAILURES_MS = 200;
+  /** How long it waits for their callbacks, which may be waiting for the thread that closes. */
+  private static final long CALLBACKS_MS = 1000;
   private static final long FOR_EVER_MS = Long.MAX_VALUE / 4;
 
   public final Writes writes = new Writes();
@@ -62,7 +62,6 @@ public final class Cluster {
   private final Map<String, Node> nodes = new HashMap<>();
   /** Includes replaced nodes that still have calls. */
   private final Set<Node> watched = ConcurrentHashMap.newKeySet();
-  private volatile boolean isClosing;
   private volatile boolean closed;
   private volatile boolean isDiscovering;
   private volatile int version = UNKNOWN_VERSION;
@@ -91,6 +90,8 @@ public final class Cluster {
     return task -> {
       // The thread that happens to start another one may be running a job, whose context must not be inherited.
       var thread = new Thread(null, task, prefix + count.incrementAndGet(), 0, false);
+      // From Java 19 on, such a thread would have the class loader of the system, which may lack the application.
+      thread.setContextClassLoader(Thread.currentThread().getContextClassLoader());
       thread.setDaemon(true);
       return thread;
     };
@@ -147,7 +148,7 @@ public final class Cluster {
   }
 
   boolean isClosing() {
-    return isClosing;
+    return writes.isRefusing;
   }
 
   boolean isClosed() {
@@ -169,6 +170,15 @@ public final class Cluster {
   /** For handlers. */
   public Executor executor() {
     return executor;
+  }
+
+  /** Runs a handler. An executor that runs tasks in their caller would stop the renewal of leases. */
+  public void runHandler(Runnable task) {
+    Thread caller = Thread.currentThread();
+    executor.execute(() -> {
+      if (Thread.currentThread() == caller) spawn(task);
+      else task.run();
+    });
   }
 
   /** Whether handlers run on the threads of the client. */
@@ -251,8 +261,8 @@ public final class Cluster {
 
   /** Ends all calls but adds and appends, waits a while for those, and disconnects. */
   public void close() {
-    writes.refuse();
-    isClosing = true;
+    writes.isRefusing = true;
+    callbacks.noteClosing();
     operations.stream().filter(each -> !each.isFlushed()).forEach(each -> each.giveUp(new ClosedException()));
     if (closed) return;
     awaitWrites(CLOSE_MS);
@@ -265,15 +275,15 @@ public final class Cluster {
     operations.forEach(operation -> operation.giveUp(new ClosedException()));
     watched.forEach(node -> node.giveUp("the client is closed"));
     scheduler.shutdownNow();
-    callbacks.close();
+    callbacks.noteClosing();
     // The pool still takes the futures that fail from now on, but keeps no idle thread.
     pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
-    if (left > 0) awaitWrites(FAILURES_MS);
+    if (left > 0) awaitWrites(CALLBACKS_MS);
   }
 
   private void awaitWrites(long ms) {
     try {
-      writes.await(ms, ms);
+      writes.await(ms, CALLBACKS_MS);
     } catch (InterruptedException interrupt) {
       Thread.currentThread().interrupt();
     }

@@ -22,11 +22,15 @@ public class Outcome<T extends @Nullable Object> extends CompletableFuture<T> {
   final long since;
   final Writes.@Nullable Period period;
   private final Callbacks callbacks;
-  /** The future whose callback has made this call or waits for it. */
-  private volatile @Nullable Outcome<?> waiter;
+  /** The future whose callback has made this call. */
+  private volatile @Nullable Outcome<?> maker;
+  /** The level after that of the deepest callback that has waited for it. */
+  private volatile int awaitedDepth;
   /** The level of {@link Callbacks} while its callbacks run. */
   private volatile int depth = UNDELIVERED;
   private volatile boolean isSettled;
+  /** It has the result before this future is completed, for a callback of the last level that waits for it. */
+  private volatile @Nullable CompletableFuture<T> early;
   private @Nullable T value;
   private @Nullable RuntimeException error;
 
@@ -36,7 +40,7 @@ public class Outcome<T extends @Nullable Object> extends CompletableFuture<T> {
     this.period = period;
     this.since = since;
     Outcome<?> running = Callbacks.RUNNING.get();
-    if (running != null) waiter = running;
+    if (running != null) maker = running;
   }
 
   /** Takes the value, or else the error. */
@@ -44,6 +48,12 @@ public class Outcome<T extends @Nullable Object> extends CompletableFuture<T> {
     this.value = value;
     this.error = error;
     isSettled = true;
+    if (early != null) pass(early);
+  }
+
+  private void pass(CompletableFuture<T> future) {
+    if (error == null) future.complete(value);
+    else future.completeExceptionally(error);
   }
 
   boolean isSettled() {
@@ -55,49 +65,57 @@ public class Outcome<T extends @Nullable Object> extends CompletableFuture<T> {
     return !isSettled && !isDone();
   }
 
-  /** The level whose threads may complete it, which is below that of a callback that may be waiting for it. */
+  /** The level whose threads may complete it, which follows that of a callback that may be waiting for it. */
   int neededDepth() {
-    Outcome<?> other = waiter;
-    return other == null ? 0 : Math.max(0, other.depth + 1);
+    Outcome<?> other = maker;
+    return Math.max(awaitedDepth, other == null ? 0 : (other.depth + 1) % (Callbacks.LAST_DEPTH + 1));
   }
 
   void deliver(int level) {
     if (!DEPTH.compareAndSet(this, UNDELIVERED, level)) return;
-    if (waiter != null) waiter = null;
-    announce(value, error);
+    if (maker != null) maker = null;
+    announce(error);
+    pass(this);
     DEPTH.lazySet(this, DELIVERED);
     if (period != null) period.report();
   }
 
-  /** Runs the callbacks. */
-  protected void announce(@Nullable T result, @Nullable RuntimeException failure) {
-    if (failure == null) complete(result);
-    else completeExceptionally(failure);
-  }
+  /** Runs before the callbacks. */
+  protected void announce(@Nullable RuntimeException failure) {}
 
   @Override
   public T join() {
-    hurry();
-    return super.join();
+    return hurry() ? early.join() : super.join();
   }
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
-    hurry();
-    return super.get();
+    return hurry() ? early.get() : super.get();
   }
 
   @Override
   public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-    hurry();
-    return super.get(timeout, unit);
+    return hurry() ? early.get(timeout, unit) : super.get(timeout, unit);
   }
 
-  /** A callback may also wait for a call that it has not made, whose future is behind it in the same level. */
-  private void hurry() {
+  /**
+   * A callback may also wait for a call that it has not made, whose future is behind it in the same level.
+   *
+   * @return true for a callback of the last level. It must wait for {@code early}, since all threads may wait for it
+   */
+  private boolean hurry() {
     Outcome<?> running = isDone() ? null : Callbacks.RUNNING.get();
-    if (running == null || neededDepth() > running.depth) return;
-    waiter = running;
-    if (isSettled) callbacks.deliver(List.of(this));
+    if (running == null) return false;
+    boolean isLast = running.depth == Callbacks.LAST_DEPTH;
+    synchronized (callbacks) {
+      if (isLast) {
+        if (early == null) early = copy();
+        if (isSettled) pass(early);
+      } else if (awaitedDepth <= running.depth) {
+        awaitedDepth = running.depth + 1;
+        if (isSettled) callbacks.deliver(List.of(this));
+      }
+    }
+    return isLast;
   }
 }

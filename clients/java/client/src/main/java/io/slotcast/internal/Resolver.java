@@ -4,7 +4,6 @@ package io.slotcast.internal;
 
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
-import io.grpc.NameResolverProvider;
 import io.grpc.StatusOr;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -15,7 +14,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Containers need it: gRPC refuses names with an underscore, and logs a stack at each dial of a name that is gone. */
-final class Resolver extends NameResolverProvider {
+final class Resolver extends NameResolver.Factory {
   /** gRPC chooses a transport by the scheme, and each takes this one. */
   private static final String SCHEME = "dns";
   /** The resolver of a channel knows its address, so the target need not. */
@@ -25,16 +24,6 @@ final class Resolver extends NameResolverProvider {
 
   Resolver(String address) {
     this.address = address;
-  }
-
-  @Override
-  protected boolean isAvailable() {
-    return true;
-  }
-
-  @Override
-  protected int priority() {
-    return 0;
   }
 
   @Override

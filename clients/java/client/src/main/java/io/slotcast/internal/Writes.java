@@ -16,7 +16,8 @@ public final class Writes {
   /** The periods before the current one that may still have calls. */
   private final List<Period> earlier = new ArrayList<>();
   private volatile Period current = new Period();
-  private volatile boolean isRefusing;
+  /** The client has begun to close. */
+  volatile boolean isRefusing;
 
   /** The calls that began between two flushes. */
   public final class Period {
@@ -59,10 +60,6 @@ public final class Writes {
       period.end(writes);
       if (isRefusing) throw new ClosedException();
     }
-  }
-
-  void refuse() {
-    isRefusing = true;
   }
 
   /**

@@ -60,56 +60,49 @@ final class Adder {
 
   /** Blocks, and returns the job's entry. It needs none of the threads of callbacks, so a callback may call it. */
   String add(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
-    long since = Cluster.now();
-    Writes.Period period = cluster.writes.begin(1);
-    Addition addition = admit(period, since, () -> prepare(queue, data, encode.get()));
+    Addition addition = admit(Cluster.now(), queue, data, encode);
     try {
       expireInTime(addition);
       start(addition);
       return await(addition).entryId();
     } finally {
-      period.report();
+      addition.period.report();
     }
   }
 
   /** Returns a future for the user. Cancelling it takes the job back, unless that is in a batch already. */
   CompletableFuture<String> addAsync(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
     long since = Cluster.now();
-    Writes.Period period;
     Addition addition;
     try {
-      period = cluster.writes.begin(1);
-      addition = admit(period, since, () -> prepare(queue, data, encode.get()));
+      addition = admit(since, queue, data, encode);
     } catch (SlotcastException error) {
       if (Errors.failsFuture(error)) return CompletableFuture.failedFuture(error);
       throw error;
     }
-    var caller = new Outcome<String>(cluster.callbacks, period, since) {
+    var caller = new Outcome<String>(cluster.callbacks, addition.period, since) {
       @Override
-      protected void announce(@Nullable String entry, @Nullable RuntimeException error) {
+      protected void announce(@Nullable RuntimeException error) {
         addition.tellMiddleware(addition.added, error);
-        super.announce(entry, error);
       }
     };
     addition.caller = caller;
     // Middleware also hears of a cancellation.
-    if (addition.hasMiddleware()) caller.whenComplete((entry, error) -> addition.tellMiddleware(null, error));
+    if (!middleware.isEmpty()) caller.whenComplete((entry, error) -> addition.tellMiddleware(null, error));
     start(addition);
     return cluster.callbacks.pace(caller);
   }
 
   /** Prepares a job, and takes room for it. If that fails, the call has ended. */
-  private Addition admit(Writes.Period period, long since, Supplier<Addition> prepare) {
+  private Addition admit(long since, JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
+    Writes.Period period = cluster.writes.begin(1);
     Addition addition = null;
     try {
-      addition = prepare.get();
+      addition = prepare(queue, data, encode.get());
+      addition.period = period;
       addition.dueAt = since + deadlineMs;
-      int weight = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
-      cluster.takeRoom(room, weight, since);
-      addition.whenComplete((added, error) -> {
-        room.release(weight);
-        period.settle(1);
-      });
+      addition.room = 1 + addition.job.getSerializedSize() / BYTES_PER_ROOM;
+      cluster.takeRoom(room, addition.room, since);
       return addition;
     } catch (RuntimeException | Error error) {
       if (addition != null) addition.tellMiddleware(null, error);
@@ -227,12 +220,18 @@ final class Adder {
 
   private void complete(List<Addition> jobs) {
     var callers = new ArrayList<Outcome<String>>();
+    int freed = 0;
     for (Addition job : jobs) {
       boolean isFirst = job.added != null ? job.complete(job.added) : job.completeExceptionally(job.error);
-      if (!isFirst || job.caller == null) continue;
+      if (!isFirst || job.period == null) continue;
+      freed += job.room;
+      job.period.settle(1);
+      if (job.caller == null) continue;
       job.caller.settle(job.added == null ? null : job.added.entryId(), job.error);
       callers.add(job.caller);
     }
+    // A release for each job would wake a waiting producer as often.
+    room.release(freed);
     if (!callers.isEmpty()) cluster.callbacks.deliver(callers);
   }
 
@@ -248,7 +247,7 @@ final class Adder {
       many.store();
       many.failed.put(many.added.size() + many.failed.size(), invalid);
     } finally {
-      many.end();
+      many.period.end(many.unsettled);
     }
     if (many.failed.isEmpty()) return List.copyOf(many.added.values());
     throw new AddManyException(many.added, many.failed, many.failed.keySet().iterator().next());
@@ -258,8 +257,8 @@ final class Adder {
   private final class Many {
     final Map<Integer, AddedJob> added = new LinkedHashMap<>();
     final Map<Integer, RuntimeException> failed = new LinkedHashMap<>();
-    private final Writes.Period period;
-    private int unsettled;
+    final Writes.Period period;
+    int unsettled;
     private Batch batch = new Batch(cluster, router, false);
 
     /** @param count how many jobs a close would give up, as far as that is known */
@@ -309,10 +308,6 @@ final class Adder {
       int count = Math.min(full.all.size(), unsettled - 1);
       unsettled -= count;
       period.settle(count);
-    }
-
-    void end() {
-      period.end(unsettled);
     }
   }
 

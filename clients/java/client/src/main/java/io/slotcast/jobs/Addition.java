@@ -3,6 +3,7 @@
 package io.slotcast.jobs;
 
 import io.slotcast.internal.Outcome;
+import io.slotcast.internal.Writes;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
@@ -15,6 +16,9 @@ final class Addition extends CompletableFuture<AddedJob> {
   final JobOuterClass.NewJob job;
   /** The future that the user has, if the call was asynchronous. */
   @Nullable Outcome<String> caller;
+  /** Counts it until it has its outcome. A job of addMany is counted by that call, and takes no room. */
+  Writes.@Nullable Period period;
+  int room;
   /** When its deadline passes, in monotonic time. */
   long dueAt;
   /** The middleware that waits for its outcome. */
@@ -30,10 +34,6 @@ final class Addition extends CompletableFuture<AddedJob> {
 
   void tellMiddleware(@Nullable AddedJob result, @Nullable Throwable failure) {
     if (chain != null) chain.settle(result, failure);
-  }
-
-  boolean hasMiddleware() {
-    return chain != null;
   }
 
   boolean isOpen() {

@@ -2,7 +2,9 @@
 
 package io.slotcast.jobs;
 
+import io.slotcast.UnavailableException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Command;
 import io.slotcast.internal.Safety;
 import java.util.List;
 import java.util.Objects;
@@ -18,7 +20,6 @@ import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
-import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRemoveRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
 
@@ -81,11 +82,13 @@ public final class JobGroup<T> {
   public int redrive(int count) {
     Values.atLeast(0, "the count", count);
     checkVersion();
+    if (!queue.jobs.hasVersion(15)) return redriveWithoutPages(count);
     var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
-    if (!queue.jobs.hasVersion(15)) return redriveWithoutPages(request, count);
     int done = 0;
     for (String token = ""; done < count; ) {
-      var page = redrive(request.setPageToken(token), count - done);
+      request.setPageToken(token).setCount(Math.min(count - done, PAGE_MAX));
+      // A repeated page would begin its next partition anew, and so take jobs that have died again.
+      var page = queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE);
       done += page.getCount();
       token = page.getNextPageToken();
       if (token.isEmpty()) break;
@@ -93,23 +96,32 @@ public final class JobGroup<T> {
     return done;
   }
 
-  /** A node of 0.4 has no pages, so only the number of dead jobs ends the calls. */
-  private int redriveWithoutPages(JobServiceRedriveRequest.Builder request, int count) {
-    long dead = queue.describe().counts().dead();
-    int wanted = (int) Math.min(count, dead);
+  /** A node of 0.4 has no pages, and begins each call at the first partition. So the partitions get commands. */
+  private int redriveWithoutPages(int count) {
+    var description = queue.description();
+    if (description.getPartitionsCount() == 0) return redrive(queue.name(), description.getCounts().getDead(), count);
     int done = 0;
-    // A call also moves none if its part of a shared stream has only the dead letters of other groups.
-    for (long searches = dead / PAGE_MAX + 1; done < wanted && searches > 0; ) {
-      int moved = redrive(request, wanted - done).getCount();
-      done += moved;
-      if (moved == 0) searches--;
+    for (var partition : description.getPartitionsList()) {
+      if (done < count && !partition.getError().isEmpty()) {
+        throw new UnavailableException("the redrive stopped after " + done + " jobs: " + partition.getError(), null);
+      }
+      done += redrive(partition.getKey(), partition.getCounts().getDead(), count - done);
     }
     return done;
   }
 
-  private JobServiceRedriveResponse redrive(JobServiceRedriveRequest.Builder request, int most) {
-    request.setCount(Math.min(most, PAGE_MAX));
-    return queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE);
+  /** Takes only as many jobs as were dead in the stream, so that it leaves those that die again. */
+  private int redrive(String key, long dead, int count) {
+    int wanted = (int) Math.min(count, dead);
+    int done = 0;
+    // A command also moves none if its part of a shared stream has only the dead letters of other groups.
+    for (long searches = dead / PAGE_MAX + 1; done < wanted && searches > 0; ) {
+      var command = Command.of("XGROUP", "REDRIVE", key, name, "COUNT", Math.min(wanted - done, PAGE_MAX));
+      int moved = (int) Cluster.await(queue.jobs.commands.run(command)).getInteger();
+      done += moved;
+      if (moved == 0) searches--;
+    }
+    return done;
   }
 
   public boolean retry(String id) {

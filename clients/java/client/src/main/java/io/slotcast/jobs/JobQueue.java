@@ -314,7 +314,7 @@ public final class JobQueue<T> {
     return description().getDeadOfGroupsMap();
   }
 
-  private JobServiceDescribeResponse description() {
+  JobServiceDescribeResponse description() {
     var request = JobServiceDescribeRequest.newBuilder().setQueue(name()).build();
     return call(JobServiceGrpc.getDescribeMethod(), request, Safety.REPEATABLE);
   }

@@ -29,7 +29,7 @@ public final class Jobs {
   final Json json;
   final Router router;
   final Adder adder;
-  private final Commands commands;
+  final Commands commands;
   private final List<JobMiddleware> middleware;
   private final Set<String> hinted = ConcurrentHashMap.newKeySet();
   private final Set<Worker> workers = ConcurrentHashMap.newKeySet();

@@ -217,13 +217,8 @@ public final class Worker implements AutoCloseable {
   }
 
   private void submit(Runnable runner, Queue<Attempt<?>> unbegun) {
-    Thread own = Thread.currentThread();
     try {
-      cluster.executor().execute(() -> {
-        // An executor that runs tasks in their caller would stop the renewal of leases.
-        if (Thread.currentThread() == own) cluster.spawn(runner);
-        else runner.run();
-      });
+      cluster.runHandler(runner);
     } catch (RuntimeException | OutOfMemoryError refusal) {
       // Until then, a task that was accepted may still get to the job.
       cluster.after(BUSY_EXECUTOR_MS, () -> {
