@@ -3,7 +3,7 @@
 import { limits } from '../base/limits.ts'
 import { nearest } from '../base/nearest.ts'
 import { UsageError } from './errors.ts'
-import type { Word } from './session/call.ts'
+import { isBytes, type Word } from './session/call.ts'
 
 const UTF8_BYTES_A_UNIT = 3
 const NUMBER_BYTES_MAX = 24
@@ -98,11 +98,6 @@ export function checkNames(given: object, known: readonly string[]): void {
       throw new UsageError(
         `there is no setting ${name}, only ${known.join(', ')}; did you mean ${nearest(name, known)}?`,
       )
-}
-
-/** Recognizes byte arrays, even those of another realm, as in a test runner, where `instanceof` fails. */
-function isBytes(word: unknown): word is Uint8Array {
-  return (word as Uint8Array | null | undefined)?.BYTES_PER_ELEMENT === 1
 }
 
 function bytesOf(word: Word): number {

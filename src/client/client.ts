@@ -24,6 +24,7 @@ import { type RequestOptions, Requests } from './request/requests.ts'
 import type { ClusterMap } from './routes/cluster-map.ts'
 import { SeedSurvey } from './routes/seed-survey.ts'
 import { Call, copyOf, type Word } from './session/call.ts'
+import { TIMER_MS_MAX } from './session/deadlines.ts'
 import { Dispatcher, type Stats } from './session/dispatcher.ts'
 import type { Value } from './session/value.ts'
 import type { ChannelName, SubscribeOptions } from './subscribe/options.ts'
@@ -53,8 +54,6 @@ const CONNECT_STALL_MS = 50
 /** How long the first node has to answer before all seeds are asked. */
 const ALONE_MS = 200
 const FLUSH_MS = 10_000
-/** The longest delay of a timer. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 export type ClientCloseOptions = {
   /** How long the adds and appends that have begun may go on. With 0 they fail at once, without a warning. Default: 10,000. */
@@ -112,7 +111,7 @@ export class Client implements Executor {
     this.#requests = new Requests(this, this.streams, settings)
     const calls = new JobCalls(this.#clusterMap, settings, name => locator.keysOf(name).length > 0)
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
-    const version = new ClusterVersion(options => this.#submit(['PING'], options, true), lanes)
+    const version = new ClusterVersion(this.#submit.bind(this, ['PING']), lanes)
     const partitioner = new Partitioner(locator, settings, lanes, new ScheduleSender(calls))
     const open = (): number => this.#dispatcher.open
     const adder = new Adder({ partitioner, locator, version, writes: this.#writes, open }, settings)
@@ -155,10 +154,10 @@ export class Client implements Executor {
 
   /** Sends any command, with options. */
   execute(args: readonly Word[], options: ExecuteOptions = {}): Promise<Value> {
-    return this.#submit(args, options, false)
+    return this.#submit(args, options)
   }
 
-  #submit(args: readonly Word[], options: ExecuteOptions, isForAdd: boolean): Promise<Value> {
+  #submit(args: readonly Word[], options: ExecuteOptions, isForAdd = false): Promise<Value> {
     warnOfUnknownOptions(args[0], options)
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
@@ -297,6 +296,7 @@ export class Client implements Executor {
     const requests = this.#requests.close()
     writes.isClosed = true
     this.#jobs.calls.drain()
+    this.#jobs.locator.drain()
     this.#dispatcher.drain()
     const isFlushing = writes.open > 0 && flushMs > 0
     await Promise.all([requests, isFlushing && within(flushMs, writes.flush())])

@@ -3,6 +3,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { paceResult } from './append/result-pacer.ts'
 import { ClosedError, DeadlineError, InDoubtError } from './errors.ts'
+import type { CallOptions } from './executor.ts'
+
+/** The options of a question that adds and other calls both ask. Only that of an add goes on while `close` flushes. */
+export type SharedOptions = CallOptions & { readonly isForAdd?: boolean }
 
 /** The writes that have begun between two flushes. */
 export type Cohort = { open: number; ended: (() => void) | null }

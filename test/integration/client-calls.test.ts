@@ -125,6 +125,12 @@ test('buffers and lists of arguments may be reused at once', async () => {
   assert.deepEqual(found, Array(5).fill(['1', '2', '3']))
 })
 
+test('a call that copies its arguments refuses an array of wider numbers', async () => {
+  const wide = new Uint16Array([1_000])
+  await assert.rejects(client.request('wide', { wide }, { timeoutMs: 5_000 }), { code: 'USAGE' })
+  await assert.rejects(client.groups.redrive(wide, 'g'), { code: 'USAGE' })
+})
+
 for (const [name, bad] of Object.entries({ schema: { data: 'bad' }, option: { data: 1, id: '' } }))
   test(`addMany stores all jobs before one with an invalid ${name}, and none after it`, async () => {
     const jobs = numbers(1_000).map(data => (data === 700 ? bad : { data }))

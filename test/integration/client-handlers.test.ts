@@ -139,6 +139,12 @@ test('deadLetters pages past the letters of another queue in a shared stream', a
   assert.equal((await theirs.deadLetters({ count: 1_000 })).length, 250)
 })
 
+test('deadLetters finds a queue with any name, in any database', async () => {
+  const queue = (await cluster.connect({ ...PATIENT, database: 3 })).queue('grüße')
+  await kill(queue, 2)
+  assert.deepEqual([(await queue.deadLetters()).length, await queue.redrive()], [2, 2])
+})
+
 test('deadLetters pages through partitions', async () => {
   const queue = client.queue('paged', { partitions: 3 })
   await kill(queue, 30)

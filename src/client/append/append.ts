@@ -1,6 +1,6 @@
 // One entry on its way to a stream.
 
-import { type Call, copyOf, type Word } from '../session/call.ts'
+import { type Call, copyOf, isBytes, type Word } from '../session/call.ts'
 import type { Timed } from '../session/deadlines.ts'
 import { PackedFields } from './packed-fields.ts'
 
@@ -86,8 +86,4 @@ export class Append extends PackedFields implements Timed<Append> {
     for (let i = 0; i < head.length; i += 1) if (head[i] !== this.head[i]) return false
     return true
   }
-}
-
-function isBytes(word: Word): word is Uint8Array {
-  return typeof word === 'object'
 }

@@ -90,9 +90,8 @@ export class Adder {
     const patience = { deadlineMs: limitMs, restarts: deadlineMs === undefined, signal }
     const cohort = writes.begin()
     const added = line.add(job, checked, turn, patience, (full, waitedMs) => {
-      const isOpenEnded = deadlineMs === undefined && job.order !== undefined
-      const leftMs = isOpenEnded ? undefined : Math.max(1, Math.ceil(limitMs - waitedMs))
-      const sent = this.#send(full, leftMs, signal, null)
+      const leftMs = Math.max(1, Math.ceil(limitMs - waitedMs))
+      const sent = this.#send(full, isOpenEnded(job, deadlineMs) ? undefined : leftMs, signal, null)
       line.leave(turn)
       return sent
     })
@@ -105,7 +104,8 @@ export class Adder {
     const { version } = this.#parts
     const valid = to.schema === null ? null : validate(json, to.schema)
     if (newest === null || version.isKnown(newest.since)) return valid
-    return Promise.all([valid, version.require(newest.key, options, newest.since)])
+    const call = { ...options, isForAdd: true }
+    return Promise.all([valid, version.require(newest.key, call, newest.since)])
   }
 
   /** @param writes null: the caller counts the job */
@@ -115,8 +115,7 @@ export class Adder {
     signal: AbortSignal | undefined,
     writes: Writes | null,
   ): Promise<AddedJob> {
-    // A long line of one `order` fails only if it stands still, since a failure would leave a gap in it.
-    const progress = job.order !== undefined && deadlineMs === undefined ? { at: 0 } : undefined
+    const progress = isOpenEnded(job, deadlineMs) ? { at: 0 } : undefined
     const cohort = writes?.begin()
     return new Promise((resolve, reject) => {
       const settle = (outcome: AddedJob | Error): void => {
@@ -249,6 +248,11 @@ export class Adder {
     this.#line.close()
     this.#parts.partitioner.close()
   }
+}
+
+/** A long line of one `order`, or of schedules, fails only if it stands still, since a failure would leave a gap. */
+function isOpenEnded({ order, schedule }: PreparedJob, deadlineMs: number | undefined): boolean {
+  return deadlineMs === undefined && (order !== undefined || schedule !== null)
 }
 
 /** Prepares jobs up to the first invalid one, which becomes a rejected promise. */

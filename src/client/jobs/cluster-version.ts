@@ -4,8 +4,9 @@ import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import type { Appender } from '../append/append.ts'
 import { ReplyError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
+import type { SharedOptions } from '../writes.ts'
 
-type Ping = (options: CallOptions) => Promise<unknown>
+type Ping = (options: CallOptions, isForAdd?: boolean) => Promise<unknown>
 
 export class ClusterVersion {
   readonly #ping: Ping
@@ -22,21 +23,20 @@ export class ClusterVersion {
   }
 
   /** Asks a node unless the answer is known. */
-  async has(version: number, { deadlineMs, signal }: CallOptions): Promise<boolean> {
+  async has(version: number, { deadlineMs, signal, isForAdd }: SharedOptions): Promise<boolean> {
     if (this.isKnown(version)) return true
+    const call = { ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) }
     // Every answer tells the version, even a refusal.
-    await this.#ping({ ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) }).catch(
-      error => {
-        if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
-      },
-    )
+    await this.#ping(call, isForAdd).catch(error => {
+      if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
+    })
     return this.isKnown(version)
   }
 
   /** @throws ReplyError unless the cluster has the version that `feature` needs */
   async require(
     feature: string,
-    options: CallOptions,
+    options: SharedOptions,
     version: number = SHARED_QUEUES_LEVEL,
   ): Promise<void> {
     if (await this.has(version, options)) return

@@ -75,7 +75,11 @@ export async function redrive(
     if (await host.version.has(SHARED_QUEUES_LEVEL, call)) {
       for (let pageToken = ''; left() > 0; ) {
         const request = { queue, group, count: Math.min(left(), REDRIVE_COUNT_MAX), pageToken }
-        const page = await host.calls.once(service.redrive, request, call)
+        // A page that begins a stream takes all that is dead by then, so its repetition could return a job twice.
+        // Any page of a partitioned queue may go on to begin one.
+        const isFixed = pageToken !== '' && splitEntry(pageToken).index === null
+        const way = isFixed && count === undefined ? 'changing' : 'once'
+        const page = await host.calls[way](service.redrive, request, call)
         done += page.count
         pageToken = page.nextPageToken
         if (pageToken === '') break

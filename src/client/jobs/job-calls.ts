@@ -30,6 +30,8 @@ type Plan<Q, A> = {
   readonly method: Method<Q, A>
   readonly request: Q
   readonly isRepeatable: boolean
+  /** Whether an answer settles the doubt that an earlier attempt has left. Without it, no attempt leaves any. */
+  readonly isProof?: (answer: A) => boolean
   /** `blocksMs`: how long the node may wait before it answers. */
   readonly options: CallOptions & { readonly blocksMs?: number }
 }
@@ -72,6 +74,16 @@ export class JobCalls {
     return this.#call({ method, request, options, isRepeatable: true })
   }
 
+  /** For a change that is safe to repeat. @throws InDoubtError if it may have been done, and no answer `isProof` */
+  changing<Q extends OfQueue, A>(
+    method: Method<Q, A>,
+    request: Q,
+    options: CallOptions,
+    isProof: (answer: A) => boolean = () => true,
+  ): Promise<A> {
+    return this.#call({ method, request, options, isRepeatable: true, isProof })
+  }
+
   /** @throws InDoubtError rather than repeat what may have been done */
   once<Q extends OfQueue, A>(method: Method<Q, A>, request: Q, options: CallOptions): Promise<A> {
     return this.#call({ method, request, options, isRepeatable: false })
@@ -104,26 +116,29 @@ export class JobCalls {
 
   async #persist<Q extends OfQueue, A>(call: Call<Q, A>): Promise<A> {
     const search = new NodeSearch(this.#clusterMap, this.#turns, call.request.queue)
+    let doubt: InDoubtError | null = null
     while (this.#endOf(call) === null) {
       const address = search.next(this.#hasPartitions(call.request.queue))
       const outcome = await this.#attempt(call, address, this.#settings.silenceMs * search.patience)
       if ('answer' in outcome) {
         search.succeeded(address)
+        if (doubt !== null && !call.isProof?.(outcome.answer)) throw doubt
         return outcome.answer
       }
       const isOver = this.#endOf(call) !== null
       const reply = isOver ? null : search.failed(address, outcome.error)
       const error = reply ?? outcome.error
       const mayBeDone = reply ? clientErrorOf(reply.message).retry === 'unknown' : outcome.wasSent
-      if (mayBeDone && !call.isRepeatable)
-        throw new InDoubtError(`the outcome at ${address} is unknown: ${error.message}`, error)
-      if (reply?.retryable === false) throw reply
+      if (mayBeDone && (call.isProof || !call.isRepeatable))
+        doubt = new InDoubtError(`the outcome at ${address} is unknown: ${error.message}`, error)
+      if (doubt !== null && !call.isRepeatable) throw doubt
+      if (reply?.retryable === false) throw doubt ?? reply
       if (isOver) break
       if (reply === null) this.#retire(address)
       call.lastError = error
       await sleep(Math.max(0, Math.min(search.pauseMs, call.endsAt - performance.now())))
     }
-    throw this.#endOf(call)
+    throw doubt ?? this.#endOf(call)
   }
 
   /** Why the call is given up; null: it goes on. */

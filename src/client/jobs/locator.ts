@@ -2,14 +2,14 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
-import { AbortedError, DeadlineError, ReplyError } from '../errors.ts'
-import type { CallOptions } from '../executor.ts'
+import { AbortedError, ClosedError, DeadlineError, ReplyError } from '../errors.ts'
 import { slotOfKey } from '../key-slot.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
+import { TIMER_MS_MAX } from '../session/deadlines.ts'
+import type { SharedOptions } from '../writes.ts'
 import type { JobCalls } from './job-calls.ts'
 
 const QUEUES_MAX = 4_096
-const TIMER_MS_MAX = 2 ** 31 - 1
 const CANNOT_ASK = ['NOPERM', 'NOT_UPGRADED']
 const NONE: readonly string[] = []
 
@@ -30,6 +30,8 @@ export class Locator {
   readonly #known = new Map<string, Known>()
   /** The open questions of each queue. They are asked in turn, so that no older answer replaces a newer one. */
   readonly #asking = new Map<string, Map<string, Promise<readonly string[]>>>()
+  /** These functions fail the waiting calls that are no adds. Null: the client is closing. */
+  #readers: Set<(error: Error) => void> | null = new Set()
 
   constructor(calls: Pick<JobCalls, 'repeating'>, clusterMap: ClusterMap, deadlineMs: number) {
     this.#calls = calls
@@ -58,13 +60,24 @@ export class Locator {
     this.#known.delete(queue)
   }
 
-  async locate(queue: string, question: Question, call: CallOptions): Promise<readonly string[]> {
+  /** Ends and refuses the look-ups that no add needs. */
+  drain(): void {
+    for (const fail of this.#readers ?? []) fail(new ClosedError())
+    this.#readers = null
+  }
+
+  async locate(queue: string, question: Question, call: SharedOptions): Promise<readonly string[]> {
+    const readers = call.isForAdd ? undefined : this.#readers
+    if (readers === null) throw new ClosedError()
     const endsAt = performance.now() + (call.deadlineMs ?? this.#deadlineMs)
     const { wrongType } = question
     if (call.signal?.aborted) throw new AbortedError(call.signal.reason)
     let unwatch = (): void => {}
+    let fail = (_: Error): void => {}
     try {
       const keys = await new Promise<readonly string[]>((resolve, reject) => {
+        fail = reject
+        readers?.add(fail)
         unwatch = watchLookUp(queue, endsAt, call.signal, reject)
         this.#share(queue, question, endsAt).then(resolve, reject)
       })
@@ -76,6 +89,7 @@ export class Locator {
         throw new ReplyError(`${wrongType.message}; if it has partitions: ${error.message}`)
       throw error
     } finally {
+      readers?.delete(fail)
       unwatch()
     }
   }

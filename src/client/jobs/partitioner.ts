@@ -180,7 +180,8 @@ export class Partitioner {
     const key = route.keys[route.index]
     if (key !== undefined && add.job.schedule) {
       add.append = null
-      this.#schedules.add(add.job, add.endsAt, add.limits.signal).then(
+      const { deadlineMs = this.#limits.deadlineMs, progress, signal } = add.limits
+      this.#schedules.add(add.job, add.endsAt, progress && deadlineMs, signal).then(
         entryId => add.end({ id: entryId, entryId, duplicate: false }),
         error => add.end(error),
       )
@@ -246,7 +247,7 @@ export class Partitioner {
     route.isLookingUp = true
     try {
       const deadlineMs = Math.max(endsAt - performance.now(), this.#limits.deadlineMs)
-      await this.#locator.locate(route.queue, question, { deadlineMs })
+      await this.#locator.locate(route.queue, question, { deadlineMs, isForAdd: true })
     } catch (error) {
       // Jobs with more time, or with another declared count, may fare better.
       for (const add of error instanceof DeadlineError ? [] : route.held.keys()) {

@@ -350,9 +350,8 @@ export class Queue<Data = unknown, Input = Data> {
   async #remove(
     which: Pick<JobServiceRemoveRequest, 'job' | 'group'>,
     options: CallOptions,
-    beforeArrival = false,
   ): Promise<boolean> {
-    const request = { queue: this.name, ...which, beforeArrival }
+    const request = { queue: this.name, ...which, beforeArrival: false }
     return (await this.#host.calls.once(service.remove, request, options)).removed
   }
 
@@ -398,13 +397,16 @@ export class Queue<Data = unknown, Input = Data> {
       )
     await this.#declare(options)
     if (!entry.startsWith(LATER)) return false
+    const { calls, client, locator } = this.#host
     try {
-      return await this.#remove({ job: { by: { $case: 'entry', value: added } } }, options, true)
+      const job = { by: { $case: 'entry', value: added } } as const
+      const request = { queue: this.name, job, beforeArrival: true }
+      // A repetition that finds nothing cannot tell whether the job was cancelled or has arrived.
+      return (await calls.changing(service.remove, request, options, each => each.removed)).removed
     } catch (error) {
       // The user may have only the right to XDEL, or the nodes may have no JobService.
       if (!(error instanceof ReplyError)) throw error
     }
-    const { client, locator } = this.#host
     const key = index === null ? this.name : (await locator.locate(this.name, {}, options))[index]
     return (
       key !== undefined && (await client.streams.cancel(key, entry.slice(LATER.length), options))

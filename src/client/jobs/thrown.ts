@@ -1,5 +1,6 @@
 // Reads what a handler has thrown, which may be any value.
 
+import { types } from 'node:util'
 import { limits } from '../../base/limits.ts'
 import { VERDICT } from '../errors.ts'
 import { JobFailure, type JobFailureCause } from './failure.ts'
@@ -11,6 +12,11 @@ const TEXT_LENGTH_MAX = 8_000
 /** A getter can make causes without end. */
 const VISITS_MAX = 16_384
 const CUT_MARK = '\n[… cut …]\n'
+/** The errors of release 0.5 and older have no mark, so their names tell what they mean. */
+const UNMARKED = new Map<unknown, string>([
+  ['RetryLater', 'later'],
+  ['UnrecoverableError', 'unrecoverable'],
+])
 const FRAME = /^[ \t]+at /m
 
 /** Describes anything that can be thrown, and never throws. */
@@ -44,7 +50,8 @@ export function verdictOf(error: unknown): number | 'unrecoverable' | null {
   let delayMs: number | null = null
   let isUnrecoverable = false
   for (const each of all) {
-    const verdict = propertyOf(each, VERDICT)
+    const verdict =
+      propertyOf(each, VERDICT) ?? UNMARKED.get(types.isNativeError(each) && textAt(each, 'name'))
     const asked = verdict === 'later' ? propertyOf(each, 'delayMs') : undefined
     if (verdict === 'unrecoverable') isUnrecoverable = true
     else if (typeof asked === 'number' && asked >= 0 && asked <= limits.durationMsMax)

@@ -10,6 +10,7 @@ import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
 import { contextOf } from '../propagator.ts'
+import { TIMER_MS_MAX } from '../session/deadlines.ts'
 import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
 import type { JobFailure } from './failure.ts'
@@ -27,8 +28,6 @@ import { failureOf, propertyOf, shownFailureOf, shownReasonOf, verdictOf } from 
 import { type LinkSource, WorkLink, warn } from './work-link.ts'
 import { openOf, type WorkOptions } from './work-options.ts'
 
-/** The longest delay of a timer. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1
 /** Handlers start one after another for this long. Then outcomes and heartbeats get their turn. */
 const BURST_MS = 10
 /** Of the event loop: to read a ping, to make the answer, and for HTTP/2 to write it. */
@@ -124,14 +123,14 @@ export class Worker {
     this.#isClosing = true
     this.#link.drain()
     this.#wake()
-    const timer = setTimeout(() => this.#abandon(), Math.min(timeoutMs, TIMEOUT_MS_MAX))
+    const timer = setTimeout(() => this.#abandon(), Math.min(timeoutMs, TIMER_MS_MAX))
     await this.#ended
     clearTimeout(timer)
   }
 
   async #awaitEnd(): Promise<void> {
     await this.#until(() => this.#isClosing && this.#running.length === 0)
-    const limitMs = Math.min(this.#settings.deadlineMs, TIMEOUT_MS_MAX)
+    const limitMs = Math.min(this.#settings.deadlineMs, TIMER_MS_MAX)
     const timer = setTimeout(() => this.#link.end(null), limitMs)
     await this.#until(() => this.#isUnlinked)
     clearTimeout(timer)

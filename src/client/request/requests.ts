@@ -16,14 +16,13 @@ import type { Executor } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
 import { copyOf, type Word } from '../session/call.ts'
+import { TIMER_MS_MAX } from '../session/deadlines.ts'
 import type { Streams } from '../typed/streams.ts'
 import { CORRELATION_ID, REPLY_TO } from './reply.ts'
 import { ReplyStream, type ReplyStreamHost } from './reply-stream.ts'
 
 /** Interval at which the reply stream is kept, or closed if no request used it. */
 const KEEP_MS = 15_000
-/** The longest delay of a timer. */
-const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 export type RequestOptions = {
   /** How long to wait for the reply. It is also the TTL of the request. Default: the client's `deadlineMs`. */
@@ -60,7 +59,7 @@ export class Requests implements ReplyStreamHost {
 
   async send(key: Word, fields: Fields, options: RequestOptions): Promise<Entry> {
     NAMES.warn(options)
-    const { timeoutMs = Math.min(Math.ceil(this.#settings.deadlineMs), TIMEOUT_MS_MAX) } = options
+    const { timeoutMs = Math.min(Math.ceil(this.#settings.deadlineMs), TIMER_MS_MAX) } = options
     const { signal } = options
     this.#check(timeoutMs, signal)
     const own = wordsOf(fields).map(copyOf)
@@ -84,7 +83,7 @@ export class Requests implements ReplyStreamHost {
 
   #check(timeoutMs: number, signal: AbortSignal | undefined): void {
     checkWhole('timeoutMs', timeoutMs, 1)
-    if (timeoutMs > TIMEOUT_MS_MAX) throw new UsageError('timeoutMs must be below 2^31')
+    if (timeoutMs > TIMER_MS_MAX) throw new UsageError('timeoutMs must be below 2^31')
     if (this.#isClosed) throw new ClosedError()
     if (signal?.aborted === true) throw new AbortedError(signal.reason)
     const { maxQueued } = this.#settings

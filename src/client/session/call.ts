@@ -8,9 +8,14 @@ import type { Value } from './value.ts'
 /** An argument of a command. Text is sent in UTF-8, numbers in decimal. */
 export type Word = string | Uint8Array | number | bigint
 
+/** Recognizes byte arrays, even those of another realm, as in a test runner, where `instanceof` fails. */
+export function isBytes(word: unknown): word is Uint8Array {
+  return (word as Uint8Array | null | undefined)?.BYTES_PER_ELEMENT === 1
+}
+
 /** The caller may reuse its bytes as soon as its call returns. */
 export function copyOf(word: Word): Word {
-  return ArrayBuffer.isView(word) ? Buffer.from(word) : word
+  return isBytes(word) ? Buffer.from(word) : word
 }
 
 /** Form of the byte strings in the answer. */

@@ -2,6 +2,8 @@
 // which they were made, so one list for each time to live and one timer are enough.
 
 const TICK_MS = 20
+/** The longest delay of a timer. */
+export const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Timed<Call> {
   /** The time until the deadline, in milliseconds; Infinity: it has none. */

@@ -29,7 +29,7 @@ const KEEPALIVE_OPTIONS = {
 /** @param pings false: the caller notices a dead node itself */
 export function dial(address: string, credentials: Credentials, { pings = true } = {}): Client {
   const { channel, isSecure } = credentials
-  return new Client(address, isSecure ? withValidServerName(channel) : channel, {
+  return new Client(address, isSecure ? withValidServerName(channel, address) : channel, {
     ...CHANNEL_OPTIONS,
     ...(pings && KEEPALIVE_OPTIONS),
     'grpc.enable_http_proxy': Number(mayUseProxy(address, credentials)),

@@ -3,16 +3,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Metadata, status } from '@grpc/grpc-js'
 import { msOf } from '../../../src/client/consume/duration.ts'
 import { ReplyError } from '../../../src/client/errors.ts'
 import { rememberWordOf } from '../../../src/client/jobs/new-job.ts'
-import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
+import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
+import {
+  JobServiceAddResponse,
+  JobServiceService,
+} from '../../../src/gen/slotcast/v1/job_service.ts'
 import { JobServiceWorkResponse } from '../../../src/gen/slotcast/v1/work.ts'
 import { REMEMBER_DEFAULT } from '../../../src/machine/stream/jobs/format.ts'
 import { eventually, until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
-const { work, get, remove, locate } = JobServiceService
+const { add, work, get, remove, locate, redrive } = JobServiceService
 
 test('old nodes are passed over, and named if there is no other', () =>
   PlayedCluster.run(2, async cluster => {
@@ -202,4 +207,85 @@ test('no call for a further group or the newest jobs reaches nodes that would ig
     await assert.rejects(queue.list('dead', { newestFirst: true }).next(), old)
     assert.deepEqual(asked, [])
     assert.equal(await queue.remove('a', { group: 'workers' }), true)
+  }))
+
+/** Answers each call with the next of `answers`. After null, the outcome is unknown. */
+function inTurn(answers) {
+  const metadata = new Metadata()
+  metadata.set('slotcast-code', 'INDOUBT')
+  const doubt = { code: status.UNKNOWN, details: 'INDOUBT the leader has failed', metadata }
+  return (_, answer) => {
+    const next = answers.shift()
+    answer(next === null ? doubt : null, next)
+  }
+}
+
+test('a cancel is repeated, and is in doubt only if the repetition finds nothing', () =>
+  PlayedCluster.run(1, async cluster => {
+    const answers = [null, { removed: true }, null, { removed: false }]
+    cluster.node(1).serve({ remove }, { remove: inTurn(answers) })
+    const queue = (await cluster.client()).queue('q')
+    assert.equal(await queue.cancel('later:1-0'), true)
+    await assert.rejects(queue.cancel('later:1-0'), { code: 'INDOUBT' })
+    assert.deepEqual(answers, [])
+  }))
+
+test('a page of a redrive is repeated only if it can return no job twice, and none too many', () =>
+  PlayedCluster.run(1, async cluster => {
+    const answers = []
+    cluster.node(1).serve({ redrive }, { redrive: inTurn(answers) })
+    cluster.node(1).onCalls = (stream, calls) => {
+      const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'reply', value: {} } }))
+      stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
+    }
+    const queue = (await cluster.client()).queue('q')
+    const outcomeOf = (nextPageToken, options) => {
+      const first = nextPageToken === '' ? [] : [{ count: 2, nextPageToken }]
+      answers.splice(0, Infinity, ...first, null, { count: 3, nextPageToken: '' })
+      return queue.redrive(options).catch(error => error.code)
+    }
+    assert.equal(await outcomeOf('1-0.9-0'), 5)
+    assert.equal(await outcomeOf('1-0.9-0', { count: 5 }), 'INDOUBT')
+    assert.equal(await outcomeOf('1-0.9-0@1'), 'INDOUBT')
+    assert.equal(await outcomeOf(''), 'INDOUBT')
+  }))
+
+test('close ends the reads that wait for partitions or for the version, while an add goes on', () =>
+  PlayedCluster.run(1, async cluster => {
+    cluster.node(1).serve({ locate }, { locate() {} })
+    cluster.node(1).onCalls = () => {}
+    const client = await cluster.client({ deadlineMs: 20_000, silenceMs: 60_000 })
+    const queue = client.queue('q', { partitions: 2 })
+    const codeOf = call => call.catch(error => error.code)
+    const added = codeOf(queue.add(1))
+    const reads = [queue.wait('a'), client.queue('r').get('a', { group: 'audit' })].map(codeOf)
+    await until(() => cluster.node(1).heard > 0, 'the question for the version')
+    const closed = client.close({ flushMs: 60_000 })
+    reads.push(codeOf(queue.describe()))
+    assert.deepEqual(await Promise.race([Promise.all(reads), added]), Array(3).fill('CLOSED'))
+    await Promise.all([client.close({ flushMs: 0 }), closed])
+  }))
+
+test('a line of schedules may outlast the default deadline, but each ends at one that it is given', () =>
+  PlayedCluster.run(1, async cluster => {
+    const stored = JobServiceAddResponse.fromPartial({ jobs: [{ entry: 'later:1-0@0' }] })
+    cluster.node(1).serve(
+      { add, locate },
+      {
+        add: (_, answer) => setTimeout(answer, 100, null, stored),
+        locate: (_, answer) => answer(null, { keys: ['p0', 'p1'] }),
+      },
+    )
+    const queue = (await cluster.client({ deadlineMs: 2_000 })).queue('q', { partitions: 2 })
+    const schedule = (n, options) =>
+      queue.add(n, { every: { name: `${n}`, rule: 100 }, ...options })
+    await schedule(0)
+    const all = Promise.all(Array.from({ length: 25 }, (_, n) => schedule(n)))
+    const stop = new AbortController()
+    const hasty = [{ deadlineMs: 1 }, { signal: stop.signal }].map(each =>
+      schedule('hasty', each).catch(error => error.code),
+    )
+    stop.abort()
+    assert.deepEqual(await Promise.race([Promise.all(hasty), all]), ['DEADLINE', 'ABORTED'])
+    assert.equal((await all).length, 25)
   }))

@@ -70,9 +70,40 @@ test('an IPv6 address sends no name and is checked, and a name loses its final d
   const given = credentials.createSsl()
   const optionsOf = (own: ChannelCredentials, path: string) =>
     own._createSecureConnector({ scheme: 'dns', path }, {}).connectionOptions
-  const { host, servername } = optionsOf(withValidServerName(given), '[::1]:7101')
+  const corrected = (path: string) => optionsOf(withValidServerName(given, path), path)
+  const { host, servername } = corrected('[::1]:7101')
   assert.deepEqual([host, servername], ['::1', undefined])
-  assert.equal(optionsOf(withValidServerName(given), 'n1.example.:7101').servername, 'n1.example')
+  assert.equal(corrected('n1.example.:7101').servername, 'n1.example')
   // The application may use its credentials for other channels.
   assert.equal(optionsOf(given, '[::1]:7101').servername, '::1')
 })
+
+/** Credentials whose connectors `change` has made like those of another version of grpc-js. */
+function ofOtherVersion(ca: Buffer, change: (connector: object) => object): AccessOptions {
+  const given = credentials.createSsl(ca)
+  const create = given._createSecureConnector.bind(given)
+  given._createSecureConnector = (...args) => change(create(...args))
+  return { credentials: given }
+}
+
+const changes = {
+  'hides its options': connector => ({
+    connect: socket => connector.connect(socket),
+    waitForReady: () => connector.waitForReady(),
+    getCallCredentials: () => connector.getCallCredentials(),
+    destroy: () => connector.destroy(),
+  }),
+  'gives Node.js no host'(connector) {
+    delete connector.connectionOptions.host
+    return connector
+  },
+}
+
+for (const [how, change] of Object.entries(changes))
+  test(`the IP address is still checked if grpc-js ${how}`, async () => {
+    const access = (ca: Buffer) => ofOtherVersion(ca, change)
+    assert.equal((await handshake('127.0.0.1', ['127.0.0.1'], access)).names.length, 1)
+    const { names, error } = await handshake('127.0.0.1', ['localhost'], access)
+    assert.deepEqual(names, [])
+    assert.match(error, /IP: 127\.0\.0\.1 is not in the cert/)
+  })

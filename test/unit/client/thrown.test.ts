@@ -98,6 +98,13 @@ test('a group of errors asks for something only if all its members do', () => {
   )
 })
 
+test('the errors of release 0.5, which have no mark, are known by their names', () => {
+  const named = (name, more) => Object.assign(new Error('any'), { name }, more)
+  const errors = [named('RetryLater', { delayMs: 7 }), named('UnrecoverableError')]
+  const others = [named('RetryLater'), new Error('UnrecoverableError')]
+  assert.deepEqual([...errors, ...others].map(verdictOf), [7, 'unrecoverable', null, null])
+})
+
 test('logs and spans show no properties, also of a cause that is no error', () => {
   const error = new Error('503', { cause: { headers: { authorization: 'token' } } })
   assert.match(String(shownFailureOf(error)), /^Error: 503\n.*\nCaused by: Object$/s)
