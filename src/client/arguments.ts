@@ -116,3 +116,8 @@ export function kindOf(word: unknown): string {
   if (Array.isArray(word)) return 'an array'
   return typeof word === 'object' ? 'an object' : `a ${typeof word}`
 }
+
+/** Unlike `instanceof`, this knows the promises of other realms and libraries. */
+export function isPromise<T>(value: unknown): value is Promise<T> {
+  return typeof (value as Promise<T> | null | undefined)?.then === 'function'
+}

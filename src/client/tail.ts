@@ -1,6 +1,7 @@
 // Reads streams as they grow. Each reader gets all entries. It remembers its position, so no entry is missed or
 // repeated when a leader fails.
 
+import { getOrMake } from '../base/get-or-make.ts'
 import { checkList } from './arguments.ts'
 import { type Entry, streamsOf } from './entry.ts'
 import { AbortedError, SlotcastError } from './errors.ts'
@@ -51,10 +52,7 @@ export async function* tail(
   let wake: () => void = () => {}
   let room: () => void = () => {}
   const bySlot = new Map<number, string[]>()
-  for (const key of streams) {
-    const slot = slotOfKey(key)
-    bySlot.set(slot, [...(bySlot.get(slot) ?? []), key])
-  }
+  for (const key of streams) getOrMake(bySlot, slotOfKey(key), () => []).push(key)
   const read = async (keys: readonly string[]): Promise<void> => {
     const places = await placesOf(executor, keys, from, stop.signal)
     while (!stop.signal.aborted) {

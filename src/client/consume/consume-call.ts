@@ -10,6 +10,7 @@ import {
 } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import type { Credentials } from '../credentials.ts'
+import { coalesced } from '../session/end-of-turn.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { durationOf } from './duration.ts'
 import { type ConsumeFrame, readFrame } from './frame-reader.ts'
@@ -51,7 +52,6 @@ export class ConsumeCall implements StreamCall {
   readonly #call: HeartbeatCall<ConsumeRequest, ConsumeFrame>
   #frame: ConsumeRequest
   #isDirty = true
-  #isScheduled = false
 
   constructor(
     address: string,
@@ -128,16 +128,11 @@ export class ConsumeCall implements StreamCall {
     this.schedule()
   }
 
-  schedule(): void {
-    if (this.#isScheduled || this.#call.isOver) return
-    this.#isScheduled = true
-    setImmediate(() => {
-      this.#isScheduled = false
-      if (this.#call.isOver || this.isEnding) return
-      this.#host.gather(this)
-      if (this.#isDirty) this.#write()
-    })
-  }
+  readonly schedule = coalesced(() => {
+    if (this.#call.isOver || this.isEnding) return
+    this.#host.gather(this)
+    if (this.#isDirty) this.#write()
+  })
 
   #write(): void {
     if (!this.isEnding) this.#call.write(this.#frame)

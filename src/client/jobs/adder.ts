@@ -3,6 +3,7 @@
 import { types } from 'node:util'
 import type { AppendLimits } from '../append/append.ts'
 import { afterSending, paceResult, SLICE_RESULTS } from '../append/result-pacer.ts'
+import { isPromise } from '../arguments.ts'
 import {
   AbortedError,
   ClosedError,
@@ -100,9 +101,9 @@ export class Adder {
   }
 
   /** Checks the data and the cluster's version. @returns a promise only if that takes time */
-  #check({ json, to, newest }: PreparedJob, options: CallOptions): Promise<unknown> | null {
+  #check({ fields, to, newest }: PreparedJob, options: CallOptions): Promise<unknown> | null {
     const { version } = this.#parts
-    const valid = to.schema === null ? null : validate(json, to.schema)
+    const valid = to.schema === null ? null : validate(fields[1] as string, to.schema)
     if (newest === null || version.isKnown(newest.since)) return valid
     const call = { ...options, isForAdd: true }
     return Promise.all([valid, version.require(newest.key, call, newest.since)])
@@ -422,8 +423,4 @@ class Run implements JobCaller {
       this.#withdrawn += 1
     }
   }
-}
-
-function isPromise<T>(value: unknown): value is Promise<T> {
-  return typeof (value as Promise<T> | null | undefined)?.then === 'function'
 }

@@ -79,10 +79,9 @@ export type PreparedJob = {
   readonly prefix: string
   /** The words of XADD between its key and its fields, for a queue without partitions. */
   readonly head: readonly Word[]
+  /** The first field is its data, which the schema has yet to check. */
   readonly fields: readonly Word[]
   readonly dataLength: number
-  /** Its data, which the schema has yet to check. */
-  readonly json: string
   /** The given option that needs the highest cluster version, if that is above JOBS_VERSION. */
   readonly newest: JobOption | null
   /** A recurring job as JobService.Add takes it; null for any other. */
@@ -137,7 +136,6 @@ export function prepare(to: Destination, data: unknown, options: JobOptions): Pr
     head,
     fields,
     dataLength: json.length,
-    json,
     newest,
     schedule: every === undefined ? null : scheduleMessageOf(json, every, options),
     outgoing,

@@ -34,6 +34,7 @@ export class Add implements Receiver {
   readonly position: number
   limits: AppendLimits
   number = 0
+  /** Its deadline, by `performance.now()`. It is set when the job is first placed, which saves a look at the clock. */
   endsAt = 0
   /** Modulo the count, it is the partition. */
   hash: number | undefined = undefined
@@ -109,10 +110,9 @@ export class Partitioner {
 
   /** `caller` may get an error before this returns. */
   add(job: PreparedJob, limits: AppendLimits, caller: JobCaller, position = 0): Add {
-    const { deadlineMs, maxQueued } = this.#limits
+    const { maxQueued } = this.#limits
     const add = new Add(job, limits, caller, position, this.#answered)
     add.number = ++this.#number
-    add.endsAt = performance.now() + (limits.deadlineMs ?? deadlineMs)
     if (this.#held >= maxQueued) add.end(new QueueFullError(maxQueued))
     else this.#place(add)
     return add
@@ -181,6 +181,7 @@ export class Partitioner {
     if (key !== undefined && add.job.schedule) {
       add.append = null
       const { deadlineMs = this.#limits.deadlineMs, progress, signal } = add.limits
+      add.endsAt ||= performance.now() + deadlineMs
       this.#schedules.add(add.job, add.endsAt, progress && deadlineMs, signal).then(
         entryId => add.end({ id: entryId, entryId, duplicate: false }),
         error => add.end(error),
@@ -192,6 +193,7 @@ export class Partitioner {
     const words = key === undefined ? head : headInPartition(head)
     route.sent += 1
     add.append = this.#appender.append(key ?? to.name, words, fields, add.limits, add, order)
+    add.endsAt ||= add.append?.deadlineAt ?? 0
   }
 
   readonly #answered: Answered = (add, outcome, duplicate) => {
@@ -214,6 +216,7 @@ export class Partitioner {
 
   #hold(route: Route, add: Add, question: Question | null): void {
     const { signal, progress, deadlineMs = this.#limits.deadlineMs } = add.limits
+    add.endsAt ||= performance.now() + deadlineMs
     if (progress !== undefined) add.endsAt = Math.max(add.endsAt, progress.at + deadlineMs)
     if (signal?.aborted) add.end(new AbortedError(signal.reason))
     else if (question !== null && ++add.lookUps > LOOK_UPS_MAX) add.end(stillMissing(route))

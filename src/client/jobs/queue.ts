@@ -347,11 +347,8 @@ export class Queue<Data = unknown, Input = Data> {
     return await this.#remove({ job: { by: { $case: 'schedule', value: name } } }, options)
   }
 
-  async #remove(
-    which: Pick<JobServiceRemoveRequest, 'job' | 'group'>,
-    options: CallOptions,
-  ): Promise<boolean> {
-    const request = { queue: this.name, ...which, beforeArrival: false }
+  async #remove(which: Partial<JobServiceRemoveRequest>, options: CallOptions): Promise<boolean> {
+    const request = { queue: this.name, job: undefined, beforeArrival: false, ...which }
     return (await this.#host.calls.once(service.remove, request, options)).removed
   }
 

@@ -1,11 +1,12 @@
 // A worker's call of JobService.Work. After a break it opens another, which takes over the jobs and their outcomes.
 
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
-import type { JobServiceWorkRequest, WorkOpen } from '../../gen/slotcast/v1/work.ts'
+import { JobServiceWorkRequest, type WorkOpen } from '../../gen/slotcast/v1/work.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
 import type { ClientSettings } from '../options.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Refusals } from '../routes/refusals.ts'
+import { coalesced } from '../session/end-of-turn.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { refusalOf } from '../session/refused.ts'
 import { Attempt } from './attempt.ts'
@@ -42,18 +43,6 @@ export interface LinkHost {
 
 export function warn(text: string): void {
   process.emitWarning(text, { code: 'SLOTCAST_WORKER' })
-}
-
-function emptyFrame(): JobServiceWorkRequest {
-  return {
-    open: undefined,
-    running: [],
-    progress: [],
-    outcomes: [],
-    done: [],
-    started: [],
-    drain: false,
-  }
 }
 
 /** Reports a job of a series as done. @returns about how many bytes that adds to the frame */
@@ -101,7 +90,6 @@ export class WorkLink {
   #isRelocating = false
   #wasReady = false
   #isPinged = false
-  #isScheduled = false
   #isDraining = false
   #isOver = false
   /** Null: the last call has become ready. */
@@ -251,14 +239,7 @@ export class WorkLink {
     attempt.isUnsent = true
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    setImmediate(() => {
-      this.#isScheduled = false
-      this.#flush()
-    })
-  }
+  readonly #schedule = coalesced(() => this.#flush())
 
   #flush(open?: WorkOpen): void {
     clearTimeout(this.#progressTimer)
@@ -266,12 +247,12 @@ export class WorkLink {
     if (this.#call === null) return
     // The node ignores the tokens whose outcomes it has. Others may still be behind large results.
     const running = this.#isPinged ? this.#heldTokens : []
-    let frame = { ...emptyFrame(), open, running, drain: this.#isDraining }
+    let frame = { ...JobServiceWorkRequest.create(), open, running, drain: this.#isDraining }
     let bytes = 0
     for (const attempt of this.#unsent) {
       if (bytes >= FRAME_BYTES_SOFT_MAX) {
         this.#call.write(frame)
-        frame = emptyFrame()
+        frame = JobServiceWorkRequest.create()
         bytes = 0
       }
       attempt.isUnsent = false

@@ -3,7 +3,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { checkWhole } from '../arguments.ts'
+import { checkWhole, isPromise } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { Entry } from '../entry.ts'
 import { UsageError } from '../errors.ts'
@@ -58,6 +58,8 @@ export type WorkSource = LinkSource & {
 
 /** An attempt to begin, or a function that begins a handler whose data is validated. */
 type Step = Attempt | (() => void)
+/** The context that middleware has given a handler, which `onFailure` and the log get too. */
+type Inner = { scope: AsyncResource | null }
 
 export class Worker {
   /** Resolves when the worker has closed. Rejects with an error that another attempt would meet too. */
@@ -197,26 +199,25 @@ export class Worker {
   async #run(attempt: Attempt, value: unknown): Promise<void> {
     const chain = this.#settings.middleware.handle
     let job: Job<unknown> | null = null
-    // `onFailure` and the log get the context that middleware has given the handler.
-    let inner = null as AsyncResource | null
+    const inner: Inner | null = chain && { scope: null }
     try {
-      const begun = new Job(attempt, value, this.#contextOf(attempt), this.#group)
-      job = begun
+      job = new Job(attempt, value, this.#contextOf(attempt), this.#group)
       attempt.start()
-      const result = await (chain === null
-        ? this.#handler(begun)
-        : chain(begun, () => {
-            try {
-              return this.#handler(begun)
-            } finally {
-              inner = new AsyncResource(SCOPE)
-            }
-          }))
+      let result = inner ? chain?.(job, this.#handleIn.bind(this, inner, job)) : this.#handler(job)
+      if (isPromise(result)) result = await result
       const isKept = attempt.leased.keepResult && result !== undefined
       this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
     } catch (error) {
-      if (inner === null) this.#fail(attempt, error, job)
-      else inner.runInAsyncScope(this.#fail, this, attempt, error, job)
+      if (inner?.scope) inner.scope.runInAsyncScope(this.#fail, this, attempt, error, job)
+      else this.#fail(attempt, error, job)
+    }
+  }
+
+  #handleIn(inner: Inner, job: Job<unknown>): unknown {
+    try {
+      return this.#handler(job)
+    } finally {
+      inner.scope = new AsyncResource(SCOPE)
     }
   }
 

@@ -105,7 +105,8 @@ export class SeedSurvey {
   }
 }
 
-function askMap(
+/** Asks one node for the slot map, on a connection of its own. @throws ServiceError */
+export function askMap(
   address: string,
   credentials: Credentials,
   limitMs: number,

@@ -5,10 +5,9 @@
 // The delay before each further attempt or question is random and grows, so that two thousand clients of a failed node
 // ask the others over several seconds. Only one question is in flight, however many calls have no leader.
 
-import type { Client, ClientReadableStream, ServiceError } from '@grpc/grpc-js'
+import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js'
 import {
   ClusterServiceService,
-  type GetTopologyResponse,
   type WatchTopologyResponse,
 } from '../../gen/slotcast/v1/cluster_service.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
@@ -17,7 +16,7 @@ import type { RefusedError } from '../errors.ts'
 import { dial } from '../session/dial.ts'
 import { refusalOf } from '../session/refused.ts'
 import { type Chance, fullJitter } from './backoff.ts'
-import { reasonOf } from './seed-survey.ts'
+import { askMap, reasonOf } from './seed-survey.ts'
 import type { SlotCache } from './slot-cache.ts'
 
 const WATCH_BASE_MS = 200
@@ -37,8 +36,6 @@ export type TopologyOptions = {
   /** How long a node may take to send its map. */
   readonly silenceMs: number
   readonly chance: Chance
-  /** Makes a connection. Tests replace it. */
-  readonly dial?: (address: string, secrets: Credentials) => Client
 }
 
 type Source = { readonly address: string; end(): void }
@@ -99,11 +96,11 @@ export class TopologyWatch {
     if (now - this.#askedAt > ASK_FORGET_MS) this.#asks = 0
     const pushWaitMs = this.#isPushed ? PUSHED_MS * (1 + this.#options.chance()) : 0
     const wait = Math.max(this.#askNotBefore - now, pushWaitMs)
-    if (wait <= 0) this.#requestMap()
+    if (wait <= 0) void this.#requestMap()
     else
       this.#askTimer = setTimeout(() => {
         this.#askTimer = null
-        this.#requestMap()
+        void this.#requestMap()
       }, wait)
   }
 
@@ -131,7 +128,7 @@ export class TopologyWatch {
 
   #watch(address: string): void {
     this.#counts.watches += 1
-    const client = this.#dial(address)
+    const client = dial(address, this.#options.credentials)
     const { path, responseDeserialize } = ClusterServiceService.watchTopology
     const stream: ClientReadableStream<WatchTopologyResponse> = client.makeServerStreamRequest(
       path,
@@ -199,41 +196,34 @@ export class TopologyWatch {
     }, wait)
   }
 
-  #requestMap(): void {
+  async #requestMap(): Promise<void> {
+    const { credentials, silenceMs, chance } = this.#options
     this.#counts.questions += 1
     this.#isAsking = true
     // The node that pushes the map may be the only one that can be reached from here.
     const asksWatched = this.#hasAskFailed && this.#isPushed
     const address = asksWatched ? this.address : this.#pick(this.address)
-    const client = this.#dial(address)
-    const { path, responseDeserialize } = ClusterServiceService.getTopology
-    const deadline = Date.now() + this.#options.silenceMs
-    const empty = (): Buffer => Buffer.alloc(0)
-    client.makeUnaryRequest(
-      path,
-      empty,
-      responseDeserialize,
-      {},
-      { deadline },
-      (error: Error | null, response?: GetTopologyResponse) => {
-        client.close()
-        this.refusal = error === null ? null : (refusalOf(error) ?? this.refusal)
-        this.#isAsking = false
-        this.#hasAskFailed = error !== null && !asksWatched
-        // All slots have a leader again, so the next question may be asked soon.
-        const shards = response?.topology?.shards ?? []
-        const isWhole = shards.length > 0 && shards.every(({ leaderNodeId }) => leaderNodeId !== '')
-        this.#asks = isWhole ? 0 : this.#asks + 1
-        this.#askedAt = performance.now()
-        // Half of the delay is fixed, so that random short delays cannot follow each other.
-        const base = ASK_BASE_MS / 2
-        const jitter = fullJitter(this.#asks, ASK_BASE_MS, ASK_CAP_MS, this.#options.chance)
-        this.#askNotBefore = performance.now() + base + jitter
-        if (this.#isClosed) return
-        if (response?.topology !== undefined) this.#takeAnswer(address, response.topology)
-        else this.#changed()
-      },
-    )
+    let topology: Topology | undefined
+    try {
+      topology = await askMap(address, credentials, silenceMs)
+      this.refusal = null
+      this.#hasAskFailed = false
+    } catch (error) {
+      this.refusal = refusalOf(error as Error) ?? this.refusal
+      this.#hasAskFailed = !asksWatched
+    }
+    this.#isAsking = false
+    // All slots have a leader again, so the next question may be asked soon.
+    const shards = topology?.shards ?? []
+    const isWhole = shards.length > 0 && shards.every(({ leaderNodeId }) => leaderNodeId !== '')
+    this.#asks = isWhole ? 0 : this.#asks + 1
+    this.#askedAt = performance.now()
+    // Half of the delay is fixed, so that random short delays cannot follow each other.
+    const jitter = fullJitter(this.#asks, ASK_BASE_MS, ASK_CAP_MS, chance)
+    this.#askNotBefore = this.#askedAt + ASK_BASE_MS / 2 + jitter
+    if (this.#isClosed) return
+    if (topology !== undefined) this.#takeAnswer(address, topology)
+    else this.#changed()
   }
 
   #takeAnswer(address: string, topology: Topology): void {
@@ -247,10 +237,6 @@ export class TopologyWatch {
   #take(topology: Topology): void {
     // A node that has not joined a cluster yet has no shards.
     if (topology.shards.length > 0 && this.#cache.replace(topology)) this.#changed()
-  }
-
-  #dial(address: string): Client {
-    return (this.#options.dial ?? dial)(address, this.#options.credentials)
   }
 
   /** Any known node, but not `other` if there is a choice. */

@@ -5,6 +5,7 @@
 
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
 import { type LaneHost, Lanes } from '../append/lanes.ts'
+import { msOf } from '../consume/duration.ts'
 import {
   AbortedError,
   ClosedError,
@@ -24,6 +25,7 @@ import { TopologyWatch } from '../routes/topology.ts'
 import { UnreachedAddresses } from '../routes/unreached.ts'
 import { type Call, NO_SLOT, unproven } from './call.ts'
 import { Deadlines } from './deadlines.ts'
+import { coalesced } from './end-of-turn.ts'
 import { InFlight } from './in-flight.ts'
 import { Node, type NodeHost } from './node.ts'
 import { Parking } from './parking.ts'
@@ -82,7 +84,6 @@ export class Dispatcher implements NodeHost, LaneHost {
   #order = 0
   #sequence = 0
   #attempts = 0
-  #isReleasing = false
   #isDraining = false
   #isClosed = false
   #idleTimer: NodeJS.Timeout | undefined
@@ -300,14 +301,7 @@ export class Dispatcher implements NodeHost, LaneHost {
   }
 
   /** Sends waiting calls once all answers of the present frame are handled. */
-  #releaseSoon(): void {
-    if (this.#isReleasing) return
-    this.#isReleasing = true
-    queueMicrotask(() => {
-      this.#isReleasing = false
-      this.#release()
-    })
-  }
+  readonly #releaseSoon = coalesced(() => this.#release(), queueMicrotask)
 
   // Answers of nodes.
 
@@ -355,7 +349,7 @@ export class Dispatcher implements NodeHost, LaneHost {
     } else if (retryDelay !== undefined) {
       // The node may be cut off, and then cannot name its successor.
       if (code === 'CLUSTERDOWN') this.topology.refresh()
-      this.#again(call, Number(retryDelay.seconds) * 1_000 + retryDelay.nanos / 1e6)
+      this.#again(call, msOf(retryDelay))
     } else if (reason === 'NOT_UPGRADED' && call.batch?.isMany === true) {
       // Another node has told the version, so the map of this one lags.
       this.#again(call, 0)

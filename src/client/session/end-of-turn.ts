@@ -33,3 +33,16 @@ function runTasks(): void {
     if (isScheduled) setImmediate(runTasks)
   }
 }
+
+/** @returns a function that runs `task` once, `later` or else by `setImmediate`, however often it is called until then */
+export function coalesced(task: () => void, later?: (run: () => void) => void): () => void {
+  let isDue = false
+  const run = (): void => {
+    isDue = false
+    task()
+  }
+  return () => {
+    if (!isDue) (later ?? setImmediate)(run)
+    isDue = true
+  }
+}

@@ -8,7 +8,9 @@ import {
   SubscriptionKind,
 } from '../../gen/slotcast/v1/pubsub.ts'
 import { PubSubServiceService } from '../../gen/slotcast/v1/pubsub_service.ts'
+import { durationOf } from '../consume/duration.ts'
 import type { Credentials } from '../credentials.ts'
+import { coalesced } from '../session/end-of-turn.ts'
 import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import type { ChannelKind } from './message.ts'
 
@@ -46,7 +48,7 @@ export class SubscribeCall<T extends SubscribedName> {
   readonly #replies = new Map<string, number>()
   #changes: SubscriptionChange[] = []
   #bytes = 0
-  #isScheduled = false
+  readonly #schedule = coalesced(() => this.#flush())
 
   constructor(
     address: string,
@@ -62,9 +64,7 @@ export class SubscribeCall<T extends SubscribedName> {
       },
       broke: reason => host.broke(this, reason),
     })
-    const nanos = Math.round((heartbeatMs % 1_000) * 1e6)
-    const heartbeat = { seconds: BigInt(Math.floor(heartbeatMs / 1_000)), nanos }
-    this.#call.write({ open: { heartbeat }, changes: [] })
+    this.#call.write({ open: { heartbeat: durationOf(heartbeatMs) }, changes: [] })
   }
 
   get isOver(): boolean {
@@ -106,13 +106,7 @@ export class SubscribeCall<T extends SubscribedName> {
     this.#replies.set(topic.key, (this.#replies.get(topic.key) ?? 0) + 1)
     this.#bytes += topic.bytes.length
     if (this.#bytes > FRAME_BYTES_MAX) this.#flush()
-    if (!this.#isScheduled) {
-      this.#isScheduled = true
-      setImmediate(() => {
-        this.#isScheduled = false
-        this.#flush()
-      })
-    }
+    this.#schedule()
     const kind = KINDS[topic.kind]
     const last = this.#changes.at(-1)
     // The node does all subscriptions of a change before it ends any.

@@ -14,6 +14,7 @@ import {
   type SubscriptionRefused,
   type SubscriptionStarted,
 } from '../../gen/slotcast/v1/pubsub.ts'
+import { msOf } from '../consume/duration.ts'
 import {
   AbortedError,
   ClosedError,
@@ -395,7 +396,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
       this.#drop(topic)
       return
     }
-    const leastMs = Number(retryDelay.seconds) * 1_000 + retryDelay.nanos / 1e6
+    const leastMs = msOf(retryDelay)
     this.#lost(topic, 'broken', performance.now() + Math.max(leastMs, this.#waitOf(topic)))
     if (topic.isSharded) this.#clusterMap.refresh()
     else if (this.#home === call) this.#home = null

@@ -1,5 +1,6 @@
 // Keys of any type.
 
+import { getOrMake } from '../../base/get-or-make.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import { slotOfKey } from '../key-slot.ts'
 import type { Word } from '../session/call.ts'
@@ -39,12 +40,7 @@ export class Keys {
 
   async #sum(name: string, keys: readonly Word[], options: CallOptions): Promise<number> {
     const bySlot = new Map<number, Word[]>()
-    for (const key of keys) {
-      const slot = slotOfKey(key)
-      const some = bySlot.get(slot)
-      if (some === undefined) bySlot.set(slot, [key])
-      else some.push(key)
-    }
+    for (const key of keys) getOrMake(bySlot, slotOfKey(key), () => []).push(key)
     const counts = [...bySlot.values()].map(some =>
       this.#executor.execute([name, ...some], options),
     )
