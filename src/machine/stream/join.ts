@@ -3,7 +3,7 @@
 //
 // The old blocks go in front, and each group goes back to its old position. So a backlog costs nothing for each entry.
 
-import { PARTITIONS_LEVEL } from '../../base/level.ts'
+import { FENCE_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { NO_DEBT } from './delivery/delivery-rate.ts'
 import { deliveryOf } from './delivery/due-entries.ts'
@@ -18,6 +18,7 @@ import { COUNT_MAX } from './groups/lag.ts'
 import { WORKERS } from './jobs/format.ts'
 import { type QueueState, queueStateOf, WORKER_SETTINGS } from './jobs/queue-state.ts'
 import { takeRetries } from './jobs/replay.ts'
+import { Trail } from './jobs/trail.ts'
 import { type JoinFacts, type JoinPlan, joinFactsOf, obstacleToWork } from './join-plan.ts'
 import { clipped, type IdRange, isSkipped, skipsWithin } from './lineage.ts'
 import type { Stream } from './stream.ts'
@@ -65,6 +66,7 @@ export class Join {
     this.#joinRedrives()
     if (this.#plan.isAnew) this.#joinSettings()
     this.#joinGroups()
+    this.#noteReusedIds()
     sweepAgain(stream)
     state.table.longStreams.note(key, stream)
     if (stream.needsAlarm) state.alarms.advance(key, 0)
@@ -171,6 +173,17 @@ export class Join {
       management.debt = NO_DEBT
       queue.pin(name)
     }
+  }
+
+  /** Old dead letters keep the IDs of their entries, which above the edge may now belong to live jobs. */
+  #noteReusedIds(): void {
+    const [live, old] = [this.#live, this.#old]
+    const { isAnew, edge } = this.#plan
+    if (!isAnew || this.#step.at.level < FENCE_LEVEL || old.groups.managed.length === 0) return
+    const reused = compareIds(old.lastId, edge) > 0 ? old.lastId : old.trail?.reusedUpTo
+    if (reused === undefined) return
+    live.trail ??= new Trail()
+    live.trail.reusedUpTo = laterId(live.trail.reusedUpTo, reused)
   }
 
   #joinGroups(): void {

@@ -4,6 +4,7 @@
 //   head  := 0, ID `lettersFrom`, for each origin: IDs `lowest`, `highest` and `latest` of its gap
 //   steps := 1 + number of the origin, rows
 //   retries := 4, rows                 (from FENCE_LEVEL on)
+//   reused := 5, ID `reusedUpTo`       (from FENCE_LEVEL on, unless it is 0-0)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { FENCE_LEVEL, LEVELS, type Level } from '../../../base/level.ts'
@@ -36,6 +37,7 @@ const WORDS = 2 * ID_WORDS
 const OVERHEAD_BYTES = 768
 const HEAD = 0
 const RETRIES = 4
+const REUSED = 5
 
 /** The steps that were forgotten began from `lowest` to `highest`, and none ended after `latest`. */
 export type Gap = Readonly<Record<'lowest' | 'highest' | 'latest', StreamId>>
@@ -49,6 +51,8 @@ export class Trail {
   /** The deaths of all dead letters from this ID on are known. Earlier letters have to be searched. */
   lettersFrom: StreamId = MAX_ID
   retries = new Retries()
+  /** A restore has joined two streams that both gave out IDs up to this one, so a dead letter may name a stranger. */
+  reusedUpTo: StreamId = MIN_ID
   #steps = { queue: new Rows(WORDS), later: new Rows(WORDS), dead: new Rows(WORDS) }
   #gaps: Record<Origin, Gap> = { queue: NO_GAP, later: NO_GAP, dead: NO_GAP }
 
@@ -133,6 +137,7 @@ export class Trail {
     const copy = new Trail()
     copy.lettersFrom = this.lettersFrom
     copy.retries = this.retries.copy()
+    copy.reusedUpTo = this.reusedUpTo
     copy.#gaps = { ...this.#gaps }
     for (const origin of ORIGINS) copy.#steps[origin] = this.#steps[origin].copy()
     return copy
@@ -148,11 +153,17 @@ export class Trail {
     const head = [this.lettersFrom, ...gaps.flatMap(gap => [gap.lowest, gap.highest, gap.latest])]
     const steps = ORIGINS.map(origin => this.#steps[origin].cut())
     const retries = this.retries.cut()
+    const { reusedUpTo } = this
     const { writer } = yield
     writer.u8(HEAD)
     for (const id of head) writeId(writer, id)
     for (const [i, rows] of steps.entries()) yield* partsOfRows(HEAD + 1 + i, rows)
-    if (level >= FENCE_LEVEL) yield* partsOfRows(RETRIES, retries)
+    if (level < FENCE_LEVEL) return
+    yield* partsOfRows(RETRIES, retries)
+    if (equalIds(reusedUpTo, MIN_ID)) return
+    const last = yield
+    last.writer.u8(REUSED)
+    writeId(last.writer, reusedUpTo)
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
@@ -161,6 +172,10 @@ export class Trail {
     if (before === null) return tag === HEAD ? Trail.#readHead(reader) : 'a trail has a head'
     if (tag === RETRIES && level >= FENCE_LEVEL)
       return readRows(reader, RETRY_WORDS, (id, words) => before.retries.adopt(id, words)) ?? before
+    if (tag === REUSED && level >= FENCE_LEVEL) {
+      before.reusedUpTo = readId(reader)
+      return before
+    }
     const origin = ORIGINS[tag - HEAD - 1]
     if (origin === undefined) return 'the steps of a trail have an origin'
     const rows = before.#steps[origin]

@@ -254,6 +254,7 @@ function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId):
   const hasUniqueIds = lineage.isTimed || equalIds(lineage.origin, MIN_ID)
   const keepsNone = delivery?.retention.maxLength === 0 && groups.size === 1
   if (at.level < FENCE_LEVEL || !hasUniqueIds || keepsNone) return false
+  if (compareIds(diedAs, stream.trail?.reusedUpTo ?? MIN_ID) <= 0) return false
   return compareIds(stream.firstId(), diedAs) <= 0 && compareIds(diedAs, entryId) < 0
 }
 
