@@ -277,7 +277,11 @@ export function isRefusal(error: unknown): error is LoadError {
   )
 }
 
-/** The entry of a schedule among the delayed jobs of `queue`. Both names are latin1 text. @returns null: there is none */
+/**
+ * The entry of a schedule among the delayed jobs of `queue`. Both names are latin1 text.
+ *
+ * @returns null: there is none
+ */
 export async function scheduleEntry(
   target: Executor,
   queue: string,

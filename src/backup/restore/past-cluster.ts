@@ -110,7 +110,11 @@ export class PastCluster {
     return results
   }
 
-  /** A further replay. The order is the same in each attempt of a restore. `take` must not keep the machine. @throws Damage */
+  /**
+   * A further replay. The order is the same in each attempt of a restore. `take` must not keep the machine.
+   *
+   * @throws Damage
+   */
   async each(take: (piece: Piece) => Promise<void>): Promise<void> {
     for (const [source, ranges] of this.#slots)
       await take({ machine: await this.#stateOf(source), ranges })

@@ -20,7 +20,11 @@ function within(bytes: number): number {
   return Math.min(Math.max(Math.floor(bytes) || 0, BUDGET_BYTES_MIN), BUDGET_BYTES_MAX)
 }
 
-/** The step that a leader should propose now, or null. @param share the memory that the nodes can spare for the shard */
+/**
+ * The step that a leader should propose now, or null.
+ *
+ * @param share the memory that the nodes can spare for the shard
+ */
 export function dueRetireStep(shard: Ownership, share: () => number, now: Ms): Argv | null {
   const used = shard.allSessions.filter(sessions => sessions.memoryBytes > 0)
   if (used.length === 0) return null

@@ -79,7 +79,9 @@ const RETIRE_DELAY_MS: Ms = 2_000
 export const TOMBSTONE_KEPT_MS: Ms = 5 * 24 * 60 * 60_000
 /** Dropping tombstones takes a scan of all, so it is done for this much time at once. */
 const TOMBSTONE_STEP_MS: Ms = 60 * 60_000
-/** A producer that returns frees its tombstone, so the one that makes room for it may exceed the limit by so many rows. */
+/**
+ * A producer that returns frees its tombstone, so the one that makes room for it may exceed the limit by so many rows.
+ */
 const EXCHANGED_ROWS = 2 * (1 + WAITING_MAX)
 /** Memory per waiting command, as measured. */
 const WAIT_BYTES = 24
@@ -293,7 +295,7 @@ export class ProducerSessions {
     for (const theirs of ledger.#producers.values()) {
       const ours = this.#producers.get(theirs.id)
       if (((ours ?? this.#tombstoneOf(theirs.id))?.epoch ?? 0) > theirs.epoch) continue
-      // A producer that may repeat a command is kept even if there is no room. With a budget, `retire` makes room later.
+      // A producer that may repeat a command is kept even if there is no room. `retire` makes room later.
       if (ours === undefined && this.#budget === 0)
         if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.lastSeenAt >= PRODUCER_KEPT_MS)
           continue

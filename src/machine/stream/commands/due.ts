@@ -1,6 +1,6 @@
 // The commands that a leader proposes when the alarm of a stream fires (delivery/alarm-clock.ts).
 //
-//   slotcast.due    key tasks [FULL]      ends leases, entries and idempotent IDs, and trims. FULL: recurring entries wait
+//   slotcast.due    key tasks [FULL]      ends leases, entries and idempotent IDs, and trims. FULL: schedules wait
 //   slotcast.arrive key tasks FULL|ALL [id how]...   the same, but ends only these entries (`Arrival`)
 //   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none
 //   slotcast.forget key group name ...    deletes consumers that have been silent for CONSUMERTTL

@@ -1,4 +1,4 @@
-// One alarm for each stream with settings or idempotent IDs: a lower bound of the time at which the stream needs a look.
+// One alarm for each stream with settings or idempotent IDs: a lower bound of the time at which the stream has work.
 //
 // Alarms are derived from the state, so snapshots leave them out, and replicas may differ in them. An alarm that is too
 // early costs the leader one look (alarm-clock.ts). No entry and no lease has a timer of its own.
