@@ -9,6 +9,8 @@ const RULES: readonly (readonly [RegExp, string])[] = [
 
 /** These use the handle of Node.js' sockets, and work without it. */
 const HANDLE_USERS = ['src/server/client-liveness.ts', 'src/server/resp/direct-io.ts']
+/** No public option of grpc-js leaves out the server name. A test of real handshakes shows if this member changes. */
+const CONNECTOR_USER = 'src/client/session/server-name.ts'
 
 export function privateApi({ path, text }: { path: string; text: string }): string[] {
   if (!/\.tsx?$/.test(path) || path.startsWith('src/gen/')) return []
@@ -16,6 +18,7 @@ export function privateApi({ path, text }: { path: string; text: string }): stri
     if (/^\s*(?:\/\/|\/?\*)/.test(line)) return []
     if (/\b_handle\b/.test(line) && !HANDLE_USERS.includes(path))
       return [`${path}:${i + 1}: the handle of a socket is private`]
-    return RULES.filter(([bad]) => bad.test(line)).map(([, why]) => `${path}:${i + 1}: ${why}`)
+    const rest = path === CONNECTOR_USER ? line.replace('._createSecureConnector', '') : line
+    return RULES.filter(([bad]) => bad.test(rest)).map(([, why]) => `${path}:${i + 1}: ${why}`)
   })
 }
