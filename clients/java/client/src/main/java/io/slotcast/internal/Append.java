@@ -18,8 +18,8 @@ final class Append extends Outcome<String> {
   final int room;
   /** The words of its XADD. They are dropped when it leaves its lane, since the user may keep the future. */
   List<ByteString> argv;
-  /** When it joined its lane, in monotonic time. */
-  long joinedAt;
+  /** The start of its deadline for its lane's timer, which is never before that of an earlier append. */
+  long countsFrom;
 
   Append(Callbacks callbacks, Writes.Period period, long since, List<ByteString> argv, boolean isAsync) {
     super(callbacks, period, since);

@@ -42,6 +42,7 @@ final class Lane implements Operation {
   private final Deque<Append> waiting = new ArrayDeque<>();
   private final Deque<Follower> followers = new ArrayDeque<>();
   private long waitingBytes;
+  private long latestSince = Long.MIN_VALUE;
   /** How many appends have left {@code waiting}. */
   private long taken;
   /** The batches that were sent and have no result yet, oldest first. They share a producer. */
@@ -81,13 +82,13 @@ final class Lane implements Operation {
   boolean add(Append append) {
     synchronized (this) {
       if (hasEnded) return false;
-      append.joinedAt = Cluster.now();
-      long waited = append.joinedAt - append.since;
-      if (waited > EXPIRY_STEP_MS) cluster.after(deadlineMs - waited, () -> change(() -> expire(append)));
+      latestSince = Math.max(latestSince, append.since);
+      append.countsFrom = latestSince;
+      if (latestSince - append.since > EXPIRY_STEP_MS) atDeadline(append, () -> expire(append));
       waiting.add(append);
       waitingBytes += append.bytes;
       if (timer == null) {
-        timer = cluster.after(deadlineMs + 1, () -> change(this::expire));
+        timer = atDeadline(append, this::expire);
         cluster.operations.add(this);
       } else if (!hasFullBatch()) {
         if (!isFlushing && sent.size() < EAGER_BATCHES) {
@@ -100,6 +101,10 @@ final class Lane implements Operation {
     }
     change(NOTHING);
     return true;
+  }
+
+  private Future<?> atDeadline(Append append, Runnable action) {
+    return cluster.after(append.since + deadlineMs + 1 - Cluster.now(), () -> change(action));
   }
 
   /** Starts a write after the appends so far, and before later ones. */
@@ -305,13 +310,13 @@ final class Lane implements Operation {
     var doubt = new InDoubtException(late);
     for (AppendBatch batch : List.copyOf(sent)) {
       for (Append append : batch.entries) {
-        if (append.joinedAt < due) settle(append, null, batch.isInDoubt() ? doubt : late);
-        else oldest = Math.min(oldest, append.joinedAt);
+        if (append.countsFrom < due) settle(append, null, batch.isInDoubt() ? doubt : late);
+        else oldest = Math.min(oldest, append.countsFrom);
       }
       if (!batch.isWanted()) remove(batch);
     }
-    while (!waiting.isEmpty() && waiting.peek().joinedAt < due) dismiss(late);
-    if (!waiting.isEmpty()) oldest = Math.min(oldest, waiting.peek().joinedAt);
+    while (!waiting.isEmpty() && waiting.peek().countsFrom < due) dismiss(late);
+    if (!waiting.isEmpty()) oldest = Math.min(oldest, waiting.peek().countsFrom);
     timer = cluster.after(Math.max(oldest - due + 1, EXPIRY_STEP_MS), () -> change(this::expire));
   }
 
