@@ -7,7 +7,7 @@ import { startCluster } from '../../src/testing/cluster.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { earlierBuild, NO_EARLIER_BUILD, programIn, RELEASE_0_4 } from '../support/earlier-build.ts'
 import { IS_FULL, ONLY_FULL } from '../support/full.ts'
-import { eventually } from '../support/until.ts'
+import { eventually, until } from '../support/until.ts'
 import '../support/node-exits.ts'
 
 const PATIENT = { connectMs: 30_000, deadlineMs: 60_000 }
@@ -136,6 +136,21 @@ test('with the leader killed', { ...WITHIN, skip: ONLY_FULL }, async () => {
     )
   }
   assert.ok(client.stats.lost > 0)
+})
+
+test('a redrive goes on when its leader is killed', { ...WITHIN, skip: ONLY_FULL }, async () => {
+  const queue = admin.queue('redriven')
+  const count = async state => (await queue.describe()).counts[state]
+  const jobs = numbers(20_000).map(data => ({ data }))
+  await queue.addMany(jobs)
+  const options = { maxDeliveries: 1, concurrency: 1_000, onFailure() {} }
+  const worker = queue.work(() => Promise.reject(new Error('no')), options)
+  await until(async () => (await count('dead')) === jobs.length, 'all are dead', 60_000)
+  await worker.close()
+  const redriven = queue.redrive()
+  await until(async () => (await count('waiting')) > 0, 'the first page', 60_000, 1)
+  await cluster.killLeader(queue.name)
+  assert.deepEqual([await redriven, await count('waiting')], [jobs.length, jobs.length])
 })
 
 const released = IS_FULL ? earlierBuild(RELEASE_0_4) : null

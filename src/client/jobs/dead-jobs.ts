@@ -6,7 +6,7 @@ import { JobServiceService as service } from '../../gen/slotcast/v1/job_service.
 import { checkWhole } from '../arguments.ts'
 import { Entry } from '../entry.ts'
 import { ReplyError, UsageError } from '../errors.ts'
-import type { CallOptions } from '../executor.ts'
+import type { CallOptions, Executor } from '../executor.ts'
 import type { DeadLetter } from '../typed/dead-letter.ts'
 import type { Groups } from '../typed/groups.ts'
 import type { ClusterVersion } from './cluster-version.ts'
@@ -17,6 +17,7 @@ import { isWrongType, type Locator } from './locator.ts'
 
 const PAGE_LETTERS = 100
 const REDRIVE_COUNT_MAX = 1_000
+const MISSING = ['NOGROUP', 'NO_SUCH_KEY', 'NO_SUCH_STREAM']
 
 export type GroupOptions = CallOptions & {
   /** Default: `workers`. */
@@ -25,8 +26,10 @@ export type GroupOptions = CallOptions & {
 export type DeadLetterOptions = GroupOptions & { readonly count?: number; readonly after?: string }
 export type RedriveOptions = GroupOptions & { readonly count?: number }
 
+type Page = { readonly count: number; readonly nextPageToken: string }
+
 type Host = {
-  readonly client: { readonly groups: Groups }
+  readonly client: Executor & { readonly groups: Groups }
   readonly calls: JobCalls
   readonly locator: Locator
   readonly version: ClusterVersion
@@ -70,27 +73,31 @@ export async function redrive(
   checkWhole('count', count)
   let done = 0
   const left = (): number => (count ?? Number.MAX_SAFE_INTEGER) - done
-  try {
-    // Older nodes would ignore the token, and return jobs that have died again.
-    if (await host.version.has(SHARED_QUEUES_LEVEL, call)) {
-      for (let pageToken = ''; left() > 0; ) {
-        const request = { queue, group, count: Math.min(left(), REDRIVE_COUNT_MAX), pageToken }
-        // A page that begins a stream takes all that is dead by then, so its repetition could return a job twice.
-        // Any page of a partitioned queue may go on to begin one.
-        const isFixed = pageToken !== '' && splitEntry(pageToken).index === null
-        const way = isFixed && count === undefined ? 'changing' : 'once'
-        const page = await host.calls[way](service.redrive, request, call)
-        done += page.count
-        pageToken = page.nextPageToken
-        if (pageToken === '') break
-      }
-      return done
+  const inPages = async (
+    pageAt: (token: string, count: number) => Promise<Page>,
+  ): Promise<void> => {
+    for (let token = ''; left() > 0; ) {
+      const page = await pageAt(token, Math.min(left(), REDRIVE_COUNT_MAX))
+      done += page.count
+      token = page.nextPageToken
+      if (token === '') break
     }
-  } catch (error) {
-    if (done > 0 || !(error instanceof ReplyError && error.code === 'NOPERM')) throw error
   }
-  await inEachStream(host, queue, group, call, async key => {
-    done += await host.client.groups.redrive(key, group, { ...call, count: left() })
+  // Older nodes know no pages, so each stream returns as many jobs as were dead in it.
+  const hasPages = await host.version.has(SHARED_QUEUES_LEVEL, call)
+  await inEachStream(host, queue, group, call, async (key, index) => {
+    if (!hasPages) done += await host.client.groups.redrive(key, group, { ...call, count: left() })
+    // A command has a mark, which carries it through a failover. A call of JobService would end in doubt.
+    else if (index === null)
+      await inPages(async (token, most) => {
+        const words = ['XGROUP', 'REDRIVE', key, group, 'COUNT', most, 'CURSOR', token || '0']
+        const [next, moved] = (await host.client.execute(words, call)) as [string, number]
+        return { count: moved, nextPageToken: next === '0' ? '' : next }
+      })
+    else if (index === 0)
+      await inPages((pageToken, most) =>
+        host.calls.once(service.redrive, { queue, group, count: most, pageToken }, call),
+      )
   })
   return done
 }
@@ -105,8 +112,7 @@ async function inEachStream(
 ): Promise<void> {
   // A queue has no `workers` until its first worker starts. Any other group that is missing may be misspelt.
   const unlessUnused = (error: unknown): void => {
-    const isMissing =
-      error instanceof ReplyError && ['NOGROUP', 'NO_SUCH_KEY'].includes(error.reason)
+    const isMissing = error instanceof ReplyError && MISSING.includes(error.reason)
     if (!isMissing || group !== GROUP) throw error
   }
   try {

@@ -11,7 +11,7 @@ import {
 import { checkFlag, checkText, checkWhole, kindOf } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { ReplyError, UsageError } from '../errors.ts'
-import type { CallOptions } from '../executor.ts'
+import type { CallOptions, Executor } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Propagator } from '../propagator.ts'
 import { hasCompanions } from '../typed/companion-key.ts'
@@ -133,7 +133,7 @@ type JobRequest = {
 
 /** What the queues of a client share. */
 export type QueueHost = {
-  readonly client: {
+  readonly client: Executor & {
     readonly groups: Groups
     readonly streams: Streams
     work<Data>(

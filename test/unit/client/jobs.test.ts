@@ -7,7 +7,6 @@ import { Metadata, status } from '@grpc/grpc-js'
 import { msOf } from '../../../src/client/consume/duration.ts'
 import { ReplyError } from '../../../src/client/errors.ts'
 import { rememberWordOf } from '../../../src/client/jobs/new-job.ts'
-import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
 import {
   JobServiceAddResponse,
   JobServiceService,
@@ -17,7 +16,7 @@ import { REMEMBER_DEFAULT } from '../../../src/machine/stream/jobs/format.ts'
 import { eventually, until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
-const { add, work, get, remove, locate, redrive } = JobServiceService
+const { add, work, get, remove, locate } = JobServiceService
 
 test('old nodes are passed over, and named if there is no other', () =>
   PlayedCluster.run(2, async cluster => {
@@ -228,26 +227,6 @@ test('a cancel is repeated, and is in doubt only if the repetition finds nothing
     assert.equal(await queue.cancel('later:1-0'), true)
     await assert.rejects(queue.cancel('later:1-0'), { code: 'INDOUBT' })
     assert.deepEqual(answers, [])
-  }))
-
-test('a page of a redrive is repeated only if it can return no job twice, and none too many', () =>
-  PlayedCluster.run(1, async cluster => {
-    const answers = []
-    cluster.node(1).serve({ redrive }, { redrive: inTurn(answers) })
-    cluster.node(1).onCalls = (stream, calls) => {
-      const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'reply', value: {} } }))
-      stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
-    }
-    const queue = (await cluster.client()).queue('q')
-    const outcomeOf = (nextPageToken, options) => {
-      const first = nextPageToken === '' ? [] : [{ count: 2, nextPageToken }]
-      answers.splice(0, Infinity, ...first, null, { count: 3, nextPageToken: '' })
-      return queue.redrive(options).catch(error => error.code)
-    }
-    assert.equal(await outcomeOf('1-0.9-0'), 5)
-    assert.equal(await outcomeOf('1-0.9-0', { count: 5 }), 'INDOUBT')
-    assert.equal(await outcomeOf('1-0.9-0@1'), 'INDOUBT')
-    assert.equal(await outcomeOf(''), 'INDOUBT')
   }))
 
 test('close ends the reads that wait for partitions or for the version, while an add goes on', () =>
