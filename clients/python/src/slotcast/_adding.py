@@ -10,7 +10,6 @@ from typing import Any, Self
 
 from . import _clock
 from ._arguments import decode, encode, flag
-from ._command import size_of
 from ._errors import DeadlineError, ReplyError, SlotcastError, text_of
 from ._generated.job_options import version_needed, write_options
 from ._job import Format
@@ -142,9 +141,9 @@ class Adder:
             self._calls.end(self, error)
 
     async def add(self, job: NewJob, number: int) -> str:
-        self._calls.admit()
+        is_next = self._calls.enter(self, number)
         with self:
-            if not self._calls.is_next(number):
+            if not is_next:
                 await self._calls.start(number)
             return await self.add_one(self.prepare(job))
 
@@ -312,15 +311,13 @@ class Adder:
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
             fields += self._format.write_fields(further_fields)
-        head, outcome = (*options, b"*"), self._link.lanes.loop.create_future()
-        schedule = options[1] if job.every else None
-        size = size_of(self._key, head, fields)
-        id, order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
-        addition = Addition(self._caller, head, fields, size, outcome, prefix, id, order, schedule)
+        addition = Addition(self._caller, (*options, b"*"), fields, self._link.lanes.loop.create_future())
+        addition.id, addition.order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
+        addition.prefix, addition.spread_by = prefix, addition.order or addition.id
         if job.every:
+            addition.spread_by = addition.order or options[1]
             addition.as_schedule = message_of(job, fields[1], *options[1:3])
-        if needs := version_needed(job):
-            addition.needs = needs
+        addition.needs = version_needed(job)
         return addition
 
 

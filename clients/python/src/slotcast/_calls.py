@@ -5,8 +5,8 @@ import contextlib
 import inspect
 import itertools
 import sys
-import threading
 from collections.abc import AsyncIterator, Callable, Coroutine
+from threading import get_ident
 from typing import Any, Never, Protocol, TypeVar
 
 from ._errors import ClosedError, DeadlineError, InDoubtError, log
@@ -50,9 +50,7 @@ class Calls:
     def admit(self) -> None:
         if self.is_closing:
             raise ClosedError("the client is closed")
-        # This spares the system call of `get_running_loop` where the loop tells in which thread it runs.
-        if getattr(self.loop, "_thread_id", None) != threading.get_ident():
-            self.check_loop()
+        self.check_loop()
 
     @contextlib.asynccontextmanager
     async def timeout(self, seconds: float | None, outlasts_close: bool) -> AsyncIterator[None]:
@@ -73,8 +71,12 @@ class Calls:
         finally:
             self._timers.discard(timer)
 
-    def is_next(self, number: int) -> bool:
-        """Does the work of `start` if no wait is needed, which spares the hot paths a coroutine."""
+    def enter(self, write: Write, number: int) -> bool:
+        """Does `admit`, `begin` and the usual case of `start` in one step. Returns False if `start` must follow."""
+        # This spares the system call of `get_running_loop` where the loop tells in which thread it runs.
+        if self.is_closing or getattr(self.loop, "_thread_id", None) != get_ident():
+            self.admit()
+        self.writes.add(write)
         if is_next := number == self._started + 1:
             self._started = number
         return is_next

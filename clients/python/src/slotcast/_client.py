@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from typing import Any, Self, Unpack, overload
+from typing import Any, Unpack, overload
 
 from . import _process
 from ._arguments import (
@@ -28,7 +28,7 @@ from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
 from ._handling import in_tasks
 from ._job import Data, Format, Job, Propagator
-from ._link import Link
+from ._link import Closable, Link
 from ._middleware import Chain, Middleware
 from ._opening import Opening
 from ._queue import Queue
@@ -39,7 +39,7 @@ from ._target import DEFAULT_ADDRESS, Tls, target_of
 from ._worker import Shift, Worker
 
 
-class Client:
+class Client(Closable):
     """A connection to a cluster, made by `connect`."""
 
     def __init__(self, link: Link, propagator: Propagator | None) -> None:
@@ -182,12 +182,6 @@ class Client:
         self._closing = self._closing or asyncio.create_task(self._close())
         await asyncio.shield(self._closing)
 
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
-
     async def _command(self, number: int, words: Sequence[Word], binary: bool, deadline: Duration | None) -> Any:
         await self._link.calls.start(number)
         limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
@@ -197,13 +191,10 @@ class Client:
         return value_of(await self._link.dispatcher.execute(command, limit, turn=turn), binary)
 
     async def _append(self, key: bytes, head: Head, words: list[bytes], size: int, number: int) -> str:
-        """This path is hot, so it does the usual cases of `Calls.begin` and `Calls.end` in place."""
-        lanes, calls = self._link.lanes, self._link.calls
-        calls.admit()
-        entry, outcome = Entry(head, words, size, asyncio.Future(loop=calls.loop)), None
-        calls.writes.add(entry)
+        lanes, calls, outcome = self._link.lanes, self._link.calls, None
+        entry = Entry(head, words, size, asyncio.Future(loop=calls.loop))
         try:
-            if not calls.is_next(number):
+            if not calls.enter(entry, number):
                 await calls.start(number)
             lanes[key].add(entry)
             outcome = await entry.outcome
@@ -211,10 +202,12 @@ class Client:
             lanes.notice_withdrawal(key)
             raise
         finally:
-            if calls.flushes:
+            if calls.flushes:  # otherwise nobody needs to hear of its end, and this path is hot
                 calls.end(entry, outcome)
             else:
                 calls.writes.discard(entry)
+        if type(outcome) is str:
+            return outcome
         if isinstance(outcome, Exception):
             raise outcome
         return str(outcome)

@@ -13,7 +13,7 @@ from ._errors import InDoubtError, SlotcastError
 from ._feed import Feed
 from ._generated.consume_pb2 import ConsumeOpen
 from ._holdings import Held
-from ._link import Link
+from ._link import Closable, Link
 
 
 def unique_name() -> str:
@@ -75,7 +75,7 @@ class Delivery(Entry):
         return outcome
 
 
-class Consumer:
+class Consumer(Closable):
     """Iterates over deliveries until it is closed. Several tasks may iterate at once."""
 
     def __init__(self, link: Link, keys: list[bytes], opening: ConsumeOpen, prefetch: int) -> None:
@@ -111,12 +111,6 @@ class Consumer:
         """Gives back the entries that were not taken, fails those that were not finished, and waits for all acks."""
         self._closing = self._closing or asyncio.create_task(self._close())
         await asyncio.shield(self._closing)
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
 
     async def _close(self) -> None:
         self._changed.set()

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Any, Self
 
 from . import _process
 from ._arguments import Word
@@ -20,8 +20,15 @@ from ._router import Routers
 _WAITS_MAX = 1024
 
 
-class Reader(Protocol):
-    async def close(self) -> None: ...
+class Closable:
+    async def close(self) -> None:
+        raise NotImplementedError
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 class Link:
@@ -44,7 +51,7 @@ class Link:
         self.dispatcher = Dispatcher(cluster)
         self.lanes = Lanes(self.dispatcher, self.deadline, lambda: self.find_loop())
         self.routers = Routers(self.lanes)
-        self.readers: set[Reader] = set()
+        self.readers: set[Closable] = set()
         self.pacer = Pacer()
         self.waits = asyncio.Semaphore(_WAITS_MAX)
 
@@ -66,7 +73,7 @@ class Link:
             text = f"ERR {what} needs cluster version {version}. See `slotcast ctl upgrade`"
             raise ReplyError(text, reason="NOT_UPGRADED")
 
-    def register(self, reader: Reader) -> None:
+    def register(self, reader: Closable) -> None:
         """The client closes its readers first."""
         self.calls.admit()
         self.readers.add(reader)

@@ -9,7 +9,7 @@ from typing import Any
 from ._arguments import Duration
 from ._calls import Method
 from ._generated.job_options import EntryKeywords, EntryOptions
-from ._settings import refuse_arguments, refuse_options
+from ._settings import refuse_options
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,8 +33,12 @@ class AddKeywords(EntryKeywords, total=False):
 
 def check_keywords(function: str, known: Any, misplaced: tuple[object, ...], given: Any) -> None:
     """`known` is a TypedDict."""
-    if misplaced or not given.keys() <= known.__optional_keys__:
-        refuse_arguments(function, misplaced)
+    if misplaced:
+        raise TypeError(
+            f"{function}() takes only the data by position, and jobs have no name: use a queue for each kind of job, or"
+            f" put the kind into the data. Options are keywords, as in {function}({{'kind': 'welcome'}}, id='ann')"
+        )
+    if given:
         refuse_options(function, [name for name in given if name not in known.__optional_keys__])
 
 

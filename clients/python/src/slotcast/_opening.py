@@ -3,9 +3,9 @@
 from collections.abc import Callable, Coroutine, Generator
 from typing import Any, Generic, TypeVar
 
-from ._link import Reader
+from ._link import Closable
 
-Opened = TypeVar("Opened", bound=Reader)
+Opened = TypeVar("Opened", bound=Closable)
 
 
 class Opening(Generic[Opened]):

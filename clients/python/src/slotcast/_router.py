@@ -13,6 +13,7 @@ from weakref import WeakValueDictionary
 
 from ._arguments import decode
 from ._batch import Entry, Head
+from ._command import size_of
 from ._errors import DeadlineError, ReplyError
 from ._generated.job_pb2 import NewJob
 from ._lane import Lanes
@@ -59,6 +60,9 @@ class Addition(Entry):
 
     router: "_Router"
     number: int
+    prefix: str
+    id: bytes | None
+    spread_by: bytes | None
     siblings: _Order | None = None
     turn: int | None = None
     lane_key = b""
@@ -71,26 +75,11 @@ class Addition(Entry):
     """The cluster version that one of its options needs, and the name of that option."""
     timer: asyncio.TimerHandle | None = None
 
-    def __init__(
-        self,
-        caller: Caller,
-        head: Head,
-        fields: list[bytes],
-        size: int,
-        outcome: asyncio.Future[object],
-        prefix: str,
-        id: bytes | None,
-        order: bytes | None,
-        schedule: bytes | None,
-    ) -> None:
-        super().__init__(head, fields, size, outcome)
+    def __init__(self, caller: Caller, head: Head, fields: list[bytes], outcome: asyncio.Future[object]) -> None:
+        super().__init__(head, fields, size_of(caller.locator.key, head, fields), outcome)
         self.caller = caller
         self.is_patient = caller.is_many
         self.plain_head = head
-        self.prefix = prefix
-        self.id = id
-        self.order = order
-        self.spread_by = order or id or schedule
 
     def is_withdrawn(self) -> bool:
         return self.outcome.done() or self.caller.has_failed or self.router.is_recalling

@@ -58,14 +58,6 @@ class QueueSettings(TypedDict, total=False):
     """The time limit of jobs that have none of their own. None is no limit. A worker's applies to its group."""
 
 
-def refuse_arguments(function: str, misplaced: tuple[object, ...]) -> None:
-    if misplaced:
-        raise TypeError(
-            f"{function}() takes only the data by position, and jobs have no name: use a queue for each kind of job, or"
-            f" put the kind into the data. Options are keywords, as in {function}({{'kind': 'welcome'}}, id='ann')"
-        )
-
-
 def refuse_options(function: str, names: Iterable[str]) -> None:
     for name in names:
         hint = next((f": {advice}" for others, advice in _INSTEAD.items() if name in others), "")

@@ -20,7 +20,7 @@ from ._generated.pubsub_pb2 import (
     SubscriptionChange,
 )
 from ._generated.reply_pb2 import Redirect
-from ._link import Link
+from ._link import Closable, Link
 from ._retry import Backoff, Retry, failure_of
 from ._slots import slot_of
 
@@ -41,7 +41,7 @@ class Message:
     """Its number among the channel's messages from `origin`. A jump shows a loss."""
 
 
-class Subscription:
+class Subscription(Closable):
     """Iterates over messages until it is closed."""
 
     def __init__(self, link: Link, on_subscribed: Callable[[str], object] | None) -> None:
@@ -74,12 +74,6 @@ class Subscription:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
 
     async def _start(self, channels: list[bytes], patterns: list[bytes], sharded: list[bytes]) -> Self:
         """One call has all that any node serves, and one each slot's sharded channels, which move together."""

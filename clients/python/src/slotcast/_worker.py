@@ -3,14 +3,13 @@
 import asyncio
 import math
 from collections.abc import Sequence
-from typing import Self
 
 from ._arguments import Duration, seconds, text_name, whole
 from ._consumer import unique_name
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, WorkOpen
 from ._handling import Handle
-from ._link import Link
+from ._link import Closable, Link
 from ._partitions import Locator
 from ._settings import QueueSettings, write_settings
 from ._signals import on_signals
@@ -21,7 +20,7 @@ _CONCURRENCY_MAX = 65_536
 _CANCEL_AFTER = 0.1
 
 
-class Worker:
+class Worker(Closable):
     """Works from the moment that it is made until it is closed, or meets an error that will not pass."""
 
     def __init__(
@@ -75,12 +74,6 @@ class Worker:
         self._stop(_patience(timeout))
         await asyncio.shield(self._life)
         self._link.readers.discard(self)
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
 
     def _stop(self, timeout: float) -> None:
         self._call.drain()

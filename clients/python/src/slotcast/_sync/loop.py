@@ -11,10 +11,10 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
 from .. import _clock, _process
 from .._calls import Method
-from .._link import Reader
+from .._link import Closable
 
 Core = TypeVar("Core")
-ClosableCore = TypeVar("ClosableCore", bound=Reader)
+ClosableCore = TypeVar("ClosableCore", bound=Closable)
 Result = TypeVar("Result")
 Params = ParamSpec("Params")
 
