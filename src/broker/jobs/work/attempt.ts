@@ -43,6 +43,25 @@ export function tokenOf(
   return `${stream}/${entry}/${delivery}/${deadline}/${mark}`
 }
 
+/** Each call counts its marks up from a random number, so marks that are this close come from one call. */
+const MARKS_OF_A_CALL = 2 ** 20
+
+function uniqueIn({ token }: Attempt): number {
+  return Number.parseInt(/\/_?([\da-z]*)\w*$/.exec(token)?.[1] ?? '', 36)
+}
+
+/** Sorts the attempts of each job, oldest first. After a seek or a release, only their marks tell which that is. */
+export function oldestFirst(attempts: readonly Attempt[]): Attempt[] {
+  const byDelivery = attempts.toSorted((a, b) => Number(a.delivery) - Number(b.delivery))
+  const byJob = Map.groupBy(byDelivery, ({ token }) => token.split('/', 2).join())
+  return [...byJob.values()].flatMap(ofJob =>
+    ofJob.sort((a, b) => {
+      const gap = uniqueIn(a) - uniqueIn(b)
+      return Math.abs(gap) < MARKS_OF_A_CALL ? gap : 0
+    }),
+  )
+}
+
 export class Attempt {
   readonly token: string
   readonly location: StreamLocation

@@ -13,7 +13,7 @@ import {
 import { compareIds, MIN_ID } from '../../../machine/stream/stream-id.ts'
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES } from '../replies.ts'
-import { Attempt, type CancelReason, markOf } from './attempt.ts'
+import { Attempt, type CancelReason, markOf, oldestFirst } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
 import type { ReadEntry, ReadSlice } from './job-reader.ts'
 import { hasPlainJobs, JobSeries, splitToken } from './job-series.ts'
@@ -80,7 +80,7 @@ export class HeldJobs {
       token => Attempt.of(token, this.#queues.length) ?? [],
     )
     const now = this.#commands.ports.clock.now()
-    for (const attempt of attempts.sort((a, b) => Number(a.delivery) - Number(b.delivery))) {
+    for (const attempt of oldestFirst(attempts)) {
       this.#note(attempt)
       attempt.isAdopted = true
       this.adoptedCount += 1
