@@ -251,6 +251,7 @@ export class Broker {
       ownerOf: slot => this.#router.ownerOf(slot),
       denial: ({ account, address }, words) =>
         this.access.refusal(account, words, `addr=${address}`),
+      allows: ({ account }, words) => this.access.allows(account, words),
       localValue: (key, database) => this.#keyspaceOf(key, database)?.inspect(key) ?? null,
     })
   }

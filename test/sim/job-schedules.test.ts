@@ -2,14 +2,16 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isError } from '../../src/machine/command.ts'
 import { jobOf, Site } from './job-site.ts'
+import { kill, pause } from './pop-faults.ts'
 import { RedisClient } from './redis-client.ts'
 
 const every = { name: 'nightly', rule: '86400000' }
 const NIGHTLY = { by: 'schedule', name: 'nightly' }
 
-function start(name: string) {
-  const site = new Site(name, { shards: 3 })
+function start(name: string, knobs = {}) {
+  const site = new Site(name, { shards: 3, ...knobs })
   site.pass(3_000)
   site.call('configure', { partitions: 8, settings: {} })
   return { site, schedules: () => site.call('list', { listed: 'recurring' }).jobs }
@@ -51,7 +53,7 @@ test('callers that add one schedule with different orders at once leave exactly 
       site.pass(gap)
       return site.begin('add', { jobs: [jobOf({ every, order })] })
     })
-    for (const outcome of calls) assert.match(outcome()[0].entry, /^later:/)
+    for (const outcome of calls) assert.match(outcome()[0].entry ?? outcome()[0].text, /^later:/)
     assert.equal(schedules().length, 1)
   }
 })
@@ -66,10 +68,44 @@ for (const method of ['remove', 'cancel'])
     assert.deepEqual(schedules(), [])
   })
 
-test('a user who may only add jobs can still add a schedule', () => {
+test('a user with only the rights of a producer adds a schedule, and nothing is logged as denied', () => {
   const { site } = start('rights')
-  site.redis('ACL SETUSER default -xjob +xjob|partitions')
+  site.redis('ACL SETUSER default resetkeys ~q ~q:* -@all +acl +xadd +xjob|partitions')
   site.pass(500)
+  for (const more of [{}, { partitions: 8 }, { wasPartitioned: true }, { isBatch: true }])
+    for (const order of ['', 'a'])
+      assert.match(site.put([{ every, order }], more)[0].entry, /^later:/)
+  assert.deepEqual(new RedisClient(site, site.at).ask('ACL LOG'), [])
   assert.match(site.call('get', NIGHTLY).text, /^NOPERM/)
-  assert.match(site.put([{ every }])[0].entry, /^later:/)
 })
+
+for (const [name, fault] of Object.entries({ kill, pause }))
+  test(`while a shard is down, schedules elsewhere are added again and removed, and none doubles: ${name}`, () => {
+    const { site, schedules } = start(name, { replicas: 1 })
+    const keys = site.call('locate')
+    site.at = site.leader('q')
+    const all = [...'abcdefghijklmnop'].map(name => ({ every: { ...every, name }, order: name }))
+    const nodes = site.put(all).map(({ entry }) => site.leader(keys[entry.split('@')[1]]))
+    const down = nodes.find(node => node !== site.at)
+    const up = all.filter((_, i) => nodes[i] !== down)
+    const lost = all[nodes.indexOf(down)]
+    const end = fault(site, down)
+    const since = site.cluster.scheduler.now
+    const again = site.put(up.map((job, i) => ({ ...job, data: `${i % 2}` })))
+    assert.deepEqual(again.filter(isError), [])
+    assert.ok(site.cluster.scheduler.now - since < 5_000_000, 'the call waits once, and briefly')
+    const byName = job => ({ by: 'schedule', name: job.every.name })
+    assert.equal(site.call('remove', byName(up[0])), true)
+    assert.equal(site.call('cancel', byName(up[1])), true)
+    assert.ok(isError(site.call('remove', byName(lost))))
+    for (const _ of ['a move out of the shard', 'its repetition'])
+      assert.ok(isError(site.put([{ ...lost, order: up[0].order }])[0]))
+    end()
+    site.pass(10_000)
+    assert.deepEqual(
+      schedules()
+        .map(({ schedule, order }) => schedule + order)
+        .sort(),
+      all.filter(job => job !== up[0] && job !== up[1]).map(({ order }) => order + order),
+    )
+  })

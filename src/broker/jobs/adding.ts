@@ -33,7 +33,7 @@ import { inEach } from './fan-out.ts'
 import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
 import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
-import { removeNamesakes } from './schedules.ts'
+import { Namesakes, type NewSchedule } from './schedules.ts'
 import { levelFault } from './settings.ts'
 
 /** A shard remembers twice as many replies of a producer. */
@@ -195,12 +195,15 @@ export function addJobs(
   return null
 }
 
+type Schedule = Valid & NewSchedule
+
 class Adding {
   readonly #commands: JobCommands
   readonly #layout: Layout
   readonly #producer: ProducerMark | undefined
   readonly #isBatch: boolean
   readonly #added: AddedJob[]
+  readonly #namesakes: Namesakes
 
   /** @param added gets the outcome of each job */
   constructor(
@@ -214,9 +217,10 @@ class Adding {
     this.#producer = producer
     this.#isBatch = isBatch
     this.#added = added
+    this.#namesakes = new Namesakes(commands, layout)
   }
 
-  /** @param done gets WRONGTYPE if all jobs have */
+  /** @param done gets WRONGTYPE if all jobs have, or why none was sent */
   send(jobs: readonly Valid[], done: Done<null>): void {
     const layout = this.#layout
     const { length } = layout.keys
@@ -230,41 +234,52 @@ class Adding {
       return word === undefined ? (first + index) % length : layout.indexOf(word)
     }
     const shares = Map.groupBy(jobs, partitionOf)
-    inEach<null>(
-      layout,
-      (_, end, partition) => this.#sendTo(partition, shares.get(partition) ?? [], () => end(null)),
-      () => {
-        const outcomes = jobs.map(({ index }) => this.#added[index])
-        if (outcomes.every(isWrongType)) done(outcomes[0] ?? null)
-        else this.#removeNamesakes(this.#schedulesAmong(jobs), partitionOf, () => done(null))
-      },
-    )
+    const schedules = this.#schedulesAmong(jobs, partitionOf)
+    const store = (): void =>
+      inEach<null>(
+        layout,
+        (_, end, partition) =>
+          this.#sendTo(partition, shares.get(partition) ?? [], () => end(null)),
+        () => {
+          const outcomes = jobs.map(({ index }) => this.#added[index])
+          if (outcomes.every(isWrongType)) done(outcomes[0] ?? null)
+          else this.#removeNamesakes(this.#lastStored(schedules), () => done(null))
+        },
+      )
+    // All jobs wait for the schedules, because a repetition must send the same commands.
+    this.#namesakes.prepare(schedules, onSuccess(done, store))
   }
 
-  /** The schedules that were stored and may have namesakes. Of several with one name, the last counts. */
-  #schedulesAmong(jobs: readonly Valid[]): Valid[] {
+  /** The schedules whose namesakes this call removes. */
+  #schedulesAmong(jobs: readonly Valid[], partitionOf: (job: Valid) => number): Schedule[] {
     if (this.#layout.partitions <= 1 || !this.#commands.hasUniqueSchedules) return []
-    const byName = new Map<string, Valid>()
+    const all: Schedule[] = []
     for (const each of jobs)
-      if (each.job.every && !isError(this.#added[each.index]))
-        byName.set(Buffer.from(each.job.every.name).latin1Slice(), each)
+      if (each.job.every)
+        all.push({ ...each, name: each.job.every.name, partition: partitionOf(each) })
+    return all.filter(schedule => this.#namesakes.mayRemove(schedule))
+  }
+
+  /** Of several stored schedules with one name, the last counts. */
+  #lastStored(schedules: readonly Schedule[]): Schedule[] {
+    const byName = new Map<string, Schedule>()
+    for (const each of schedules)
+      if (!isError(this.#added[each.index])) byName.set(Buffer.from(each.name).latin1Slice(), each)
     return [...byName.values()]
   }
 
   /** Takes one schedule at a time, because each asks all partitions. */
-  #removeNamesakes(rest: Valid[], partitionOf: (job: Valid) => number, done: () => void): void {
+  #removeNamesakes(rest: Schedule[], done: () => void): void {
     const next = rest.pop()
-    if (!next?.job.every) {
+    if (next === undefined) {
       done()
       return
     }
-    const partition = partitionOf(next)
-    const schedule = { name: next.job.every.name, partition, words: next.words }
-    removeNamesakes(this.#commands, this.#layout, schedule, reply => {
-      if (reply !== null) this.#note(next, partition, reply)
+    this.#namesakes.remove(next, reply => {
+      if (reply !== null) this.#note(next, next.partition, reply)
       // The others would take as long to fail.
-      if (isError(reply)) for (const each of rest.splice(0)) this.#note(each, partition, reply)
-      this.#removeNamesakes(rest, partitionOf, done)
+      if (isError(reply)) for (const each of rest.splice(0)) this.#note(each, each.partition, reply)
+      this.#removeNamesakes(rest, done)
     })
   }
 

@@ -62,6 +62,8 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   localValue(key: string, database: Database): Value | null
   /** Why the caller may not run a command. It asks no shard. */
   denial(caller: JobCaller, words: readonly Word[]): ErrorReply | null
+  /** Whether the caller may run a command. Unlike a denial, a no is not noted in ACL LOG. */
+  allows(caller: JobCaller, words: readonly Word[]): boolean
   ownerOf(slot: Slot): ShardId
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
 }

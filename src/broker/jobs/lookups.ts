@@ -14,12 +14,13 @@ import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
-import { inAll } from './fan-out.ts'
+import { failureAmong, inAll, inEach } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { mergeNewestFirst } from './newest-first.ts'
 import type { MissingPartition, Outage } from './outage.ts'
 import { PAGE_BYTES_MIN, PAGE_JOBS_DEFAULT, PAGE_READS_MAX } from './paging.ts'
 import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
+import { askBriefly, isDown } from './schedules.ts'
 import { search } from './search.ts'
 
 /** A trim touches no record, so a wait looks again this often. */
@@ -88,11 +89,7 @@ export class Lookups {
   /** Deletes a job that has not arrived, and leaves its `id` taken. */
   cancel(job: JobName, done: Done<boolean>): void {
     if (this.#mayHaveNamesakes(job))
-      inAll<boolean>(
-        this.#layout,
-        (_, end, index) => this.#ask(index, job, found => this.#cancelFound(found, end)),
-        onSuccess(done, all => done(all.includes(true))),
-      )
+      this.#removeNamesakes(job, (found, end) => this.#cancelFound(found, end), done)
     // Wherever a job has gone from its entry, it has arrived.
     else this.#find(job, found => this.#cancelFound(needsId(found) ? null : found, done))
   }
@@ -116,6 +113,31 @@ export class Lookups {
     return by === 'schedule' && this.#layout.partitions > 1 && this.#commands.hasUniqueSchedules
   }
 
+  /** A name is normally in one partition, so those that are down matter only if no other has it. */
+  #removeNamesakes(
+    job: JobName,
+    remove: (found: Found, end: Done<boolean>) => void,
+    done: Done<boolean>,
+  ): void {
+    const layout = this.#layout
+    const down = new Set<number>()
+    const step = (_: string, end: Done<boolean>, index: number): void =>
+      askBriefly<Found | null>(
+        this.#commands,
+        take => this.#ask(index, job, take),
+        found => {
+          if (isDown(found)) down.add(index)
+          if (found === null || isError(found)) end(found ?? false)
+          else remove(found, end)
+        },
+      )
+    inEach(layout, step, outcomes => {
+      const isRemoved = outcomes.includes(true)
+      const needed = outcomes.filter((_, index) => !isRemoved || !down.has(index))
+      done(failureAmong(layout, needed) ?? isRemoved)
+    })
+  }
+
   /** It is not repeated, since the job may have died again, or a new one may have its `id`. */
   change(action: Action, job: JobName, done: Done<boolean>): void {
     const layout = this.#layout
@@ -134,7 +156,8 @@ export class Lookups {
     if (this.#isEntry(job))
       this.#atEntry(job, done, (index, own) => this.#changeIn(index, action, own, done))
     else if (layout.partitions === 0) this.#changeIn(0, action, job, orAsEntry)
-    else if (action === 'REMOVE' && this.#mayHaveNamesakes(job)) everywhere()
+    else if (action === 'REMOVE' && this.#mayHaveNamesakes(job))
+      this.#removeNamesakes(job, ({ index }, end) => this.#changeIn(index, action, job, end), done)
     else
       this.#search(
         job,

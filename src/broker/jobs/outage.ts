@@ -12,8 +12,8 @@ import { type Done, isFailover, type JobCommands, type Word } from './commands.t
 import { Layout } from './layout.ts'
 
 /** A leader that hangs gets little more time than the search for one. */
-const ANSWER_MS: Ms = LEADER_TIMEOUT_MS + 500
-const silent = unanswered('the leader has not answered in time', true)
+export const ANSWER_MS: Ms = LEADER_TIMEOUT_MS + 500
+export const silent = unanswered('the leader has not answered in time', true)
 
 export type MissingPartition = { readonly index: number; readonly shard: ShardId }
 
