@@ -26,6 +26,7 @@ import {
   compareIds,
   earlierId,
   equalIds,
+  formatId,
   half,
   laterId,
   MAX_ID,
@@ -65,6 +66,7 @@ export class Join {
     this.#joinEnds()
     this.#joinRedrives()
     if (this.#plan.isAnew) this.#joinSettings()
+    this.#joinRetries()
     this.#joinGroups()
     this.#noteReusedIds()
     sweepAgain(stream)
@@ -141,7 +143,16 @@ export class Join {
     }
     if (old.queue !== null) this.#joinQueue(old.queue)
     live.trail ??= old.trail
-    takeRetries(live, old)
+  }
+
+  /** A stream that was made anew may have given an old ID above the edge to another job. */
+  #joinRetries(): void {
+    const { isAnew, edge } = this.#plan
+    const last = isAnew ? edge : this.#live.lastId
+    const moved = new Map(this.#renumbered.map(each => [formatId(each.oldId), each.last]))
+    takeRetries(this.#live, this.#old, id =>
+      compareIds(id, last) <= 0 ? id : (moved.get(formatId(id)) ?? null),
+    )
   }
 
   /** What was configured returns in place of the defaults of the worker that has made the queue again. */

@@ -38,6 +38,8 @@ export const NO_LINEAGE: Lineage = {
 
 const GROUP_BYTES_MIN = 2
 const RANGE_BYTES_MIN = 4
+/** Approximate memory of a range and its two IDs. */
+const RANGE_MEMORY_BYTES = 160
 
 /** To be called before the entry `id` is appended. */
 export function noteOrigin(
@@ -82,7 +84,10 @@ export function skipsReach({ skips }: Lineage, group: string, id: StreamId): boo
   return last !== undefined && compareIds(last, id) >= 0
 }
 
-/** Adds ranges in any order, and forgets those that end at or before the group's position `lastId`. */
+/**
+ * Adds ranges in any order, and forgets those that end at or before the group's position `lastId`. Neighbours stay
+ * apart, because a single entry can be counted without its block (delivery/figures.ts).
+ */
 export function addSkips(
   stream: HasLineage,
   group: string,
@@ -95,10 +100,22 @@ export function addSkips(
   const ranges: IdRange[] = []
   for (const range of all.concat(more).sort((a, b) => compareIds(a.after, b.after))) {
     const before = ranges.at(-1)
-    if (before === undefined || compareIds(before.last, range.after) < 0) ranges.push(range)
+    if (before === undefined || compareIds(before.last, range.after) <= 0) ranges.push(range)
     else ranges[ranges.length - 1] = { after: before.after, last: laterId(before.last, range.last) }
   }
   stream.lineage = { ...lineage, skips: new Map(lineage.skips).set(group, ranges) }
+}
+
+export function skipsBytes({ skips }: Lineage): number {
+  let count = 0
+  if (skips.size > 0) for (const ranges of skips.values()) count += ranges.length
+  return count * RANGE_MEMORY_BYTES
+}
+
+/** Forgets the skips of a group that has passed all of them, and is at `lastId` now. */
+export function forgetPassedSkips(stream: HasLineage, group: string, lastId: StreamId): void {
+  const last = stream.lineage.skips.get(group)?.at(-1)?.last
+  if (last !== undefined && compareIds(last, lastId) <= 0) forgetSkips(stream, group)
 }
 
 /** @param group null: all groups */

@@ -13,7 +13,7 @@ import { hasTombstoneFrom } from './groups/lag.ts'
 import { takeRetries } from './jobs/replay.ts'
 import { Runs } from './runs.ts'
 import { Stream } from './stream.ts'
-import { compareIds, type Half, half, previousId, type StreamId } from './stream-id.ts'
+import { compareIds, equalIds, type Half, half, previousId, type StreamId } from './stream-id.ts'
 
 /** What decides a merge on the side of the live stream. A client can ask for all of it. */
 export type LiveFacts = Pick<Stream, 'length' | 'bytes' | 'lastId' | 'firstId'>
@@ -103,7 +103,9 @@ export function merge(step: DeliveryStep, old: Stream): boolean {
   redrives.dropBefore(front.firstId())
   redrives.dropAfter(front.topId())
   if (redrives.size > 0) deliveryOf(stream).redrives.prepend(redrives)
-  takeRetries(stream, old)
+  // A stream that was made anew may have given an old ID above the edge to another job.
+  const last = equalIds(stream.lineage.origin, old.lineage.origin) ? stream.lastId : edge
+  takeRetries(stream, old, id => (compareIds(id, last) <= 0 ? id : null))
   state.touch(key)
   groupsChanged(step)
   return true

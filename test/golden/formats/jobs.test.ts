@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../src/base/level.ts'
+import { FENCE_LEVEL, JOBS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../src/base/level.ts'
 import { Leader } from '../../support/delivery/leader.ts'
 import { assertFrozenSnapshot } from './frozen-snapshot.ts'
 
@@ -44,4 +44,24 @@ test('the trail of a queue has not changed', () => {
     assert.doesNotMatch(String(leader.run(line)), /^(!|0$)/, line)
   }
   assertFrozenSnapshot(leader.machine, 'job-trail.hex')
+})
+
+test('the retries of a queue and the skips of its replay have not changed', () => {
+  const leader = new Leader()
+  leader.level = FENCE_LEVEL
+  const died = leader.run('XADD q * data 1')
+  for (const line of [
+    'XGROUP CREATE q workers 0',
+    'XGROUP CFGSET q workers MAXDELIVERIES 1',
+    'XREADGROUP GROUP workers w STREAMS q >',
+    `XNACK q workers FATAL IDS 1 ${died}`,
+    'XGROUP REDRIVE q workers',
+    'XGROUP SETID q workers 0',
+  ]) {
+    leader.now += 1
+    assert.doesNotMatch(String(leader.run(line)), /^(!|0$)/, line)
+  }
+  const { trail, lineage } = leader.machine.keyspace.peek('q')
+  assert.deepEqual([trail.retries.size, lineage.skips.size], [1, 1])
+  assertFrozenSnapshot(leader.machine, 'job-retries.hex')
 })

@@ -4,6 +4,7 @@
 // ones with CLAIM, entries whose key has become free, and new entries. A last attempt ends the read
 // (delivery/last-attempt.ts).
 
+import { FENCE_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
@@ -20,8 +21,9 @@ import { settle } from '../delivery/settle.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { forgetPassedSkips } from '../lineage.ts'
 import { entryReply } from '../stream.ts'
-import type { StreamId } from '../stream-id.ts'
+import { equalIds, type StreamId } from '../stream-id.ts'
 import { CLAIM_NUMBERS_BYTES, claimIdle, claimReply, type GroupRead } from './group-reading.ts'
 import { deliverNew } from './new-entries.ts'
 import type { ReadPart } from './sliced-reply.ts'
@@ -62,8 +64,15 @@ export class ManagedRead {
     const known = this.entries.length
     const filter = new DeliveryFilter(step, this.#options.group, group, noAck)
     const rest = { ...reading, count: this.#left }
+    const { lastId } = group
     for (const part of deliverNew(rest, noAck, minIdle !== null, filter)) this.entries.push(part)
     filter.end()
+    if (
+      step.stream.lineage.skips.size > 0 &&
+      at.level >= FENCE_LEVEL &&
+      !equalIds(lastId, group.lastId)
+    )
+      forgetPassedSkips(step.stream, this.#options.group, group.lastId)
     if (managed !== null) {
       const { management } = managed
       const count = known + filter.count

@@ -4,13 +4,25 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
-import { skipsWithin } from '../lineage.ts'
+import { isCertain } from '../jobs/replay.ts'
+import { type IdRange, skipsWithin } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, type StreamId } from '../stream-id.ts'
+import { compareIds, equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
 import { readyCountOf } from './allowance.ts'
 import { deadLetterKeyOf } from './companions.ts'
 
 export type Lag = (name: string, group: Group) => number | bigint
+
+/** A replay skips single entries all over the stream, and a count must not load the blocks of them all. */
+function countIn(
+  stream: Stream,
+  { after, last }: IdRange,
+  countAfter: (id: StreamId) => number,
+): number {
+  const count = (): number => countAfter(after) - countAfter(last)
+  if (!equalIds(previousId(last) ?? MIN_ID, after)) return count()
+  return isCertain(stream, last) ? 1 : stream.orElse(count, 1)
+}
 
 /** Counts the entries that groups have yet to receive, before anything changes. Held ones are among them. */
 export function lagCounter(stream: Stream): Lag {
@@ -21,8 +33,8 @@ export function lagCounter(stream: Stream): Lag {
     let more = group.passedCount - (forOthers?.(name, group.lastId) ?? 0)
     if (stream.lineage.skips.has(name)) {
       const unread = { after: group.lastId, last: stream.lastId }
-      for (const { after, last } of skipsWithin(stream.lineage, name, unread))
-        more -= countAfter(after) - countAfter(last)
+      for (const range of skipsWithin(stream.lineage, name, unread))
+        more -= countIn(stream, range, countAfter)
     }
     if (more === 0) return lag
     return typeof lag === 'number' ? Math.max(0, lag + more) : lag + BigInt(more)

@@ -14,6 +14,7 @@ import type { Group } from '../groups/group.ts'
 import { type IdRange, isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, formatId, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
+import { Retries } from './retries.ts'
 import { Trail } from './trail.ts'
 
 type Replay = Pick<DeliveryStep, 'state' | 'stream'>
@@ -41,7 +42,7 @@ function repeatedJobs({ state, stream }: Replay, name: string, from: StreamId): 
 }
 
 /** Whether the entry exists, as far as the stream's counters tell. */
-function isCertain(stream: Stream, id: StreamId): boolean {
+export function isCertain(stream: Stream, id: StreamId): boolean {
   const isAfterHoles = compareIds(id, stream.maxDeletedId) > 0
   return isAfterHoles && stream.length > 0 && compareIds(id, stream.firstId()) >= 0
 }
@@ -92,12 +93,22 @@ export function skipsOfRetries(replay: Replay, name: string, group: Group): IdRa
   return rangesOf(jobs.flatMap(job => besideUnfinished(replay.stream, name, group, job) ?? []))
 }
 
-/** A restore has put entries of `old` in front of those of `live`, which must know the retries among them. */
-export function takeRetries(live: Stream, old: Stream): void {
-  if (live.trail === old.trail) return
-  for (const retry of old.trail?.retries.after(MIN_ID) ?? []) {
-    if (compareIds(retry.entryId, live.lastId) > 0) return
+/**
+ * A restore has put entries of `old` into `live`, which must know the retries among them.
+ *
+ * @param newIdOf the ID that an old entry has in `live`; null: that has no such entry
+ */
+export function takeRetries(
+  live: Stream,
+  old: Stream,
+  newIdOf: (id: StreamId) => StreamId | null,
+): void {
+  const former = [...(old.trail?.retries.after(MIN_ID) ?? [])]
+  if (live.trail !== null && live.trail === old.trail) live.trail.retries = new Retries()
+  for (const retry of former) {
+    const [entryId, earlier] = [newIdOf(retry.entryId), newIdOf(retry.earlier)]
+    if (entryId === null || earlier === null) continue
     live.trail ??= new Trail()
-    live.trail.retries.add(retry)
+    live.trail.retries.add({ entryId, earlier })
   }
 }

@@ -207,3 +207,15 @@ test('a queue forgets its retries with their entries, and notes none if it keeps
     retries.add({ entryId: { ms: 2, seq }, earlier: { ms: 1, seq } })
   assert.equal(retries.size, RETRIES_MAX)
 })
+
+test('the skips of a replay count as memory until it has passed them', () => {
+  const q = new Queue()
+  q.work('23')
+  q.redrive()
+  q.work()
+  const stream = () => q.machine.keyspace.peek('q')
+  const before = stream().memoryWithoutGroups()
+  q.run('XGROUP SETID q workers 0')
+  assert.ok(stream().memoryWithoutGroups() > before)
+  assert.deepEqual([q.work(), stream().lineage.skips.size], ['1234', 0])
+})
