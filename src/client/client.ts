@@ -18,6 +18,7 @@ import { ScheduleSender } from './jobs/schedule-sender.ts'
 import type { WorkOptions } from './jobs/work-options.ts'
 import { Worker } from './jobs/worker.ts'
 import { slotOfKey } from './key-slot.ts'
+import { OptionNames } from './option-names.ts'
 import { type ClientOptions, type ClientSettings, settingsOf } from './options.ts'
 import { Relay, type RelayOptions } from './relay.ts'
 import { type RequestOptions, Requests } from './request/requests.ts'
@@ -54,6 +55,7 @@ const CONNECT_STALL_MS = 50
 /** How long the first node has to answer before all seeds are asked. */
 const ALONE_MS = 200
 const FLUSH_MS = 10_000
+const CLOSE_NAMES = new OptionNames<ClientCloseOptions>('close', { flushMs: true })
 
 export type ClientCloseOptions = {
   /** How long the adds and appends that have begun may go on. With 0 they fail at once, without a warning. Default: 10,000. */
@@ -285,6 +287,7 @@ export class Client implements Executor {
    */
   async close(options?: ClientCloseOptions): Promise<void> {
     // As a listener it is given other arguments, such as the name of a signal.
+    if (options?.constructor === Object) CLOSE_NAMES.warn(options)
     const flushMs = options?.flushMs ?? FLUSH_MS
     if (flushMs !== Infinity) checkWhole('flushMs', flushMs)
     this.#isClosed = true

@@ -202,3 +202,13 @@ test('a schedule of a partitioned queue replaces its namesake, and the later cal
   await assert.rejects(queue.add(1, { every: { name: 'n', rule: 'never' } }), { code: 'ERR' })
   assert.deepEqual([await queue.cancel(ids[2]), await queue.schedules()], [true, []])
 })
+
+test('close warns of an option that it does not know', async () => {
+  const warnings = []
+  const note = ({ code, message }) => code === 'SLOTCAST_UNKNOWN_OPTION' && warnings.push(message)
+  process.on('warning', note)
+  await (await cluster.connect()).close({ timeoutMs: 1 })
+  await new Promise(resolve => setImmediate(resolve))
+  process.off('warning', note)
+  assert.deepEqual(warnings, ['close has no option timeoutMs. It has flushMs'])
+})
