@@ -1,7 +1,6 @@
 """Queues beside nodes that are old, or that fail at a bad moment."""
 
 import asyncio
-import contextlib
 from collections.abc import AsyncIterator
 from typing import Any
 
@@ -102,22 +101,6 @@ async def test_cancel_is_repeated_and_in_doubt_only_if_that_removes_nothing() ->
             with pytest.raises(InDoubtError):
                 await client.queue("q").cancel("later:1-0")
     assert (len(requests), node.calls) == (6, [])
-
-
-@pytest.mark.parametrize(
-    ("token", "count", "is_repeated"),
-    [("1-0.9-0", None, True), ("1-0.9-0", 5000, False), ("1-0.9-0@0", None, False), ("", None, False)],
-)
-async def test_a_page_of_redrive_is_repeated_only_within_its_bound(
-    token: str, count: int | None, is_repeated: bool
-) -> None:
-    first = [wire.JobServiceRedriveResponse(count=1000, next_page_token=token)] if token else []
-    handler, requests = answering(*first, grpc.StatusCode.UNAVAILABLE, wire.JobServiceRedriveResponse(count=7))
-    async with fake_node(Redrive=handler) as node, connect(node.address) as client:
-        node.version = 15
-        with contextlib.nullcontext() if is_repeated else pytest.raises(InDoubtError):
-            assert await client.queue("q").redrive(count) == 1007
-    assert len(requests) == len(first) + 1 + is_repeated
 
 
 async def test_a_worker_leaves_a_silent_call_with_its_unconfirmed_outcomes(caplog: pytest.LogCaptureFixture) -> None:

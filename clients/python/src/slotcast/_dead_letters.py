@@ -3,7 +3,7 @@
 import math
 from typing import Any
 
-from ._arguments import decode, text_name
+from ._arguments import decode
 from ._errors import ReplyError
 from ._generated.job_service_pb2 import JobServiceRedriveRequest, JobServiceRedriveResponse
 from ._job import DeadLetter, read_dead_letter
@@ -45,30 +45,24 @@ async def read(link: Link, queue: Locator, group: str, count: int, after: str | 
 
 
 async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
-    await queue.declare()
-    moved = 0
-    try:
-        name = text_name(queue.key, "the name of a queue")
-        await link.require_version(_PAGES_VERSION, "a redrive in pages")
-        request = JobServiceRedriveRequest(queue=name, group=group, page_token="")
-        while moved < wanted:
-            request.count = int(min(wanted - moved, _REDRIVE_MOVES))
-            # A token bounds only the stream that it names. Without a bound, a repetition would take the jobs that have
-            # died again. It also moves a further page, which a caller's count does not allow.
-            is_bounded = request.page_token and split_entry(request.page_token)[1] is None and wanted == math.inf
-            ends_doubt = (lambda _: True) if is_bounded else None
-            page = await queue.ask("Redrive", request, JobServiceRedriveResponse, ends_doubt=ends_doubt)
-            moved, request.page_token = moved + page.count, page.next_page_token
-            if not page.next_page_token:
+    streams = await _streams(link, queue, group)  # its answers tell the cluster version
+    moved, token = 0, ""
+    if (link.cluster.version or 0) >= _PAGES_VERSION:
+        while moved < wanted and any(settings for _, settings in streams.values()):
+            count = int(min(wanted - moved, _REDRIVE_MOVES))
+            if None in streams:  # a command's mark carries it through a failover, where JobService ends in doubt
+                words = ("XGROUP", "REDRIVE", queue.key, group, "COUNT", count, "CURSOR", token or "0")
+                token, some = await link.ask(*words)
+            else:
+                request = JobServiceRedriveRequest(queue=decode(queue.key), group=group, count=count, page_token=token)
+                page = await queue.ask("Redrive", request, JobServiceRedriveResponse)
+                token, some = page.next_page_token, page.count
+            moved += some
+            if token in ("", "0"):
                 break
         return moved
-    except ReplyError as error:
-        if moved or (error.code != "NOPERM" and error.reason != "NOT_UPGRADED"):
-            raise
-    except ValueError:
-        pass  # a name that is not UTF-8 fits no request
     # A job that dies again comes behind those that its stream has now, so the count leaves it out.
-    for key, settings in (await _streams(link, queue, group)).values():
+    for key, settings in streams.values():
         dead = settings.get("dead", 0)
         most, searches = min(wanted, moved + dead), math.ceil(dead / _REDRIVE_SEARCHES)
         while moved < most and searches:
