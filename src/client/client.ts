@@ -58,7 +58,10 @@ const FLUSH_MS = 10_000
 const CLOSE_NAMES = new OptionNames<ClientCloseOptions>('close', { flushMs: true })
 
 export type ClientCloseOptions = {
-  /** How long the adds and appends that have begun may go on. With 0 they fail at once, without a warning. Default: 10,000. */
+  /**
+   * How long the adds and appends that have begun may go on. With 0 they fail at once, without a warning.
+   * Default: 10,000.
+   */
   readonly flushMs?: number
 }
 

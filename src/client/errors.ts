@@ -126,7 +126,9 @@ export class UsageError extends SlotcastError {
   }
 }
 
-/** Marks the errors by which a handler decides its job's outcome. Unlike a class, all copies of the library share it. */
+/**
+ * Marks the errors by which a handler decides its job's outcome. Unlike a class, all copies of the library share it.
+ */
 export const VERDICT = Symbol.for('slotcast.verdict')
 
 /** Thrown by the handler of a job that another attempt would not help. The job becomes a dead letter at once. */

@@ -34,7 +34,9 @@ function runTasks(): void {
   }
 }
 
-/** @returns a function that runs `task` once, `later` or else by `setImmediate`, however often it is called until then */
+/**
+ * @returns a function that runs `task` once, `later` or else by `setImmediate`, however often it is called until then
+ */
 export function coalesced(task: () => void, later?: (run: () => void) => void): () => void {
   let isDue = false
   const run = (): void => {
