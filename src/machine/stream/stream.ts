@@ -339,6 +339,12 @@ export class Stream implements Value {
     return this.#seek(id) !== null
   }
 
+  /** Whether the counters alone show that the entry `id`, which was once added, still exists. It reads no block. */
+  certainlyHas(id: StreamId): boolean {
+    const isAfterHoles = compareIds(id, this.maxDeletedId) > 0
+    return isAfterHoles && this.length > 0 && compareIds(id, this.firstId()) >= 0
+  }
+
   get(id: StreamId): StreamEntry | null {
     const cursor = this.#seek(id)
     return cursor === null ? null : { id, bytes: cursor.bytes, bounds: cursor.bounds() }

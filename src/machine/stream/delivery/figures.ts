@@ -4,7 +4,6 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
-import { isCertain } from '../jobs/replay.ts'
 import { type IdRange, skipsWithin } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
@@ -21,7 +20,7 @@ function countIn(
 ): number {
   const count = (): number => countAfter(after) - countAfter(last)
   if (!equalIds(previousId(last) ?? MIN_ID, after)) return count()
-  return isCertain(stream, last) ? 1 : stream.orElse(count, 1)
+  return stream.certainlyHas(last) ? 1 : stream.orElse(count, 1)
 }
 
 /** Counts the entries that groups have yet to receive, before anything changes. Held ones are among them. */

@@ -41,12 +41,6 @@ function repeatedJobs({ state, stream }: Replay, name: string, from: StreamId): 
   return jobs.filter(({ all }) => all.length > 1)
 }
 
-/** Whether the entry exists, as far as the stream's counters tell. */
-export function isCertain(stream: Stream, id: StreamId): boolean {
-  const isAfterHoles = compareIds(id, stream.maxDeletedId) > 0
-  return isAfterHoles && stream.length > 0 && compareIds(id, stream.firstId()) >= 0
-}
-
 /** The entries of `job` other than its unfinished retries. @returns null: it has none */
 function besideUnfinished(
   { lineage }: Stream,
@@ -65,7 +59,7 @@ function besideUnfinished(
 
 /** The entries of `job` other than its first. Where a deletion may have taken that, a later one stands for it. */
 function besideFirst(stream: Stream, { all }: Entries): StreamId[] {
-  const first = all.find(id => isCertain(stream, id)) ?? all.at(-1)
+  const first = all.find(id => stream.certainlyHas(id)) ?? all.at(-1)
   return all.filter(id => id !== first)
 }
 
