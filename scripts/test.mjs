@@ -50,7 +50,12 @@ const SUITES = {
     jobs: 2,
     flags: [`--import=${new URL('../test/support/turns.ts', import.meta.url)}`],
   },
-  integration: { files: within('integration'), jobs: 3 },
+  // The full run has 5,000 clients in turn, which take over 20 minutes beside other files.
+  integration: {
+    files: within('integration'),
+    jobs: 3,
+    minutes: process.argv.includes('--full') ? 45 : 20,
+  },
   chaos: { files: ['test/chaos/**/!(soak).test.ts'], jobs: 3 },
   // Its limit on the time of a write needs CPU time that other clusters would take.
   soak: { files: ['test/chaos/soak.test.ts'] },
