@@ -24,6 +24,9 @@ const CACHES = [
   /Timelines/,
 ]
 
+/** A shard may take up the jumps of the last two censuses while a job runs, and its result must outlast them. */
+const REMEMBER_MS = 5 * 60 * 60_000
+
 type Census = Record<string, number>
 
 /** The counts of all nodes. Afterwards their clocks are two hours ahead. */
@@ -77,10 +80,12 @@ async function visitByResp(cluster: LocalCluster, name: string): Promise<void> {
 /** A library runs jobs in a lasting queue and in one of its own, which it shows over HTTP and then deletes. */
 async function visitByGrpc(cluster: LocalCluster, name: string, number: number): Promise<void> {
   const node = 1 + (number % cluster.nodes.length)
+  await using cleanUp = new AsyncDisposableStack()
   const client = await connect({ seeds: [cluster.grpcAddress(node)], connectMs: 30_000 })
+  cleanUp.defer(() => client.close())
   client.subscribe({ channels: [name], patterns: [`${name}*`], sharded: [name] })
   const own = client.queue(`queue-${name}`, number % 2 === 0 ? { partitions: 2 } : {})
-  for (const queue of [client.queue('lasting', { rememberIdsMs: 60_000 }), own]) {
+  for (const queue of [client.queue('lasting', { rememberIdsMs: REMEMBER_MS }), own]) {
     const worker = queue.work(({ data }) => data, { leaseMs: 30_000 })
     assert.equal(await queue.run(1, { id: name, order: name }), 1)
     await worker.close()
@@ -89,7 +94,6 @@ async function visitByGrpc(cluster: LocalCluster, name: string, number: number):
   for (const path of ['/metrics', '/v1/queues', `/v1/history?key=queue-${name}`])
     await (await fetch(`http://127.0.0.1:${cluster.httpPort(node)}${path}`)).text()
   await own.delete()
-  await client.close()
 }
 
 test('no table of a node keeps growing while clients, users, workers and queues come and go', async () => {
