@@ -13,7 +13,7 @@ import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { DELETING } from '../../machine/stream/jobs/partition-list.ts'
 
 export type LiveQueue = {
-  /** Of its partitions. 0: it is plain. Null: the name is free, or has a stream that has never had a job. */
+  /** The live queue's number of partitions. 0: it is plain. Null: the name is free, or its stream never had a job. */
   readonly count: number | null
   /** False: it has no list of partitions. */
   readonly isListed: boolean

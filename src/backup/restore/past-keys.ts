@@ -29,7 +29,7 @@ import { Stream } from '../../machine/stream/stream.ts'
 /** The partitioned queue to which a key belongs. */
 export type PastQueue = {
   readonly name: string
-  /** Of its partitions. 0: the key has the settings of a queue without a list. */
+  /** The queue's number of partitions. 0: the key has the settings of a queue without a list. */
   readonly count: number
   /** Whether the name is wanted, and not only some of the keys. */
   readonly isWhole: boolean

@@ -53,7 +53,7 @@ export type Placed = PastKey & {
   readonly entries?: number
   /** A merged stream was trimmed, and not made again. */
   readonly isTrimmed?: boolean
-  /** Of an omitted key: the key or queue that is named for it, and the cause with its remedy. */
+  /** If the key is left out, this names the key or its queue, and gives the cause with its remedy. */
   readonly omission?: Omission
   readonly warning?: string | undefined
   /** The target has the list of its partitioned queue. */

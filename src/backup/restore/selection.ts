@@ -45,7 +45,7 @@ export class Selection {
   /** What is said of the units that are left out. */
   readonly #notes = totalOf([])
 
-  /** Those that are loaded. */
+  /** The units that the restore loads. */
   get units(): Unit[] {
     return [...this.#units.values()]
   }

@@ -19,7 +19,7 @@ export type SentStream = {
   readonly to: QueueForm | undefined
   /** Null: it has never had an entry. */
   readonly origin: StreamId | null
-  /** Of its entries. */
+  /** The size of the stream's entries. */
   readonly bytes: number
 }
 

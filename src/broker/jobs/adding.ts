@@ -260,7 +260,7 @@ class Adding {
     return all.filter(schedule => this.#namesakes.mayRemove(schedule))
   }
 
-  /** Of several stored schedules with one name, the last counts. */
+  /** The last stored schedule of each name, since that one has replaced the others. */
   #lastStored(schedules: readonly Schedule[]): Schedule[] {
     const byName = new Map<string, Schedule>()
     for (const each of schedules)

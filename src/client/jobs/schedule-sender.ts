@@ -63,7 +63,7 @@ export class ScheduleSender {
     let doubt: InDoubtError | null = null
     for (;;) {
       const call = { deadlineMs: endsAt - performance.now(), ...(signal && { signal }) }
-      // The same schedule again changes nothing, so the call is safe to repeat.
+      // Adding a schedule a second time changes nothing, so the call is safe to repeat.
       const { jobs } = await this.#calls
         .changing(service.add, request, call)
         .catch(error => Promise.reject(doubt ?? error))
