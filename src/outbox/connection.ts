@@ -1,33 +1,20 @@
 // One connection to PostgreSQL, which runs one query at a time and is opened again after any failure.
 
-import pg, { type ClientConfig, type QueryResult } from 'pg'
-import { OperationalError } from '../base/errors.ts'
-import type { Ms } from '../base/types.ts'
-
-/** A server that has vanished sends no error, so the client gives a query up after this time. */
-const QUERY_MS: Ms = 60_000
+import type pg from 'pg'
+import type { QueryResult } from 'pg'
+import { DatabaseFailure, textOf } from './database-failure.ts'
+import type { Dial } from './dial.ts'
 
 /** The values of a row, by the position of their columns. */
 export type Values = readonly unknown[]
 
-export class DatabaseFailure extends OperationalError {
-  /** The SQLSTATE, or '' if the server has sent none. */
-  readonly state: string
-
-  constructor(text: string, cause?: unknown) {
-    super('PEER', `the database: ${text}`, cause)
-    this.state = (cause instanceof pg.DatabaseError && cause.code) || ''
-  }
-}
-
 export class Connection {
-  readonly #choices: readonly ClientConfig[]
+  readonly #dial: Dial
   #client: pg.Client | null = null
   #last: Promise<unknown> = Promise.resolve()
 
-  /** @param choices are tried in turn */
-  constructor(choices: readonly ClientConfig[]) {
-    this.#choices = choices
+  constructor(dial: Dial) {
+    this.#dial = dial
   }
 
   /**
@@ -48,7 +35,7 @@ export class Connection {
   }
 
   async #run(text: string, values: Values): Promise<(readonly Values[])[]> {
-    this.#client ??= await this.#open()
+    this.#client ??= await this.#dial()
     try {
       const results: QueryResult | QueryResult[] = await this.#client.query({
         text,
@@ -61,32 +48,4 @@ export class Connection {
       throw new DatabaseFailure(textOf(error), error)
     }
   }
-
-  async #open(): Promise<pg.Client> {
-    const errors: unknown[] = []
-    let place = ''
-    for (const choice of this.#choices) {
-      let client: pg.Client | undefined
-      try {
-        client = new pg.Client({ ...choice, query_timeout: QUERY_MS })
-        place = `${client.host}:${client.port} as ${client.user}`
-        // The next query reports the loss of an idle connection.
-        client.on('error', () => {})
-        await client.connect()
-        return client
-      } catch (error) {
-        client?.end().catch(() => {})
-        errors.push(error)
-      }
-    }
-    // What the server itself has said explains more than its lack of TLS.
-    const said = errors.filter(error => error instanceof pg.DatabaseError)
-    const texts = new Set((said.length > 0 ? said : errors.slice(-1)).map(textOf))
-    throw new DatabaseFailure(`cannot connect to ${place}: ${[...texts].join('; ')}`)
-  }
-}
-
-/** A host with several addresses fails with an error that has no message of its own. */
-function textOf(error: unknown): string {
-  return error instanceof AggregateError ? textOf(error.errors[0]) : (error as Error).message
 }

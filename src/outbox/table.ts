@@ -9,7 +9,8 @@
 
 import { limits } from '../base/limits.ts'
 import type { Ms } from '../base/types.ts'
-import { type Connection, DatabaseFailure, type Values } from './connection.ts'
+import type { Connection, Values } from './connection.ts'
+import { DatabaseFailure } from './database-failure.ts'
 import type { TableName } from './schema.ts'
 
 /** A read ends with the row that reaches this size. */
@@ -146,13 +147,13 @@ export class OutboxTable {
   #selection(from: string, count: number): string {
     const fitting = (column: string): string =>
       `CASE WHEN bytes <= ${limits.valueBytesMax} THEN ${column} END`
-    return `SELECT position, date_part('epoch', created_at), bytes::float8,
+    return `SELECT position, date_part('epoch', inserted_at), bytes::float8,
         ${['queue', 'data::text', 'id', 'order_key'].map(fitting).join(', ')},
         CASE WHEN run_at > now() THEN date_part('epoch', run_at) END
       FROM (
         SELECT *, sum(bytes) OVER (ORDER BY position ROWS UNBOUNDED PRECEDING) - bytes AS bytes_before
         FROM (
-          SELECT position, created_at, queue, data, id, order_key, run_at, ${BYTES} AS bytes
+          SELECT position, inserted_at, queue, data, id, order_key, run_at, ${BYTES} AS bytes
           FROM ${this.#name.sql} WHERE position >= (SELECT ${from}) AND error IS NULL
           ORDER BY position LIMIT ${count}
         ) candidates
@@ -200,7 +201,7 @@ export class OutboxTable {
     const results = await this.#connection.query(
       `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${BY_INDEX}
       SELECT count(*) FROM ${sql} WHERE error IS NOT NULL;
-      SELECT position, date_part('epoch', clock_timestamp()) - date_part('epoch', created_at)
+      SELECT position, date_part('epoch', clock_timestamp()) - date_part('epoch', inserted_at)
       FROM ${sql} WHERE error IS NULL ORDER BY position LIMIT 1`,
     )
     const [position, age] = results.at(-1)?.[0] ?? []
@@ -235,7 +236,7 @@ function rowOf(values: Values): Row {
 /** The millisecond covers the rounding of a time that was sent as a number. */
 function notNewerThan(rows: readonly Row[]): string {
   const newest = rows.reduce((most, row) => Math.max(most, row.createdAt), -Infinity)
-  return `date_part('epoch', created_at) <= '${newest + 0.001}'::float8`
+  return `date_part('epoch', inserted_at) <= '${newest + 0.001}'::float8`
 }
 
 /** Every encoding of a database has printable ASCII. */

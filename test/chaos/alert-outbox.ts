@@ -31,7 +31,7 @@ export async function strandedRows(story: Story, database: Postgres): Promise<vo
   // A relay that cannot store a job gives up its lock for a while.
   await story.begin('OutboxRowsWait', 'OutboxWithoutRelay')
   await database.sql(
-    `INSERT INTO slotcast_outbox (queue, data, created_at) VALUES ('mail', '3', now() - interval '1 minute')`,
+    `INSERT INTO slotcast_outbox (queue, data, inserted_at) VALUES ('mail', '3', now() - interval '1 minute')`,
   )
   await story.fires('OutboxRowsWait')
   await database.kill()

@@ -10,6 +10,7 @@ import { ReplyError } from '../../client/errors.ts'
 import { trimmed, unquoted } from '../../config/written.ts'
 import { Connection } from '../../outbox/connection.ts'
 import { connectionsOf } from '../../outbox/database-url.ts'
+import { dialerOf } from '../../outbox/dial.ts'
 import { JobSender } from '../../outbox/job-sender.ts'
 import { Relay } from '../../outbox/relay.ts'
 import { RelayLock } from '../../outbox/relay-lock.ts'
@@ -48,7 +49,8 @@ export function runCommand(
       unquoted(trimmed(url ?? process.env['DATABASE_URL'] ?? '')),
       process.env,
     )
-    const connections = [new Connection(choices), new Connection(choices)] as const
+    const dial = dialerOf(choices)
+    const connections = [new Connection(dial), new Connection(dial)] as const
     const table = new OutboxTable(connections[0], name)
     const lock = new RelayLock(connections[1], name, clock)
     const sender = new JobSender(() => connectCluster(command), rememberMs)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { Connection } from '../../../src/outbox/connection.ts'
 import { connectionsOf } from '../../../src/outbox/database-url.ts'
+import { dialerOf } from '../../../src/outbox/dial.ts'
 import { tableNameOf } from '../../../src/outbox/schema.ts'
 import { OutboxTable } from '../../../src/outbox/table.ts'
 import { startCluster } from '../../../src/testing/cluster.ts'
@@ -30,7 +31,7 @@ const dataIn = async (queue: string) => (await jobsIn(client, queue)).map(job =>
 const soon = (holds: () => Promise<boolean>, what: string) => until(holds, what, WAIT_MS, 50)
 
 function openTable(name: string, url = database.url) {
-  const connection = new Connection(connectionsOf(url, {}))
+  const connection = new Connection(dialerOf(connectionsOf(url, {})))
   const table = new OutboxTable(connection, tableNameOf(name))
   const take = async (count: number) => {
     const rows = await table.read(count)
@@ -173,7 +174,9 @@ test('the start names a wrong URL, password, permission or table, and never the 
 
 test('sslmode means what it means to psql', async () => {
   const usesTls = async (query: string, variables = {}) => {
-    const connection = new Connection(connectionsOf(`${database.url}?${query}`, variables))
+    const connection = new Connection(
+      dialerOf(connectionsOf(`${database.url}?${query}`, variables)),
+    )
     const asked = connection.query('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()')
     return (await asked.finally(() => connection.close()))[0]?.[0]?.[0]
   }
