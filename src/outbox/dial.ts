@@ -1,14 +1,23 @@
 // Opens a connection to the primary server of the database.
 
-import pg, { type ClientConfig } from 'pg'
+import pg from 'pg'
 import { DatabaseFailure, textOf } from './database-failure.ts'
+import { connectionsOf } from './database-url.ts'
 
 /** Opens a new connection to a server that accepts writes. @throws DatabaseFailure */
-export type Dial = () => Promise<pg.Client>
+export type Dial = (() => Promise<pg.Client>) & {
+  /** The schema that the URL gives to a table whose name has none. */
+  readonly schema: string | null
+}
 
-/** @param choices are tried in turn */
-export function dialerOf(choices: readonly ClientConfig[]): Dial {
-  return async () => {
+/** @throws OperationalError CONFIG */
+export function dialerOf(
+  url: string,
+  environment: Readonly<Record<string, string | undefined>>,
+  _warn: (text: string) => void,
+): Dial {
+  const choices = connectionsOf(url, environment)
+  const dial = async (): Promise<pg.Client> => {
     const errors: unknown[] = []
     let place = ''
     for (const choice of choices) {
@@ -30,4 +39,5 @@ export function dialerOf(choices: readonly ClientConfig[]): Dial {
     const texts = new Set((said.length > 0 ? said : errors.slice(-1)).map(textOf))
     throw new DatabaseFailure(`cannot connect to ${place}: ${[...texts].join('; ')}`)
   }
+  return Object.assign(dial, { schema: null })
 }

@@ -9,7 +9,6 @@ import type { Client } from '../../client/client.ts'
 import { ReplyError } from '../../client/errors.ts'
 import { trimmed, unquoted } from '../../config/written.ts'
 import { Connection } from '../../outbox/connection.ts'
-import { connectionsOf } from '../../outbox/database-url.ts'
 import { dialerOf } from '../../outbox/dial.ts'
 import { JobSender } from '../../outbox/job-sender.ts'
 import { Relay } from '../../outbox/relay.ts'
@@ -45,11 +44,11 @@ export function runCommand(
     const { rememberIds } = flags
     const rememberMs =
       rememberIds === undefined ? null : durationOf('--remember-ids', rememberIds, REMEMBER_MS_MIN)
-    const choices = connectionsOf(
+    const dial = dialerOf(
       unquoted(trimmed(url ?? process.env['DATABASE_URL'] ?? '')),
       process.env,
+      say,
     )
-    const dial = dialerOf(choices)
     const connections = [new Connection(dial), new Connection(dial)] as const
     const table = new OutboxTable(connections[0], name)
     const lock = new RelayLock(connections[1], name, clock)

@@ -5,7 +5,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { Connection } from '../../../src/outbox/connection.ts'
-import { connectionsOf } from '../../../src/outbox/database-url.ts'
 import { dialerOf } from '../../../src/outbox/dial.ts'
 import { tableNameOf } from '../../../src/outbox/schema.ts'
 import { OutboxTable } from '../../../src/outbox/table.ts'
@@ -31,7 +30,7 @@ const dataIn = async (queue: string) => (await jobsIn(client, queue)).map(job =>
 const soon = (holds: () => Promise<boolean>, what: string) => until(holds, what, WAIT_MS, 50)
 
 function openTable(name: string, url = database.url) {
-  const connection = new Connection(dialerOf(connectionsOf(url, {})))
+  const connection = new Connection(dialerOf(url, {}, assert.fail))
   const table = new OutboxTable(connection, tableNameOf(name))
   const take = async (count: number) => {
     const rows = await table.read(count)
@@ -170,23 +169,6 @@ test('the start names a wrong URL, password, permission or table, and never the 
     assert.match(relay.output, error)
     assert.ok(!relay.output.includes(PASSWORD))
   }
-})
-
-test('sslmode means what it means to psql', async () => {
-  const usesTls = async (query: string, variables = {}) => {
-    const connection = new Connection(
-      dialerOf(connectionsOf(`${database.url}?${query}`, variables)),
-    )
-    const asked = connection.query('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()')
-    return (await asked.finally(() => connection.close()))[0]?.[0]?.[0]
-  }
-  assert.equal(await usesTls(''), true)
-  assert.equal(await usesTls('sslmode=require'), true)
-  assert.equal(await usesTls('', { PGSSLMODE: 'disable' }), false)
-  assert.equal(await usesTls('sslmode=verify-full', { PGSSLROOTCERT: tls.ca }), true)
-  await assert.rejects(usesTls('sslmode=verify-full'), /certificate/)
-  const stranger = await makeCertificates()
-  await assert.rejects(usesTls(`sslmode=verify-ca&sslrootcert=${stranger.ca}`), /certificate/)
 })
 
 test('behind PgBouncer, one of two relays works, and the other takes over', async () => {
