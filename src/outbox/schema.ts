@@ -4,33 +4,20 @@
 // a relay can read no row (docs/internals/decisions/0059).
 
 import { OperationalError } from '../base/errors.ts'
+import { parseTableName, TABLE_NAME_RULE, type TableName } from '../base/table-name.ts'
 
-/** PostgreSQL cuts names at 63 bytes, and the names of the indexes are longer than that of the table. */
-const NAME = /^(?:([\w-]{1,63})\.)?([\w-]{1,50})$/
+export type { TableName }
 
 /** The first key of the advisory lock of 0.5. Its bytes are the letters `slot`, and the second key is the table's OID. */
 export const OLD_LOCK_CLASS = 0x736c6f74
 /** Later relays hold this lock, and on a table of 0.5 the old one too. */
 export const LOCK_CLASS = OLD_LOCK_CLASS + 1
 
-export type TableName = {
-  /** The name as the user wrote it, for messages. */
-  readonly text: string
-  /** The name in quotes, for SQL. */
-  readonly sql: string
-  readonly withoutSchema: string
-}
-
 /** @throws OperationalError CONFIG */
 export function tableNameOf(text: string): TableName {
-  const [, schema, table] = NAME.exec(text) ?? []
-  if (table === undefined)
-    throw new OperationalError(
-      'CONFIG',
-      '--table must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME',
-    )
-  const sql = schema === undefined ? `"${table}"` : `"${schema}"."${table}"`
-  return { text, sql, withoutSchema: table }
+  const name = parseTableName(text)
+  if (name === null) throw new OperationalError('CONFIG', `--table must be ${TABLE_NAME_RULE}`)
+  return name
 }
 
 /** The text has no percent sign and no colon, which Django and Alembic would take for parameters. */
