@@ -1,8 +1,12 @@
 // A real PostgreSQL on a free port of 127.0.0.1, with its data in a temporary folder. It also serves TLS if asked to.
+//
+// A server can be the streaming standby of another, and the two can swap their roles.
 
-import { execFile, execFileSync, spawn } from 'node:child_process'
+import assert from 'node:assert/strict'
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
+  appendFileSync,
   chmodSync,
   chownSync,
   copyFileSync,
@@ -16,12 +20,13 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import pg from 'pg'
-import { freePort } from './ports.ts'
+import { reservedPorts } from './ports.ts'
 import { POSTGRES } from './redis-servers.ts'
 import { until } from './until.ts'
 
 export const PASSWORD = 'postgres-secret-4711'
 const NOBODY = 65_534
+const LOCAL = ['listen_addresses=127.0.0.1', 'unix_socket_directories=']
 const START_MS = 120_000
 const IS_ROOT = process.getuid?.() === 0
 
@@ -37,39 +42,101 @@ export type Postgres = Awaited<ReturnType<typeof startPostgres>>
 
 type Tls = { readonly certificate: string; readonly key: string }
 
-async function prepare(tls?: Tls) {
-  const directory = mkdtempSync(join(tmpdir(), 'slotcast-postgres-'))
-  const own = (path: string): string => {
-    if (IS_ROOT) chownSync(path, NOBODY, NOBODY)
-    chmodSync(path, 0o700)
-    return path
-  }
-  const data = join(own(directory), 'data')
-  const passwordFile = join(directory, 'password')
+/** A standby needs no more than this of the server that it follows. */
+type Primary = {
+  readonly port: number
+  sql(text: string): Promise<pg.QueryResultRow[]>
+}
+
+type Replication = {
+  /**
+   * Commits wait for the standby. The standby inherits that, so after its promotion its commits wait until another
+   * server follows it.
+   */
+  readonly synchronous?: boolean
+}
+
+function own(path: string): string {
+  if (IS_ROOT) chownSync(path, NOBODY, NOBODY)
+  chmodSync(path, 0o700)
+  return path
+}
+
+async function runTool(name: string, args: readonly string[]): Promise<void> {
+  const [program, words] = unprivileged(join(dirname(POSTGRES.path), name), args)
+  await promisify(execFile)(program, words, { cwd: tmpdir(), timeout: START_MS })
+}
+
+export async function startPostgres(tls?: Tls) {
+  const database = await stoppedServer(tls === undefined ? [] : ['ssl=on'])
+  const data = join(database.directory, 'data')
+  const passwordFile = join(database.directory, 'password')
   writeFileSync(passwordFile, PASSWORD)
-  const [initdb, words] = unprivileged(join(dirname(POSTGRES.path), 'initdb'), [
+  await runTool('initdb', [
     ...['-D', data, '-U', 'postgres', '-E', 'UTF8', '--locale=C', '--no-sync'],
     ...['--auth=scram-sha-256', `--pwfile=${own(passwordFile)}`],
   ])
-  await promisify(execFile)(initdb, words, { cwd: directory })
-  const port = await freePort()
-  const settings = [`port=${port}`, 'listen_addresses=127.0.0.1', 'unix_socket_directories=']
   if (tls !== undefined) {
     copyFileSync(tls.certificate, join(data, 'server.crt'))
     copyFileSync(tls.key, join(data, 'server.key'))
     own(join(data, 'server.crt'))
     own(join(data, 'server.key'))
-    settings.push('ssl=on')
   }
-  return { directory, data, port, settings }
+  await database.start()
+  return database
 }
 
-export async function startPostgres(tls?: Tls) {
-  const { directory, data, port, settings } = await prepare(tls)
+export async function startStandby(primary: Primary, replication?: Replication): Promise<Postgres> {
+  const standby = await stoppedServer([])
+  await standby.follow(primary, replication)
+  return standby
+}
+
+async function copyAsStandby(primary: Primary, data: string, synchronous: boolean): Promise<void> {
+  rmSync(data, { recursive: true, force: true })
+  await primary.sql(`ALTER SYSTEM SET synchronous_standby_names = '${synchronous ? 'twin' : ''}'`)
+  await primary.sql('SELECT pg_reload_conf()')
+  const source = `host=127.0.0.1 port=${primary.port} user=postgres password=${PASSWORD}`
+  const copying = ['--checkpoint=fast', '--no-sync', '--no-manifest']
+  await runTool('pg_basebackup', ['-D', data, '-d', source, ...copying])
+  const conninfo = `primary_conninfo = '${source} application_name=twin'\n`
+  appendFileSync(join(data, 'postgresql.auto.conf'), conninfo)
+  writeFileSync(join(data, 'standby.signal'), '')
+  own(join(data, 'standby.signal'))
+}
+
+async function streams(primary: Primary, synchronous: boolean): Promise<void> {
+  const streaming = `SELECT FROM pg_stat_replication WHERE application_name = 'twin'
+      AND state = 'streaming' AND sync_state = '${synchronous ? 'sync' : 'async'}'`
+  const isStreaming = async () => (await primary.sql(streaming)).length > 0
+  await until(isStreaming, 'the standby streams', START_MS, 50)
+}
+
+async function killWithChildren(server: ChildProcess): Promise<void> {
+  const ended = once(server, 'exit')
+  // A stopped server starts no further process.
+  server.kill('SIGSTOP')
+  const children = execFileSync('pgrep', ['-P', String(server.pid)], { encoding: 'utf8' })
+  server.kill('SIGKILL')
+  for (const pid of children.trim().split('\n'))
+    try {
+      process.kill(Number(pid), 'SIGKILL')
+    } catch {
+      // The process has ended by itself.
+    }
+  await ended
+}
+
+async function stoppedServer(further: readonly string[]) {
+  const directory = own(mkdtempSync(join(tmpdir(), 'slotcast-postgres-')))
+  const data = join(directory, 'data')
+  // The port stays reserved while the server is down.
+  const [port = 0] = await reservedPorts(1)
+  const settings = [`port=${port}`, ...LOCAL, ...further]
   const url = `postgres://postgres:${PASSWORD}@127.0.0.1:${port}/postgres`
   const logPath = join(directory, 'log')
   const log = openSync(logPath, 'a')
-  let server: ReturnType<typeof spawn> | null = null
+  let server: ChildProcess | null = null
 
   async function connect(to = url): Promise<pg.Client> {
     const client = new pg.Client(to)
@@ -103,19 +170,31 @@ export async function startPostgres(tls?: Tls) {
   /** Ends the server and all of its processes with SIGKILL. */
   async function kill(): Promise<void> {
     if (server?.pid === undefined || server.exitCode !== null) return
-    const ended = once(server, 'exit')
-    // A stopped server starts no further process.
-    server.kill('SIGSTOP')
-    const children = execFileSync('pgrep', ['-P', String(server.pid)], { encoding: 'utf8' })
-    server.kill('SIGKILL')
-    for (const pid of children.trim().split('\n'))
-      try {
-        process.kill(Number(pid), 'SIGKILL')
-      } catch {
-        // The process has ended by itself.
-      }
-    await ended
+    await killWithChildren(server)
     server = null
+  }
+
+  /** Ends the server cleanly and keeps its data. Its standby gets all of its log first. */
+  async function shutDown(): Promise<void> {
+    if (server?.exitCode === null) await Promise.all([once(server, 'exit'), server.kill('SIGINT')])
+    server = null
+  }
+
+  /** Makes this standby a primary. Its connections stay open. */
+  async function promote(): Promise<void> {
+    const [row] = await sql('SELECT pg_promote() AS done')
+    assert.equal(row?.['done'], true, 'the standby was not promoted')
+  }
+
+  /** Replaces this server's data with a copy of `primary`, and starts it at its own address as a streaming standby. */
+  async function follow(
+    primary: Primary,
+    { synchronous = false }: Replication = {},
+  ): Promise<void> {
+    await shutDown()
+    await copyAsStandby(primary, data, synchronous)
+    await start()
+    await streams(primary, synchronous)
   }
 
   const quit = (): boolean | undefined => server?.kill('SIGQUIT')
@@ -127,6 +206,5 @@ export async function startPostgres(tls?: Tls) {
   }
 
   process.once('exit', quit)
-  await start()
-  return { url, port, directory, connect, sql, kill, start, stop }
+  return { url, port, directory, connect, sql, kill, start, shutDown, promote, follow, stop }
 }
