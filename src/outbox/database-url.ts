@@ -1,107 +1,130 @@
-// Turns a URL and the PG… variables into settings for `pg`, with the meaning that they have for psql.
+// Reads the database's URL, its service and the PG… variables, in the order of precedence that they have for psql.
 //
-// No message of this file quotes the URL, since it may hold a password.
+// No message of this file quotes a value, since any part of a broken URL may be a piece of its password.
 
-import { existsSync, readFileSync } from 'node:fs'
-import { homedir } from 'node:os'
-import { join } from 'node:path'
-import { type ConnectionOptions, getCACertificates } from 'node:tls'
-import type { ClientConfig } from 'pg'
-import { parseIntoClientConfig } from 'pg-connection-string'
-import { OperationalError } from '../base/errors.ts'
+import { userInfo } from 'node:os'
+import { serviceOf } from './service-file.ts'
+import {
+  CHOICES,
+  isLibpq,
+  LIBPQ_NAMES,
+  type LibpqName,
+  type Pair,
+  refuse,
+  translate,
+  UNSUPPORTED,
+  variableOf,
+} from './url-parameters.ts'
 
 /** Frameworks add the name of a driver to the scheme, as in `postgresql+psycopg://`. */
-const URL_PARTS = /^(?:jdbc:)?postgres(?:ql)?(?:\+\w+)?:\/\/([^/?#]*)([^?]*)(?:\?(.*))?$/is
-const CONNECT_SECONDS = 10
+const SCHEME = /^(?:jdbc:)?postgres(?:ql)?(?:\+\w+)?:\/\//i
+/** A password may hold a bare `@`, and a `?` that does not begin a parameter. */
+const URL_PARTS = /^(?:((?:(?!\?\w+=)[^/@])*(?:@[^/?@]*)*)@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s
+const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]#]*))(?::(.*))?$/s
+const KEYWORD = /\s*([\w-]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|(?!')((?:[^\s\\]|\\.)*))\s*/gsy
+const STRICT_MODES = ['require', 'verify-ca', 'verify-full']
 
-type Environment = Readonly<Record<string, string | undefined>>
-/** Returns a parameter of the URL, or else its variable. */
-type Setting = (name: string) => string | undefined
+export type Environment = Readonly<Record<string, string | undefined>>
+
+/** A parameter that is not set is empty. */
+export type Settings = Readonly<Record<LibpqName, string>> & {
+  readonly schema: string | null
+  /** The folder that has `.pgpass` and `.postgresql`. */
+  readonly home: string
+}
 
 /**
  * @param url empty: only the variables count
- * @returns the settings to try in turn, since a mode such as `prefer` allows connections with and without TLS
  * @throws OperationalError CONFIG
  */
-export function connectionsOf(url: string, environment: Environment): readonly ClientConfig[] {
-  const [, authority, path = '', query = ''] = URL_PARTS.exec(url || 'postgres://') ?? []
-  if (authority === undefined)
-    return refuse('it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE')
-  if (/[@#]/.test(path + query))
-    refuse('write / ? # and @ in a password or parameter as %2F %3F %23 and %40')
-  if (authority.slice(authority.lastIndexOf('@') + 1).includes(','))
-    refuse('it names several hosts; give one name that leads to the primary')
-  const given = new URLSearchParams(query.replaceAll('+', '%2B'))
-  const setting: Setting = name =>
-    given.get(name) || environment[`PG${name.toUpperCase()}`] || undefined
-  const others = new URLSearchParams([...given].filter(([name]) => !name.startsWith('ssl')))
-  const parsed = parse(`postgres://${authority}${path}?${others}`)
-  const database = given.get('dbname') ?? parsed.database
-  const config: ClientConfig = {
-    ...parsed,
-    ...(database && { database }),
-    fallback_application_name: 'slotcast outbox',
-    connectionTimeoutMillis: 1_000 * (Number(setting('connect_timeout')) || CONNECT_SECONDS),
-    keepAlive: true,
+export function settingsOf(
+  url: string,
+  environment: Environment,
+  warn: (text: string) => void,
+): Settings {
+  const pairs = SCHEME.test(url) ? pairsOfUrl(url.replace(SCHEME, '')) : pairsOfKeywords(url)
+  const { given, schema, impliedMode } = translate(pairs, warn)
+  const home = environment['HOME'] || account()?.homedir || '/nonexistent'
+  const serviceName = given.get('service') ?? environment['PGSERVICE']
+  const service = serviceName ? serviceOf(serviceName, environment, home) : null
+  const settingOf = (name: LibpqName): string => {
+    const variable = variableOf(name)
+    const sources: [string | undefined, string][] = [
+      [given.get(name), name],
+      [service?.get(name), `${name} in the service file`],
+      [variable === null ? undefined : environment[variable], `${variable} (${name})`],
+    ]
+    const choices = CHOICES[name]
+    // An empty choice must not switch off what a variable demands.
+    const [value = '', label] = sources.find(([it]) => (choices ? it : it !== undefined)) ?? []
+    if (value === '') return ''
+    if (value.includes('\0')) refuse(`${label} holds a zero byte`)
+    if (UNSUPPORTED.test(name)) refuse(`the relay does not support ${label}`)
+    if (choices?.includes(value) === false)
+      refuse(`${label} must be ${choices.join(', ').replace(/, (?!.*,)/, ' or ')} for the relay`)
+    return value
   }
-  const host = config.host || environment['PGHOST'] || 'localhost'
-  if (host.startsWith('/')) return [{ ...config, ssl: false }]
-  // JDBC and `pg` write `ssl=true` for a verified connection.
-  const isVerified = setting('sslrootcert') === 'system' || given.get('ssl') === 'true'
-  const mode = setting('sslmode') ?? (isVerified ? 'verify-full' : 'prefer')
-  return tlsChoicesOf(mode, host, setting).map(ssl => ({ ...config, ssl }))
+  const set = Object.fromEntries(LIBPQ_NAMES.map(name => [name, settingOf(name)])) as Settings
+  const user = set.user || account()?.username || refuse('it needs a user')
+  const isSystem = set.sslrootcert === 'system'
+  let sslmode = set.sslmode || (environment['PGREQUIRESSL']?.startsWith('1') ? 'require' : '')
+  if (impliedMode !== null && !STRICT_MODES.includes(sslmode)) sslmode = impliedMode
+  sslmode ||= isSystem ? 'verify-full' : 'prefer'
+  if (isSystem && sslmode !== 'verify-full') refuse('sslrootcert=system needs sslmode=verify-full')
+  if (set.sslnegotiation === 'direct' && !STRICT_MODES.includes(sslmode))
+    refuse('sslnegotiation=direct needs sslmode=require, verify-ca or verify-full')
+  return { ...set, user, dbname: set.dbname || user, sslmode, schema, home }
 }
 
-function parse(url: string): ClientConfig {
+/** A container may run under a number that has no account. */
+function account(): { readonly username: string; readonly homedir: string } | null {
   try {
-    return parseIntoClientConfig(url)
+    return userInfo()
   } catch {
-    return refuse('its host, its port or one of its % escapes is not valid')
+    return null
   }
 }
 
-function tlsChoicesOf(
-  mode: string,
-  host: string,
-  setting: Setting,
-): readonly (ConnectionOptions | false)[] {
-  if (mode === 'disable') return [false]
-  const isSystem = setting('sslrootcert') === 'system'
-  const root = isSystem ? undefined : fileOf(setting, 'sslrootcert', 'root.crt')
-  const cert = fileOf(setting, 'sslcert', 'postgresql.crt')
-  const own = { cert, key: cert && fileOf(setting, 'sslkey', 'postgresql.key') }
-  const base = { ...own, passphrase: setting('sslpassword'), host }
-  const anyName = { ...base, ca: root, checkServerIdentity: (): undefined => undefined }
-  const unverified = { ...base, rejectUnauthorized: false }
-  switch (mode) {
-    case 'allow':
-      return [false, unverified]
-    case 'prefer':
-      return [unverified, false]
-    case 'require':
-      return [root === undefined ? unverified : anyName]
-    case 'verify-ca':
-      return root === undefined ? refuse('sslmode=verify-ca needs sslrootcert') : [anyName]
-    case 'verify-full': {
-      const usual = (['bundled', 'system', 'extra'] as const).flatMap(getCACertificates)
-      return [{ ...base, ca: root ?? usual }]
+function pairsOfUrl(rest: string): Pair[] {
+  const [, login = '', places = '', dbname = '', query = ''] = URL_PARTS.exec(rest) ?? []
+  const parameters = query.split('&').flatMap(each => (each === '' ? [] : [cut(each, '=')]))
+  const strange = parameters.filter(([name]) => !isLibpq(name))
+  if (/[@#]/.test(dbname + strange.join()))
+    refuse('write / ? # and @ in a password or parameter as %2F %3F %23 and %40')
+  const hosts = places.split(',').map(place => {
+    const [, address, name, port = ''] =
+      HOST_AND_PORT.exec(place) ?? refuse('a host must be a name, or an IPv6 address in [ ]')
+    return { host: address ?? name, port }
+  })
+  const [user, password] = cut(login, ':')
+  const host = hosts.map(each => each.host).join()
+  const port = hosts.map(each => each.port).join()
+  const parts = Object.entries({ password, user, host, port, dbname }).filter(([, it]) => it !== '')
+  return [...parts, ...parameters].map(([name, value]) => [decoded(name), decoded(value)])
+}
+
+function pairsOfKeywords(text: string): Pair[] {
+  const found = [...text.matchAll(KEYWORD)]
+  if (found.map(([whole]) => whole).join('') !== text)
+    refuse('it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, or host=… dbname=…')
+  return found.map(([, name = '', quoted, bare = '']) => [
+    name,
+    (quoted ?? bare).replace(/\\(.)/gs, '$1'),
+  ])
+}
+
+function cut(text: string, separator: string): Pair {
+  const [first = '', ...rest] = text.split(separator)
+  return [first, rest.join(separator)]
+}
+
+/** A percent sign that begins no escape of UTF-8 stands for itself, as it does for `pg`. */
+function decoded(text: string): string {
+  return text.replace(/(?:%[\da-f]{2})+/gi, escapes => {
+    try {
+      return decodeURIComponent(escapes)
+    } catch {
+      return escapes
     }
-    default:
-      return refuse('sslmode must be disable, allow, prefer, require, verify-ca or verify-full')
-  }
-}
-
-/** @param usual the file in ~/.postgresql that is read if the setting is absent */
-function fileOf(setting: Setting, name: string, usual: string): Buffer | undefined {
-  const path = setting(name) ?? join(homedir(), '.postgresql', usual)
-  if (setting(name) === undefined && !existsSync(path)) return undefined
-  try {
-    return readFileSync(path)
-  } catch (error) {
-    return refuse(`${name}: ${(error as Error).message}`)
-  }
-}
-
-function refuse(why: string): never {
-  throw new OperationalError('CONFIG', `the database's URL: ${why}`)
+  })
 }
