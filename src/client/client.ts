@@ -65,6 +65,13 @@ export type ClientCloseOptions = {
   readonly flushMs?: number
 }
 
+export type AddingParts = Pick<QueueHost, 'locator' | 'version'> & {
+  readonly partitioner: Partitioner
+}
+
+/** The relay of the outbox adds its jobs through these parts, because it must give some of them up together. */
+export const addingParts = new WeakMap<Client, AddingParts>()
+
 export class Client implements Executor {
   readonly streams: Streams
   readonly groups: Groups
@@ -118,6 +125,7 @@ export class Client implements Executor {
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
     const version = new ClusterVersion(this.#submit.bind(this, ['PING']), lanes)
     const partitioner = new Partitioner(locator, settings, lanes, new ScheduleSender(calls))
+    addingParts.set(this, { partitioner, locator, version })
     const open = (): number => this.#dispatcher.open
     const adder = new Adder({ partitioner, locator, version, writes: this.#writes, open }, settings)
     const hasMiddleware = settings.middleware.add !== null

@@ -3,6 +3,13 @@
 import pg from 'pg'
 import { OperationalError } from '../base/errors.ts'
 
+/** The class of SQLSTATEs for a value that cannot be converted, such as text that is not UTF-8. */
+export const DATA_EXCEPTION = '22'
+export const LOCK_NOT_AVAILABLE = '55P03'
+export const QUERY_CANCELED = '57014'
+/** The last two are the classes of violated constraints and of errors that a trigger raises. */
+const STATEMENT_STATES = [DATA_EXCEPTION, LOCK_NOT_AVAILABLE, QUERY_CANCELED, '23', 'P0']
+
 export class DatabaseFailure extends OperationalError {
   /** The SQLSTATE, or '' if the server has sent none. */
   readonly state: string
@@ -10,6 +17,11 @@ export class DatabaseFailure extends OperationalError {
   constructor(text: string, cause?: unknown) {
     super('PEER', `the database: ${text}`, cause)
     this.state = (cause instanceof pg.DatabaseError && cause.code) || ''
+  }
+
+  /** Whether the server has refused only a statement, so that the connection is as good as before. */
+  get concernsStatement(): boolean {
+    return STATEMENT_STATES.some(state => this.state.startsWith(state))
   }
 }
 

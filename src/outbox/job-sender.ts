@@ -1,132 +1,134 @@
-// Adds the jobs of some rows to the cluster, and reports which are stored, which never can be, and why others wait.
+// The relay's side of the cluster.
 //
-// The client keeps jobs in order for as long as it gives none of them up. If one job reached its deadline, a later one
-// could be stored without it. So several jobs have no deadline that matters, and are given up together by closing the
-// client.
+// Its client stays open through every failure, because the client remembers which queues have partitions. A new one
+// would make a plain queue in place of a partitioned one that is waiting for its restore.
 
 import { status } from '@grpc/grpc-js'
-import { OperationalError } from '../base/errors.ts'
-import { getOrMake } from '../base/get-or-make.ts'
-import { limits } from '../base/limits.ts'
 import type { Ms } from '../base/types.ts'
-import type { Client } from '../client/client.ts'
-import { RefusedError, ReplyError, SlotcastError, UsageError } from '../client/errors.ts'
-import { JsonText } from '../client/jobs/payload.ts'
-import type { Queue } from '../client/jobs/queue.ts'
-import type { Rejection, Row } from './table.ts'
+import { type AddingParts, addingParts, type Client } from '../client/client.ts'
+import { ReplyError, UsageError } from '../client/errors.ts'
+import type { Destination } from '../client/jobs/new-job.ts'
+import { jobOf, type QueueOptions, type RowJob } from './row-job.ts'
+import { type Isolation, type Outcome, Shipment } from './shipment.ts'
+import type { Row } from './table.ts'
 
-const GIVE_UP_MS: Ms = 10_000
-/** A lone job can be overtaken by none, and the error of its deadline names the cause. */
-const LONE_DEADLINE_MS: Ms = GIVE_UP_MS / 2
-const FAR_DEADLINE_MS: Ms = 24 * 60 * 60_000
-const LATEST_AT: Ms = Date.UTC(10_000, 0)
+/** The ids must outlast the relay's own retries, and the takeover by another relay. */
+export const REMEMBER_MS_MIN: Ms = 60_000
 /** A smaller row fits into a message however `cluster.grpc.message_bytes_max` is set. */
 const FITTING_BYTES = 60 * 1024
-/** These reasons concern one row or one queue. Any other error concerns the cluster, and the row waits. */
-const REJECTING = [
-  'ERR',
-  'WRONGTYPE',
-  'NOPERM',
-  'DATALOSS',
-  'QUEUE_DELETED',
-  'QUEUE_BEING_DELETED',
-  'ID_NOT_HIGHER',
-]
-
-export type Sent = {
-  readonly stored: readonly Row[]
-  readonly rejected: readonly Rejection[]
-  /** Why the other rows have to be sent again. Null: there are none. */
-  readonly failure: Error | null
-}
+const ALONE_MS: Ms = 5_000
+const PING_MS: Ms = 3_000
 
 export class JobSender {
   readonly #connect: () => Promise<Client>
-  readonly #rememberIdsMs: Ms | null
-  #client: Promise<Client> | null = null
+  readonly #rememberIdsMs: Ms | undefined
+  #connecting: Promise<Client> | null = null
+  #client: Client | null = null
+  /** Most rows have the same queue as the row before them. */
+  #destination: Destination | null = null
+  /** Whether a node has ended a call because of a message that was too large. */
+  #hasMetLimit = false
+  #lastAlone: Promise<unknown> = Promise.resolve()
 
   /** @param rememberIdsMs null: the broker's default applies */
   constructor(connect: () => Promise<Client>, rememberIdsMs: Ms | null) {
     this.#connect = connect
-    this.#rememberIdsMs = rememberIdsMs
+    this.#rememberIdsMs = rememberIdsMs ?? undefined
   }
 
-  /** @throws OperationalError */
-  connect(): Promise<Client> {
-    this.#client ??= this.#connect().catch((error: unknown) => {
-      this.#client = null
+  /** The methods that concern jobs need this to have succeeded once. @throws OperationalError */
+  async connect(): Promise<void> {
+    this.#connecting ??= this.#connect().catch((error: unknown) => {
+      this.#connecting = null
       throw error
     })
-    return this.#client
+    this.#client = await this.#connecting
   }
 
   async close(): Promise<void> {
-    const client = this.#client
-    this.#client = null
-    await client?.then(
-      connected => connected.close({ flushMs: 0 }),
+    await this.#connecting?.then(
+      client => client.close({ flushMs: 0 }),
       () => {},
     )
   }
 
-  /** @throws OperationalError if no node can be reached */
-  async send(rows: readonly Row[]): Promise<Sent> {
-    const client = await this.connect()
-    const queues = new Map<string, Queue>()
-    const options = this.#rememberIdsMs === null ? {} : { rememberIdsMs: this.#rememberIdsMs }
-    const queueOf = (name: string): Queue =>
-      getOrMake(queues, name, () => client.queue(name, options))
-    const deadlineMs = rows.length === 1 ? LONE_DEADLINE_MS : FAR_DEADLINE_MS
-    let isGivenUp = false
-    const timer = setTimeout(() => {
-      isGivenUp = true
-      void this.close()
-    }, GIVE_UP_MS)
-    const outcomes = await Promise.allSettled(rows.map(row => add(row, queueOf, deadlineMs)))
-    clearTimeout(timer)
-    const stored: Row[] = []
-    const rejected: Rejection[] = []
-    let failure: Error | null = null
-    for (const [i, outcome] of outcomes.entries()) {
-      const row = rows[i] as Row
-      if (outcome.status === 'fulfilled') stored.push(row)
-      else if (!(outcome.reason instanceof SlotcastError)) throw outcome.reason
-      else if (
-        isRejection(outcome.reason) ||
-        (rows.length === 1 && isOversized(row, outcome.reason))
-      )
-        rejected.push({ row, reason: outcome.reason.message })
-      else {
-        const why = isGivenUp ? `no answer within ${GIVE_UP_MS} ms` : outcome.reason.message
-        failure ??= new OperationalError('PEER', `the cluster: ${why}`, outcome.reason)
-      }
+  /** Whether any node answers. */
+  async reachesCluster(): Promise<boolean> {
+    return await (this.#client as Client).execute(['PING'], { deadlineMs: PING_MS }).then(
+      () => true,
+      error => error instanceof ReplyError && error.code === 'NOPERM',
+    )
+  }
+
+  /** How many streams take the jobs of a queue, as far as is known. */
+  streamsOf(queue: string): number {
+    return partsOf(this.#client).locator.keysOf(queue).length || 1
+  }
+
+  /** @throws UsageError */
+  jobOf(row: Row): RowJob {
+    return jobOf(row, this.#destinationOf)
+  }
+
+  ship(jobs: readonly RowJob[]): Shipment {
+    const shipment = new Shipment(partsOf(this.#client), jobs, this.#isolation)
+    void shipment.sent.then(({ stop }) => {
+      this.#hasMetLimit ||= stop !== null && isOversized(stop.cause)
+    })
+    return shipment
+  }
+
+  readonly #destinationOf = (name: string, options: QueueOptions): Destination => {
+    const { rememberIdsMs = this.#rememberIdsMs, partitions } = options
+    const last = this.#destination
+    if (last?.name === name && last.rememberIdsMs === rememberIdsMs && partitions === undefined)
+      return last
+    // The handle checks the name and the options.
+    this.#client?.queue(name, options as object)
+    this.#destination = {
+      name,
+      partitions: undefined,
+      schema: null,
+      rememberIdsMs: rememberIdsMs && Math.max(rememberIdsMs, REMEMBER_MS_MIN),
+      propagator: null,
+      hasMiddleware: false,
     }
-    return { stored, rejected, failure }
+    return this.#destination
+  }
+
+  /** A node ends the whole call for a message that is too large, so only a row that is sent alone can be blamed. */
+  readonly #isolation: Isolation = rowJob => {
+    if (!this.#hasMetLimit || rowJob.row.bytes <= FITTING_BYTES) return null
+    return signal => {
+      const outcome = this.#lastAlone.then(() => this.#addAlone(rowJob, signal))
+      this.#lastAlone = outcome
+      return outcome
+    }
+  }
+
+  async #addAlone({ job }: RowJob, signal: AbortSignal): Promise<Outcome> {
+    let client: Client | undefined
+    try {
+      signal.throwIfAborted()
+      client = await this.#connect()
+      const { partitioner } = partsOf(client)
+      const outcome = await new Promise<object>(settle => {
+        partitioner.add(job, { deadlineMs: ALONE_MS }, { settle })
+      })
+      if (!(outcome instanceof Error)) return null
+      return isOversized(outcome) ? new UsageError(outcome.message) : outcome
+    } catch (error) {
+      return error as Error
+    } finally {
+      await client?.close({ flushMs: 0 })
+    }
   }
 }
 
-async function add(
-  { job, bytes }: Row,
-  queueOf: (name: string) => Queue,
-  deadlineMs: Ms,
-): Promise<unknown> {
-  if (job === null)
-    throw new UsageError(`the row has ${bytes} bytes, and the limit is ${limits.valueBytesMax}`)
-  const { queue, json, id, order, at } = job
-  if (at !== null && at > LATEST_AT) throw new UsageError('run_at is too far in the future')
-  // Many frameworks write an empty text where they mean none.
-  const options = { id, deadlineMs, ...(order && { order }), ...(at !== null && { at }) }
-  return await queueOf(queue).add(new JsonText(json), options)
+function partsOf(client: Client | null): AddingParts {
+  return addingParts.get(client as Client) as AddingParts
 }
 
-function isRejection(error: SlotcastError): boolean {
-  if (error instanceof UsageError) return true
-  if (!(error instanceof ReplyError) || error instanceof RefusedError) return false
-  return !error.retryable && REJECTING.includes(error.reason)
-}
-
-/** A node ends the whole call for a message that is too large, so only a row that was sent alone can be blamed. */
-function isOversized({ bytes }: Row, { cause }: SlotcastError): boolean {
-  const code = (cause as { readonly code?: unknown } | undefined)?.code
-  return bytes > FITTING_BYTES && code === status.RESOURCE_EXHAUSTED
+function isOversized({ cause }: Error): boolean {
+  return (cause as { readonly code?: unknown } | undefined)?.code === status.RESOURCE_EXHAUSTED
 }

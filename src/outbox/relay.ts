@@ -1,38 +1,42 @@
-// The relay: reads rows, adds their jobs, and then deletes the rows. It goes on through failures of either side.
-//
-// Each job has the id of its row, so a row that is read again adds no second job.
+// The relay: keeps its lock, moves rows while it has the lock, and measures how long they wait. It goes on through
+// failures of either side.
 
 import { OperationalError } from '../base/errors.ts'
-import type { Counter, Metrics } from '../base/metrics.ts'
+import type { Metrics } from '../base/metrics.ts'
 import type { Ms } from '../base/types.ts'
 import type { RetryClock } from '../system/retry.ts'
+import type { Connection } from './connection.ts'
 import { DatabaseFailure } from './database-failure.ts'
 import type { JobSender } from './job-sender.ts'
+import { Mover } from './mover.ts'
 import type { RelayLock } from './relay-lock.ts'
-import { isUnreadableRow, type OutboxTable, type Row, type Survey } from './table.ts'
+import { Settler } from './settler.ts'
+import type { OutboxTable, Survey } from './table.ts'
+import { type DatabaseSource, Troubles } from './troubles.ts'
 
-const ROWS_MAX = 4_096
-/** A read asks for at most so many times the rows of a read that was cut short, which spares PostgreSQL large rows. */
-const GROWTH = 4
 const BUSY_POLL_MS: Ms = 10
 const IDLE_POLL_MS: Ms = 100
-/** The relay polls less often once no row has come for this long. */
+/** The relay polls less often once no row has come for this long, or while so many queues are on sidings. */
 const BUSY_MS: Ms = 60_000
+const MANY_SIDINGS = 256
 const RETRY_MS: Ms = 500
 const LOCK_MS: Ms = 1_000
-/** After a failure of the cluster, the lock is left to relays that may reach it. */
+/** A relay that has been unable to work for this long leaves the lock to others for YIELD_MS. */
+const UNABLE_MS: Ms = 8_000
 const YIELD_MS: Ms = 2 * LOCK_MS
 const SURVEY_MS: Ms = 2_000
 /** A survey gets slower while an old transaction is open, so it is followed by a pause of so many times its length. */
 const SURVEY_PAUSES = 20
-/** A lasting failure is logged again after this time. */
-const REPEAT_MS: Ms = 60_000
-
-type Side = 'database' | 'cluster'
+const SURVEY_MS_MAX: Ms = 30_000
+/** The database counts as down while a query has waited for this long. */
+const OVERDUE_MS: Ms = 3_000
+const BACKLOG_SECONDS = 10
 
 export type RelayPorts = {
   readonly table: OutboxTable
   readonly lock: RelayLock
+  /** The table and the lock have one each. */
+  readonly connections: readonly Connection[]
   readonly sender: JobSender
   readonly clock: RetryClock
   readonly say: (text: string) => void
@@ -40,154 +44,180 @@ export type RelayPorts = {
 
 export class Relay {
   readonly #ports: RelayPorts
-  readonly #jobs: Counter
-  readonly #errors: Counter
-  /** The failures that still last, as they were last logged. */
-  readonly #failing = new Map<Side, { readonly text: string; readonly at: Ms }>()
-  #count = ROWS_MAX
-  #rowsAt: Ms
-  #yieldsUntil: Ms = 0
+  readonly #troubles: Troubles
+  readonly #settler: Settler
+  readonly #mover: Mover
+  #yieldedAt: Ms = -Infinity
+  #cutOffAt: Ms = -Infinity
+  #lastSurveyMs: Ms = 0
   #wasActive: boolean | null = null
   #survey: Survey = { oldestAgeSeconds: null, rejectedRows: 0 }
   #surveyedAt: Ms
 
   constructor(ports: RelayPorts, metrics: Metrics) {
-    this.#ports = ports
-    this.#rowsAt = ports.clock.monotonic()
-    this.#surveyedAt = this.#rowsAt
-    this.#jobs = metrics.counter(
+    const { lock, clock, say } = ports
+    const jobs = metrics.counter(
       'outbox_jobs_total',
       'Rows that were deleted because their jobs are stored.',
     )
-    this.#errors = metrics.counter(
+    const errors = metrics.counter(
       'outbox_errors_total',
       'Failures of the database or the cluster.',
     )
+    const troubles = new Troubles(errors, clock, say)
+    const settler = new Settler({ ...ports, troubles, jobs })
+    this.#ports = ports
+    this.#surveyedAt = clock.monotonic()
+    this.#troubles = troubles
+    this.#settler = settler
+    this.#mover = new Mover({ ...ports, settler, troubles, hasLock: () => lock.isHeld })
     const gauge = (name: string, help: string, read: () => number | boolean): void =>
-      metrics.gauge({ name, help, read: () => Number(read()) })
+      metrics.gauge({ name: `outbox_${name}`, help, read: () => Number(read()) })
     gauge(
-      'outbox_oldest_row_age_seconds',
+      'oldest_row_age_seconds',
       'How long the first waiting row has existed.',
       () => this.#ageSeconds,
     )
     gauge(
-      'outbox_rejected_rows',
+      'rejected_rows',
       'Rows that stay in the table with a reason.',
       () => this.#survey.rejectedRows,
     )
-    gauge('outbox_active', '1 on the relay that works.', () => ports.lock.isHeld)
-    gauge('outbox_database_up', '0 while queries fail.', () => !this.#failing.has('database'))
+    gauge(
+      'undeleted_rows',
+      'Rows that are done, but locked or otherwise kept in the table.',
+      () => settler.size,
+    )
+    gauge(
+      'waiting_queues',
+      'Queues for which the cluster takes no jobs.',
+      () => this.#mover.heldQueues,
+    )
+    gauge(
+      'active',
+      '1 on the relay that works.',
+      () => lock.isHeld && troubles.lastingMs(['read']) === null,
+    )
+    gauge('database_up', '0 while queries fail or are overdue.', () => this.#downMs === null)
   }
 
-  /** While the database does not answer, a row may have waited since the last survey. */
+  /** How long the database has been down. Null: it is up. */
+  get #downMs(): Ms | null {
+    const waitingMs = this.#ports.connections.reduce((most, it) => Math.max(most, it.waitingMs), 0)
+    const failingMs = this.#troubles.lastingMs()
+    return failingMs === null && waitingMs < OVERDUE_MS ? null : Math.max(failingMs ?? 0, waitingMs)
+  }
+
+  /** While the database is down, a row may have waited for all that time. */
   get #ageSeconds(): number {
     const { oldestAgeSeconds } = this.#survey
-    if (oldestAgeSeconds === null && !this.#failing.has('database')) return 0
-    return (oldestAgeSeconds ?? 0) + (this.#ports.clock.monotonic() - this.#surveyedAt) / 1_000
+    const sinceMs = this.#ports.clock.monotonic() - this.#surveyedAt
+    const seen = oldestAgeSeconds === null ? 0 : oldestAgeSeconds + sinceMs / 1_000
+    return Math.max(seen, (this.#downMs ?? 0) / 1_000)
   }
 
   /** Resolves after `signal`, once the rows on their way are settled. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all([
-      this.#repeat(signal, () => this.#keepLock()),
-      this.#repeat(signal, () => this.#look()),
-      this.#repeat(signal, () => this.#move()),
+      this.#repeat(signal, 'lock', () => this.#keepLock()),
+      this.#repeat(signal, 'survey', () => this.#look()),
+      this.#repeat(signal, 'read', () => this.#move()),
     ])
+    await this.#mover.halt(false)
   }
 
   /** @param step returns the pause before the next one */
-  async #repeat(signal: AbortSignal, step: () => Promise<Ms>): Promise<void> {
+  async #repeat(
+    signal: AbortSignal,
+    source: DatabaseSource,
+    step: () => Promise<Ms>,
+  ): Promise<void> {
     while (!signal.aborted) {
-      const pauseMs = await step().catch((error: unknown) => this.#failed(error))
+      const pauseMs = await step().catch((error: unknown) => this.#failed(source, error))
       if (pauseMs > 0) await this.#ports.clock.sleep(pauseMs, signal)
     }
   }
 
   async #keepLock(): Promise<Ms> {
-    const { lock, clock, sender, say } = this.#ports
-    if (clock.monotonic() < this.#yieldsUntil) {
+    const { lock, connections, clock, sender, say } = this.#ports
+    const troubles = this.#troubles
+    if (lock.isHeld && this.#isUnable()) {
+      this.#yieldedAt = clock.monotonic()
       lock.release()
-      return RETRY_MS
+      return YIELD_MS
     }
     // A relay that cannot reach the cluster leaves the lock alone.
-    if (!lock.isHeld) await sender.connect()
-    await lock.take()
+    await sender.connect()
+    if (lock.isStandingBy && !(await sender.reachesCluster())) {
+      this.#cutOffAt = clock.monotonic()
+      throw new OperationalError('PEER', 'the cluster: no node answers')
+    }
+    troubles.end('connect', 'the cluster answers again')
+    // After an outage of the cluster, the other relay should go on, because it knows which queues had partitions.
+    if (clock.monotonic() - this.#cutOffAt < UNABLE_MS + YIELD_MS) return LOCK_MS
+    await lock.take().catch((error: DatabaseFailure) => {
+      // The other connection has probably gone the same way, and might take longer to notice.
+      if (error.state === '') for (const connection of connections) connection.close()
+      throw error
+    })
+    troubles.databaseWorked('lock')
     if (lock.isHeld !== this.#wasActive)
       say(lock.isHeld ? 'this relay works' : 'another relay works, and this one stands by')
     this.#wasActive = lock.isHeld
+    const renewalFailure = connections.find(it => it.renewalFailure)?.renewalFailure
+    if (renewalFailure) troubles.databaseFailed('renewal', renewalFailure)
+    else troubles.databaseWorked('renewal')
     return LOCK_MS
   }
 
+  #isUnable(): boolean {
+    if (this.#ports.clock.monotonic() - this.#yieldedAt < UNABLE_MS + YIELD_MS) return false
+    return (
+      (this.#troubles.lastingMs(['read']) ?? 0) >= UNABLE_MS || this.#mover.isCutOffFor(UNABLE_MS)
+    )
+  }
+
   async #look(): Promise<Ms> {
-    const { table, clock } = this.#ports
+    const { table, lock, clock } = this.#ports
+    const wasOld = (this.#survey.oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS
     const since = clock.monotonic()
     this.#survey = await table.survey()
     this.#surveyedAt = clock.monotonic()
-    this.#recovered('database')
-    const pauseMs = SURVEY_PAUSES * (this.#surveyedAt - since)
-    return Math.min(Math.max(SURVEY_MS, pauseMs), REPEAT_MS)
+    const { oldestAgeSeconds } = this.#survey
+    if (lock.isHeld && oldestAgeSeconds !== null) await this.#mover.findStrays()
+    // One slow survey may only have waited for the database to come back.
+    const tookMs = Math.min(clock.monotonic() - since, this.#lastSurveyMs)
+    this.#lastSurveyMs = clock.monotonic() - since
+    this.#troubles.databaseWorked('survey')
+    const isOld = wasOld && (oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS
+    const cause = lock.isHeld
+      ? 'behind a backlog'
+      : 'for the relay that has the lock, whose log tells why'
+    if (isOld && !this.#troubles.isAny) this.#troubles.begin('backlog', `rows wait ${cause}`, false)
+    else this.#troubles.end('backlog')
+    return Math.min(Math.max(SURVEY_MS, SURVEY_PAUSES * tookMs), SURVEY_MS_MAX)
   }
 
   async #move(): Promise<Ms> {
-    const { table, lock, clock } = this.#ports
-    if (!lock.isHeld || clock.monotonic() < this.#yieldsUntil) {
-      table.rewind()
+    const { lock, clock } = this.#ports
+    const mover = this.#mover
+    if (!lock.isHeld) {
+      await mover.halt(lock.isStandingBy)
+      if (lock.isStandingBy) this.#troubles.databaseWorked('read')
       return IDLE_POLL_MS
     }
-    try {
-      const rows = await table.read(this.#count)
-      // After a long pause of this process, another relay may have moved these rows, and their ids may be forgotten.
-      if (!lock.isHeld) table.rewind()
-      else if (rows.length > 0) await this.#settle(rows)
-      const limit = table.isCaughtUp ? ROWS_MAX : Math.max(1, GROWTH * rows.length)
-      this.#count = Math.min(limit, ROWS_MAX)
-    } catch (error) {
-      const wasAlone = this.#count === 1
-      table.rewind()
-      this.#count = 1
-      if (!isUnreadableRow(error)) throw error
-      if (wasAlone) {
-        await table.rejectFirst(error)
-        this.#ports.say(`rejected a row: ${error.message}`)
-      }
-    }
-    if (!table.isCaughtUp) return 0
-    return clock.monotonic() - this.#rowsAt < BUSY_MS ? BUSY_POLL_MS : IDLE_POLL_MS
-  }
-
-  async #settle(rows: readonly Row[]): Promise<void> {
-    const { table, sender, clock, say } = this.#ports
-    const { stored, rejected, failure } = await sender.send(rows)
-    // Were the reasons stored last, a crash could leave a rejected row waiting behind the later jobs of its key.
-    await table.reject(rejected)
-    await table.delete(stored)
-    this.#jobs.add(stored.length)
-    this.#rowsAt = clock.monotonic()
-    const [first] = rejected
-    if (first !== undefined) {
-      const others = rejected.length > 1 ? ` and ${rejected.length - 1} more` : ''
-      say(`rejected the row at position ${first.row.position}${others}: ${first.reason}`)
-    }
-    if (failure !== null) throw failure
-    this.#recovered('cluster')
+    const hasMore = await mover.step()
+    this.#troubles.databaseWorked('read')
+    if (hasMore) return 0
+    const isBusy = clock.monotonic() - mover.movedAt < BUSY_MS && mover.sidings < MANY_SIDINGS
+    return isBusy && !this.#settler.isFull ? BUSY_POLL_MS : IDLE_POLL_MS
   }
 
   /** @returns the pause before the next attempt */
-  #failed(error: unknown): Ms {
+  #failed(source: DatabaseSource, error: unknown): Ms {
     if (!(error instanceof OperationalError)) throw error
-    const now = this.#ports.clock.monotonic()
-    const kind = error instanceof DatabaseFailure ? 'database' : 'cluster'
-    if (kind === 'cluster') this.#yieldsUntil = now + YIELD_MS
-    this.#errors.add()
-    const logged = this.#failing.get(kind)
-    if (logged?.text !== error.message || now - logged.at >= REPEAT_MS) {
-      this.#failing.set(kind, { text: error.message, at: now })
-      this.#ports.say(`rows wait for ${error.message}`)
-    }
+    if (error instanceof DatabaseFailure) this.#troubles.databaseFailed(source, error)
+    else this.#troubles.begin('connect', `rows wait for ${error.message}`)
     return RETRY_MS
-  }
-
-  #recovered(kind: Side): void {
-    if (this.#failing.delete(kind)) this.#ports.say(`the ${kind} works again`)
   }
 }

@@ -13,11 +13,17 @@ export const OLD_LOCK_CLASS = 0x736c6f74
 /** Later relays hold this lock, and on a table of 0.5 the old one too. */
 export const LOCK_CLASS = OLD_LOCK_CLASS + 1
 
-/** @throws OperationalError CONFIG */
-export function tableNameOf(text: string): TableName {
+/** @param schema comes from the URL, and applies if the name has none @throws OperationalError CONFIG */
+export function tableNameOf(text: string, schema: string | null = null): TableName {
   const name = parseTableName(text)
   if (name === null) throw new OperationalError('CONFIG', `--table must be ${TABLE_NAME_RULE}`)
-  return name
+  if (schema === null || name.text !== name.withoutSchema) return name
+  const qualified = parseTableName(`${schema}.${text}`)
+  if (qualified !== null) return qualified
+  throw new OperationalError(
+    'CONFIG',
+    `with the URL's schema, the table must be ${TABLE_NAME_RULE}`,
+  )
 }
 
 /** The text has no percent sign and no colon, which Django and Alembic would take for parameters. */

@@ -1,53 +1,73 @@
-// Reads committed rows of the outbox in the order of their positions, and deletes or rejects them.
+// The relay's statements: they read committed rows in the order of their positions, and delete or reject them.
 //
-// A row gets its position before its transaction commits, so it may appear behind rows that were read already. Each
-// read therefore keeps its snapshot, and the next one goes back to the lowest position of the transactions that have
-// ended since. Reading from the start each time would be simpler, but while any old transaction is open, such a read
-// passes over every row that has been deleted since that transaction began.
-//
-// Only numbers and the table's name become SQL. Nothing depends on the session, so a pooler may stand in between.
+// Only numbers, the table's name and the reasons of rejections become SQL. Nothing depends on the session, so a pooler
+// may stand in between. The server itself limits each statement, so none outlives the relay's patience.
 
+import pg from 'pg'
 import { limits } from '../base/limits.ts'
 import type { Ms } from '../base/types.ts'
-import type { Connection, Values } from './connection.ts'
-import { DatabaseFailure } from './database-failure.ts'
+import type { RetryClock } from '../system/retry.ts'
+import type { Connection, Result, Values } from './connection.ts'
+import type { Cursor } from './cursor.ts'
+import {
+  DATA_EXCEPTION,
+  DatabaseFailure,
+  LOCK_NOT_AVAILABLE,
+  QUERY_CANCELED,
+} from './database-failure.ts'
 import type { TableName } from './schema.ts'
+import { createAdvice, factsOf, factsQueryOf, type TableFacts } from './table-facts.ts'
 
 /** A read ends with the row that reaches this size. */
-const READ_BYTES = 4 * 1024 * 1024
-const LOWEST_POSITION = -(2n ** 63n)
+export const READ_BYTES = 4 * 1024 * 1024
 const REASON_LENGTH_MAX = 1_000
-/** The class of SQLSTATEs for a value that cannot be converted, such as text that is not UTF-8. */
-const DATA_EXCEPTION = '22'
 const NO_SUCH_COLUMN = '42703'
-const POSTGRES_MIN = 130_000
+/** The class of SQLSTATEs for a missing table, column or permission. */
+const ACCESS_RULE = '42'
+/** The limit doubles while statements exceed it, and returns to this once none has been slow for SLOW_MS. */
+const STATEMENT_MS: Ms = 8_000
+const SLOW_MS: Ms = 5 * 60_000
+/** The server's own error should come before the relay gives the connection up. */
+const GRACE_MS: Ms = 2_000
+const TABLE_LOCK_MS: Ms = 2_000
+const ROW_LOCK_MS: Ms = 50
 
 /** The table is mostly empty when it is analysed, so the planner would scan and sort a whole backlog for each read. */
 const BY_INDEX = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
   .map(name => `SET LOCAL ${name} = off;`)
   .join(' ')
-const BYTES = `octet_length(data::text)::bigint + octet_length(queue) + octet_length(id)
-  + coalesce(octet_length(order_key), 0)`
+const QUEUE_HASH = 'hashtextextended(queue COLLATE "C", 0)'
 
-export type Row = {
+/** A position alone may name another row later, as after a failover of the database. */
+export type RowKey = {
   readonly position: string
-  /** In Unix seconds. It tells the row from a later one with the same position, as after a failover of the database. */
-  readonly createdAt: number
-  readonly bytes: number
-  /** Null: the row is too large to be read. */
-  readonly job: RowJob | null
+  /** In Unix seconds, exactly as PostgreSQL has written them. */
+  readonly insertedAt: string
 }
 
-export type RowJob = {
+export type Row = RowKey & {
+  readonly bytes: number
+  /** This number stands for the queue's name in SQL. */
+  readonly queueHash: string
+  /** A text tells why the columns cannot be read. */
+  readonly columns: Columns | string
+}
+
+export type Columns = {
   readonly queue: string
   readonly json: string
   readonly id: string
   readonly order: string | null
   /** Null: the job is due. */
   readonly at: Ms | null
+  readonly options: string | null
 }
 
-export type Rejection = { readonly row: Row; readonly reason: string }
+/** A row that has to leave the table or, with a reason, can never become a job. */
+export type Verdict = RowKey & { readonly reason: string | null }
+
+/** The rows of only these queues, or of all others. */
+export type QueueFilter = { readonly only: boolean; readonly hashes: readonly string[] }
 
 export type Survey = {
   /** Null: no row waits. */
@@ -58,192 +78,268 @@ export type Survey = {
 export class OutboxTable {
   readonly #connection: Connection
   readonly #name: TableName
-  /** The rows from this position on may be unread. Null: all rows of the last snapshot were read. */
-  #from: bigint | null = LOWEST_POSITION
-  #snapshot: string | null = null
-  /** The first waiting row that a survey has seen since the last read. */
-  #surveyed: bigint | null = null
+  readonly #clock: RetryClock
+  readonly #factsQuery: string
+  #facts: TableFacts | null = null
+  #statementMs = STATEMENT_MS
+  #slowAt: Ms = 0
 
-  constructor(connection: Connection, name: TableName) {
+  constructor(connection: Connection, name: TableName, clock: RetryClock) {
     this.#connection = connection
     this.#name = name
+    this.#clock = clock
+    this.#factsQuery = factsQueryOf(name)
   }
 
   /** @throws DatabaseFailure, which names what is missing */
-  async check(): Promise<void> {
+  async check(): Promise<TableFacts> {
     const { text, sql } = this.#name
-    const [[facts] = []] = await this.#connection.query(
-      `SELECT current_setting('server_version_num')::int, current_setting('transaction_read_only')::bool,
-        current_database(), current_user, t IS NOT NULL, has_table_privilege(t, 'SELECT'),
-        has_table_privilege(t, 'UPDATE') OR has_any_column_privilege(t, 'UPDATE'),
-        has_table_privilege(t, 'DELETE'), row_security_active(t)
-      FROM to_regclass($1) t`,
-      [sql],
-    )
-    const [version, isReadOnly, database, user, exists, select, update, remove, isHidden] =
-      facts ?? []
-    const create = `create it with \`slotcast outbox schema --table ${text}\``
-    if (Number(version) < POSTGRES_MIN) fail('the outbox needs PostgreSQL 13 or later')
-    if (isReadOnly) fail('it is read-only, as a replica is; the relay needs the primary')
-    if (!exists) fail(`${user} finds no table ${text} in ${database}; ${create}`)
-    if (!select || !update || !remove)
-      fail(`${user} lacks a permission: GRANT SELECT, UPDATE, DELETE ON ${sql} TO "${user}"`)
-    if (isHidden)
-      fail(`row-level security may hide rows of ${text} from ${user}; give it BYPASSRLS`)
-    await this.#connection
-      .query(
-        `${this.#selection('0', 0)}; UPDATE ${sql} SET error = NULL WHERE transaction_id IS NULL AND false`,
-      )
-      .catch((error: DatabaseFailure) => {
-        if (error.state !== NO_SUCH_COLUMN) throw error
-        fail(`${text} is not an outbox (${(error.cause as Error).message}); ${create}`)
-      })
-  }
-
-  /** Makes the next read begin at the first row. */
-  rewind(): void {
-    this.#from = LOWEST_POSITION
-    this.#snapshot = null
-  }
-
-  /** Whether the last read has left no row behind. */
-  get isCaughtUp(): boolean {
-    return this.#from === null
+    this.#facts = null
+    const facts = factsOf(firstOf((await this.#run(this.#factsQuery)).at(-1)), this.#name)
+    await this.#run(
+      `${this.#selection(facts, 'false', 0, true)}; SELECT transaction_id FROM ${sql} WHERE false`,
+    ).catch((error: DatabaseFailure) => {
+      if (error.state !== NO_SUCH_COLUMN) throw error
+      const why = (error.cause as Error).message
+      throw new DatabaseFailure(`${text} is not an outbox (${why}); ${createAdvice(text)}`)
+    })
+    this.#facts = facts
+    return facts
   }
 
   /**
-   * The caller must delete or reject all the rows before it reads again, or else rewind.
+   * Reads the next rows, and moves `cursor` behind them.
    *
-   * @throws DatabaseFailure
+   * @throws DatabaseFailure, after which the cursor must be rewound
    */
-  async read(count: number): Promise<readonly Row[]> {
-    const known = [this.#from, this.#surveyed].flatMap(at => (at === null ? [] : `'${at}'::bigint`))
-    this.#surveyed = null
-    const results = await this.#connection.query(
-      `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; ${BY_INDEX}
-      SELECT pg_current_snapshot()::text;
-      ${this.#selection(`least(${[...known, ...this.#newcomers()].join(', ')})`, count)}`,
-    )
-    const rows = (results.at(-1) ?? []).map(rowOf)
-    const last = rows.at(-1)
-    const isCut =
-      rows.length === count || rows.reduce((sum, row) => sum + row.bytes, 0) >= READ_BYTES
-    this.#from = isCut && last !== undefined ? BigInt(last.position) + 1n : null
-    this.#snapshot = String(results.at(-2)?.[0]?.[0]).replace(/[^\d:,]/g, '')
-    return rows
+  async read(cursor: Cursor, filter: QueueFilter): Promise<readonly Row[]> {
+    const where = `position >= (SELECT ${cursor.startIn(this.#name.sql)}) AND ${conditionOf(filter)}`
+    const select = async (withColumns: boolean): Promise<readonly Row[]> => {
+      const { server, snapshot, results } = await this.#ask(facts =>
+        this.#selection(facts, where, cursor.count, withColumns),
+      )
+      const rows = rowsOf(results)
+      const last = rows.at(-1)?.position
+      const isCut =
+        rows.length === cursor.count || rows.reduce((sum, row) => sum + row.bytes, 0) >= READ_BYTES
+      const cut = isCut && last !== undefined ? { rows: rows.length, last } : null
+      return cursor.advance(server, snapshot, cut) ? rows : []
+    }
+    return await select(true).catch(async (error: unknown) => {
+      if (!isUnreadable(error)) throw error
+      const rows = await select(false)
+      const fetched = await this.fetch(rows)
+      // A row that has grown meanwhile may have pushed others out.
+      if (fetched.length < rows.length) cursor.rewind()
+      return fetched.length < rows.length ? [] : fetched
+    })
   }
 
-  /** The lowest positions of the transactions that have ended since the last read: older ones, and newer ones. */
-  #newcomers(): readonly string[] {
-    if (this.#snapshot === null) return []
-    const last = `'${this.#snapshot}'::pg_snapshot`
-    return [
-      `= ANY (ARRAY(SELECT x FROM pg_snapshot_xip(${last}) x WHERE pg_visible_in_snapshot(x, pg_current_snapshot())))`,
-      `>= pg_snapshot_xmax(${last}) AND transaction_id < pg_snapshot_xmax(pg_current_snapshot())`,
-      // The sum keeps the planner from walking the primary key.
-    ].map(test => `(SELECT min(position + 0) FROM ${this.#name.sql} WHERE transaction_id ${test})`)
+  /** Reads rows again, as far as they still wait and fit into one read. @throws DatabaseFailure */
+  async fetch(rows: readonly Row[]): Promise<readonly Row[]> {
+    if (rows.length === 0) return []
+    try {
+      const { results } = await this.#ask(facts =>
+        this.#selection(facts, matching(rows, facts), rows.length, true),
+      )
+      return rowsOf(results)
+    } catch (error) {
+      if (!isUnreadable(error)) throw error
+      if (rows.length === 1) return [{ ...(rows[0] as Row), columns: error.message }]
+      const half = Math.ceil(rows.length / 2)
+      return [...(await this.fetch(rows.slice(0, half))), ...(await this.fetch(rows.slice(half)))]
+    }
   }
 
-  #selection(from: string, count: number): string {
-    const fitting = (column: string): string =>
-      `CASE WHEN bytes <= ${limits.valueBytesMax} THEN ${column} END`
-    return `SELECT position, date_part('epoch', inserted_at), bytes::float8,
-        ${['queue', 'data::text', 'id', 'order_key'].map(fitting).join(', ')},
+  #selection(facts: TableFacts, where: string, count: number, withColumns: boolean): string {
+    const options = facts.hasOptions ? 'options::text' : 'NULL::text'
+    const fits = withColumns ? `bytes <= ${limits.valueBytesMax}` : 'false'
+    const texts = ['queue', 'data::text', 'id', 'order_key', 'options']
+    return `SELECT position, date_part('epoch', inserted_at)::text, bytes::float8, ${QUEUE_HASH},
+        ${texts.map(column => `CASE WHEN ${fits} THEN ${column} END`)},
         CASE WHEN run_at > now() THEN date_part('epoch', run_at) END
       FROM (
         SELECT *, sum(bytes) OVER (ORDER BY position ROWS UNBOUNDED PRECEDING) - bytes AS bytes_before
         FROM (
-          SELECT position, inserted_at, queue, data, id, order_key, run_at, ${BYTES} AS bytes
-          FROM ${this.#name.sql} WHERE position >= (SELECT ${from}) AND error IS NULL
+          SELECT position, ${facts.timeColumn} AS inserted_at, queue, data, id, order_key, run_at, ${options} AS options,
+            octet_length(data::text)::bigint + octet_length(queue) + octet_length(id)
+              + coalesce(octet_length(order_key), 0) + coalesce(octet_length(${options}), 0) AS bytes
+          FROM ${this.#name.sql} WHERE ${where} AND error IS NULL
           ORDER BY position LIMIT ${count}
         ) candidates
       ) sized
       WHERE bytes_before < ${READ_BYTES} ORDER BY position`
   }
 
-  /** @throws DatabaseFailure */
-  async delete(rows: readonly Row[]): Promise<void> {
-    if (rows.length === 0) return
-    await this.#connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${BY_INDEX}
-      DELETE FROM ${this.#name.sql}
-      WHERE position = ANY ('{${rows.map(row => row.position)}}'::bigint[]) AND ${notNewerThan(rows)}`,
-    )
-  }
-
-  /** Stores why rows can never become jobs. Reads pass over such rows. @throws DatabaseFailure */
-  async reject(rejections: readonly Rejection[]): Promise<void> {
-    if (rejections.length === 0) return
-    const rows = rejections.map(({ row }) => row)
-    await this.#connection.query(
-      `UPDATE ${this.#name.sql} SET error = ($2::text[])[array_position($1::bigint[], position)]
-      WHERE position = ANY ($1::bigint[]) AND ${notNewerThan(rows)}`,
-      [rows.map(row => row.position), rejections.map(({ reason }) => storable(reason))],
-    )
-  }
-
-  /** Rejects the first waiting row, after a read of only that row has failed with `failure`. @throws DatabaseFailure */
-  async rejectFirst(failure: DatabaseFailure): Promise<void> {
-    const { sql } = this.#name
-    await this.#connection.query(
-      `UPDATE ${sql} SET error = $1 WHERE position = (SELECT min(position) FROM ${sql} WHERE error IS NULL)`,
-      [storable(failure.message)],
-    )
-  }
-
   /**
-   * Looks at the table from its start. The next read then also gets rows whose `error` somebody has cleared.
+   * Deletes the rows that have no reason, and stores the reasons of the others. Reads pass over those.
    *
+   * @param skipsLocks costs a further write for each row. Without it, a locked row makes the whole call fail.
+   * @returns the positions of the rows that are left as they were
    * @throws DatabaseFailure
    */
+  async settle(verdicts: readonly Verdict[], skipsLocks: boolean): Promise<ReadonlySet<string>> {
+    const { sql } = this.#name
+    const facts = this.#facts ?? (await this.check())
+    const target = (rows: readonly Verdict[]): string =>
+      skipsLocks
+        ? `position = ANY (ARRAY(SELECT position FROM ${sql} WHERE ${matching(rows, facts)} FOR UPDATE SKIP LOCKED))`
+        : matching(rows, facts)
+    const stored = verdicts.filter(({ reason }) => reason === null)
+    const rejected = verdicts.filter(({ reason }) => reason !== null)
+    const reasons = rejected.map(({ reason }) => literalOf(reason as string))
+    const changes = [
+      stored.length > 0 && `DELETE FROM ${sql} WHERE ${target(stored)}`,
+      rejected.length > 0 &&
+        `UPDATE ${sql} SET error = (ARRAY[${reasons}])[array_position(${positionsOf(rejected)}, position)]
+        WHERE ${target(rejected)}`,
+    ].filter(change => change !== false)
+    // A synchronous standby that is down would hold the commit without a limit. A row that comes back adds no job.
+    const results = await this.#run(
+      `SET LOCAL synchronous_commit = local; ${changes.join('; ')}`,
+      ROW_LOCK_MS,
+    )
+    const changed = results.slice(-changes.length).reduce((sum, it) => sum + (it.rowCount ?? 0), 0)
+    if (changed === verdicts.length) return new Set()
+    const left = await this.#run(
+      `SELECT position FROM ${sql} WHERE ${matching(verdicts, facts)} AND error IS NULL`,
+    )
+    return new Set(left.at(-1)?.rows.map(([position]) => position as string))
+  }
+
+  /** The process ID of a backend that has locked the row, if it is known. @throws DatabaseFailure */
+  async lockerOf({ position }: RowKey): Promise<number | null> {
+    const results = await this.#run(`SELECT pid FROM pg_locks JOIN ${this.#name.sql} row
+      ON transactionid = row.xmax WHERE position = ${position} AND granted`)
+    return (firstOf(results.at(-1))[0] as number | undefined) ?? null
+  }
+
+  /** @throws DatabaseFailure */
   async survey(): Promise<Survey> {
     const { sql } = this.#name
-    const results = await this.#connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${BY_INDEX}
-      SELECT count(*) FROM ${sql} WHERE error IS NOT NULL;
-      SELECT position, date_part('epoch', clock_timestamp()) - date_part('epoch', inserted_at)
-      FROM ${sql} WHERE error IS NULL ORDER BY position LIMIT 1`,
+    const { results } = await this.#ask(
+      ({ timeColumn }) => `SELECT (SELECT count(*) FROM ${sql} WHERE error IS NOT NULL),
+        (SELECT date_part('epoch', clock_timestamp()) - date_part('epoch', ${timeColumn})
+        FROM ${sql} WHERE error IS NULL ORDER BY position LIMIT 1)`,
     )
-    const [position, age] = results.at(-1)?.[0] ?? []
-    if (position !== undefined) this.#surveyed = BigInt(position as string)
+    const [rejected, age] = firstOf(results)
     return {
-      oldestAgeSeconds: position === undefined ? null : Math.max(0, Number(age)),
-      rejectedRows: Number(results.at(-2)?.[0]?.[0]),
+      oldestAgeSeconds: age === null ? null : Math.max(0, Number(age)),
+      rejectedRows: Number(rejected),
+    }
+  }
+
+  /** The position of the first waiting row of some queues, apart from `known`. @throws DatabaseFailure */
+  async firstWaiting(filter: QueueFilter, known: readonly RowKey[]): Promise<bigint | null> {
+    const results = await this.#run(`SELECT position FROM ${this.#name.sql}
+      WHERE error IS NULL AND ${conditionOf(filter)} AND position NOT IN (SELECT unnest(${positionsOf(known)}))
+      ORDER BY position LIMIT 1`)
+    const [position] = firstOf(results.at(-1))
+    return position === undefined ? null : BigInt(position as string)
+  }
+
+  /** Runs a query in one snapshot with the question for the facts. */
+  async #ask(
+    queryOf: (facts: TableFacts) => string,
+    mayRepeat = true,
+  ): Promise<{ server: string; snapshot: string; results: Result | undefined }> {
+    const assumed = this.#facts ?? (await this.check())
+    try {
+      const all = await this.#run(
+        `${this.#factsQuery}; SELECT pg_current_snapshot()::text; ${queryOf(assumed)}`,
+        TABLE_LOCK_MS,
+        'REPEATABLE READ',
+      )
+      const { server, hasOptions } = factsOf(firstOf(all.at(-3)), this.#name)
+      if (hasOptions === assumed.hasOptions)
+        return { server, snapshot: String(firstOf(all.at(-2))[0]), results: all.at(-1) }
+    } catch (error) {
+      // The check finds the new form of the table, or explains the error better.
+      if (!mayRepeat || !(error instanceof DatabaseFailure) || !isOfClass(error, ACCESS_RULE))
+        throw error
+    }
+    if (!mayRepeat) throw new DatabaseFailure(`the columns of ${this.#name.text} keep changing`)
+    await this.check()
+    return await this.#ask(queryOf, false)
+  }
+
+  async #run(
+    statements: string,
+    lockMs = TABLE_LOCK_MS,
+    isolation = 'READ COMMITTED',
+  ): Promise<readonly Result[]> {
+    const since = this.#clock.monotonic()
+    if (since - this.#slowAt > SLOW_MS) this.#statementMs = STATEMENT_MS
+    try {
+      const results = await this.#connection.query(
+        `SET TRANSACTION ISOLATION LEVEL ${isolation}; SET LOCAL statement_timeout = ${this.#statementMs};
+        SET LOCAL lock_timeout = ${lockMs}; SET LOCAL extra_float_digits = 3; ${BY_INDEX} ${statements}`,
+        this.#statementMs + GRACE_MS,
+      )
+      if (this.#clock.monotonic() - since > STATEMENT_MS / 2) this.#slowAt = this.#clock.monotonic()
+      return results
+    } catch (error) {
+      const { state, cause } = error as DatabaseFailure
+      if (state === LOCK_NOT_AVAILABLE)
+        throw new DatabaseFailure(`another transaction has a lock on ${this.#name.text}`, cause)
+      if (state === QUERY_CANCELED) {
+        this.#statementMs = Math.min(2 * this.#statementMs, SLOW_MS)
+        this.#slowAt = this.#clock.monotonic()
+      }
+      throw error
     }
   }
 }
 
+function isOfClass({ state }: DatabaseFailure, stateClass: string): boolean {
+  return state.startsWith(stateClass)
+}
+
 /** Whether a row's own bytes have made a read fail. */
-export function isUnreadableRow(error: unknown): error is DatabaseFailure {
-  return error instanceof DatabaseFailure && error.state.startsWith(DATA_EXCEPTION)
+function isUnreadable(error: unknown): error is DatabaseFailure {
+  return error instanceof DatabaseFailure && isOfClass(error, DATA_EXCEPTION)
 }
 
-function rowOf(values: Values): Row {
-  const [position, createdAt, bytes, queue, json, id, order, runAt] = values as readonly [
-    string,
-    number,
-    number,
-    string | null,
-    string,
-    string,
-    string | null,
-    number | null,
-  ]
-  const at = runAt === null ? null : Math.ceil(runAt * 1_000)
-  return { position, createdAt, bytes, job: queue === null ? null : { queue, json, id, order, at } }
+function firstOf(result: Result | undefined): Values {
+  return result?.rows[0] ?? []
 }
 
-/** The millisecond covers the rounding of a time that was sent as a number. */
-function notNewerThan(rows: readonly Row[]): string {
-  const newest = rows.reduce((most, row) => Math.max(most, row.createdAt), -Infinity)
-  return `date_part('epoch', inserted_at) <= '${newest + 0.001}'::float8`
+function rowsOf(result: Result | undefined): readonly Row[] {
+  return (result?.rows ?? []).map(values => {
+    const [position, insertedAt, bytes, queueHash, queue, json, id, order, options, runAt] =
+      values as readonly [
+        ...[string, string, number, string],
+        ...[string | null, string, string, string | null, string | null, number | null],
+      ]
+    const at = runAt === null ? null : Math.ceil(runAt * 1_000)
+    const columns =
+      queue === null
+        ? `the row has ${bytes} bytes, and the limit is ${limits.valueBytesMax}`
+        : { queue, json, id, order, at, options }
+    return { position, insertedAt, bytes, queueHash, columns }
+  })
+}
+
+/** `IS TRUE` makes the planner hash the values, instead of joining them with the table. */
+function among(expression: string, values: readonly string[], type: string): string {
+  return `(${expression} IN (SELECT unnest('{${values}}'::${type}[]))) IS TRUE`
+}
+
+function conditionOf({ only, hashes }: QueueFilter): string {
+  if (hashes.length === 0) return String(!only)
+  return `${only ? '' : 'NOT '}(${among(QUEUE_HASH, hashes, 'bigint')})`
+}
+
+function positionsOf(rows: readonly RowKey[]): string {
+  return `'{${rows.map(row => row.position)}}'::bigint[]`
+}
+
+function matching(rows: readonly RowKey[], { timeColumn }: TableFacts): string {
+  const times = rows.map(row => row.insertedAt)
+  return `position = ANY (${positionsOf(rows)}) AND ${among(`date_part('epoch', ${timeColumn})`, times, 'float8')}`
 }
 
 /** Every encoding of a database has printable ASCII. */
-function storable(reason: string): string {
-  return reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, '?')
-}
-
-function fail(text: string): never {
-  throw new DatabaseFailure(text)
+function literalOf(reason: string): string {
+  return pg.escapeLiteral(reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, '?'))
 }

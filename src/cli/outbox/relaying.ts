@@ -10,7 +10,7 @@ import { ReplyError } from '../../client/errors.ts'
 import { trimmed, unquoted } from '../../config/written.ts'
 import { Connection } from '../../outbox/connection.ts'
 import { dialerOf } from '../../outbox/dial.ts'
-import { JobSender } from '../../outbox/job-sender.ts'
+import { JobSender, REMEMBER_MS_MIN } from '../../outbox/job-sender.ts'
 import { Relay } from '../../outbox/relay.ts'
 import { RelayLock } from '../../outbox/relay-lock.ts'
 import { schemaOf, tableNameOf } from '../../outbox/schema.ts'
@@ -25,8 +25,6 @@ import { run, stopSignal } from '../run.ts'
 type SchemaFlags = { readonly table: string }
 type RunFlags = SchemaFlags & { readonly rememberIds?: string; readonly metrics?: string }
 
-/** The ids must outlast the relay's own retries, and the takeover by another relay. */
-const REMEMBER_MS_MIN: Ms = 60_000
 /** Rows that are not settled by then stay in the table, so the relay may end at any moment. */
 const STOP_MS: Ms = 3_000
 
@@ -40,7 +38,6 @@ export function runCommand(
   flags: RunFlags,
 ): Promise<void> {
   return run({}, async () => {
-    const name = tableNameOf(flags.table)
     const { rememberIds } = flags
     const rememberMs =
       rememberIds === undefined ? null : durationOf('--remember-ids', rememberIds, REMEMBER_MS_MIN)
@@ -49,12 +46,13 @@ export function runCommand(
       process.env,
       say,
     )
-    const connections = [new Connection(dial), new Connection(dial)] as const
-    const table = new OutboxTable(connections[0], name)
+    const name = tableNameOf(flags.table, dial.schema)
+    const connections = [new Connection(dial, clock), new Connection(dial, clock)] as const
+    const table = new OutboxTable(connections[0], name, clock)
     const lock = new RelayLock(connections[1], name, clock)
     const sender = new JobSender(() => connectCluster(command), rememberMs)
     const metrics = new Metrics()
-    const relay = new Relay({ table, lock, sender, clock, say }, metrics)
+    const relay = new Relay({ table, lock, connections, sender, clock, say }, metrics)
     let server: Awaited<ReturnType<typeof serveMetrics>> | null = null
     try {
       await table.check()

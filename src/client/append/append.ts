@@ -44,6 +44,8 @@ export interface Appender {
   ): Append | null
   /** Fails an append with `error`, unless it may have been stored. @returns whether it did */
   withdraw(append: Append, error: Error): boolean
+  /** Treats an append as if its deadline had passed. */
+  expire(append: Append): void
 }
 
 export class Append extends PackedFields implements Timed<Append> {

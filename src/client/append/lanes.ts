@@ -36,7 +36,7 @@ export class Lanes implements Appender {
   readonly #host: LaneHost
   readonly #deadlineMs: number
   readonly #lanes = new Map<string, Lane>()
-  readonly #deadlines = new Deadlines<Append>(append => this.#expire(append))
+  readonly #deadlines = new Deadlines<Append>(append => this.expire(append))
   #due: Lane[] = []
   /** No key of a lane is longer. */
   #keyLengthMax = 0
@@ -224,7 +224,8 @@ export class Lanes implements Appender {
     append.unwatch = () => signal.removeEventListener('abort', abort)
   }
 
-  #expire(append: Append): void {
+  expire(append: Append): void {
+    if (append.isSettled) return
     const { call, progress } = append
     const lane = this.#lanes.get(append.laneName) as Lane
     if (progress !== null) {

@@ -133,6 +133,12 @@ export function isWrongType(error: unknown): error is ReplyError {
   return error instanceof ReplyError && error.code === 'WRONGTYPE'
 }
 
+const untold = (queue: string): string => `no node has told the partitions of ${queue}`
+
+export function lateLookUp(queue: string): DeadlineError {
+  return new DeadlineError(`the deadline passed: ${untold(queue)}`)
+}
+
 /** Fails a call that waits for a shared look-up, at its own deadline or signal. @returns ends that */
 export function watchLookUp(
   queue: string,
@@ -140,7 +146,7 @@ export function watchLookUp(
   signal: AbortSignal | undefined,
   fail: (error: Error) => void,
 ): () => void {
-  return watchWait(`no node has told the partitions of ${queue}`, endsAt, signal, fail)
+  return watchWait(untold(queue), endsAt, signal, fail)
 }
 
 /** @param why explains a deadline that has passed @returns ends the watch */

@@ -11,7 +11,7 @@ import { AbortedError, ClosedError, DeadlineError, QueueFullError, ReplyError } 
 import type { ClientSettings } from '../options.ts'
 import type { Word } from '../session/call.ts'
 import { PLAIN_HEAD } from '../typed/append-options.ts'
-import { isWrongType, type Locator, type Question, watchLookUp } from './locator.ts'
+import { isWrongType, type Locator, lateLookUp, type Question, watchLookUp } from './locator.ts'
 import { type AddedJob, JOBS_VERSION, type PreparedJob } from './new-job.ts'
 import type { ScheduleSender } from './schedule-sender.ts'
 
@@ -125,6 +125,12 @@ export class Partitioner {
     this.#release(add.route, add)
     add.end(error)
     return true
+  }
+
+  /** Treats a job as if its deadline had passed. */
+  expire(add: Add): void {
+    if (add.route?.held.has(add)) this.withdraw(add, lateLookUp(add.job.to.name))
+    else if (add.append !== null) this.#appender.expire(add.append)
   }
 
   /** Fails the jobs that wait here. */

@@ -1,20 +1,23 @@
 // `slotcast outbox` between a real PostgreSQL and a real node.
 
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { Connection } from '../../../src/outbox/connection.ts'
+import { Cursor } from '../../../src/outbox/cursor.ts'
 import { dialerOf } from '../../../src/outbox/dial.ts'
 import { tableNameOf } from '../../../src/outbox/schema.ts'
+import { verdictOf } from '../../../src/outbox/shipment.ts'
 import { OutboxTable } from '../../../src/outbox/table.ts'
+import { retryClock } from '../../../src/system/retry.ts'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { fullTest } from '../../support/full.ts'
+import { startPgBouncer } from '../../support/pgbouncer.ts'
 import { freePort } from '../../support/ports.ts'
-import { PASSWORD, startPostgres, unprivileged } from '../../support/postgres.ts'
+import { PASSWORD, startPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
-import { Watched } from '../../support/watched.ts'
 import { createTable, drained, jobsIn, runRelay, startRelay, WAIT_MS } from './relays.ts'
 
 const tls = await makeCertificates()
@@ -30,14 +33,24 @@ const dataIn = async (queue: string) => (await jobsIn(client, queue)).map(job =>
 const soon = (holds: () => Promise<boolean>, what: string) => until(holds, what, WAIT_MS, 50)
 
 function openTable(name: string, url = database.url) {
-  const connection = new Connection(dialerOf(url, {}, assert.fail))
-  const table = new OutboxTable(connection, tableNameOf(name))
-  const take = async (count: number) => {
-    const rows = await table.read(count)
-    await table.delete(rows)
-    return rows.map(row => row.job?.json)
+  const connection = new Connection(dialerOf(url, {}, assert.fail), retryClock)
+  const table = new OutboxTable(connection, tableNameOf(name), retryClock)
+  const cursor = new Cursor()
+  const read = (count: number) => {
+    cursor.count = count
+    return table.read(cursor, { only: false, hashes: [] })
   }
-  return { table, take, [Symbol.dispose]: () => connection.close() }
+  const remove = rows =>
+    table.settle(
+      rows.map(row => verdictOf(row, null)),
+      false,
+    )
+  const take = async (count: number) => {
+    const rows = await read(count)
+    if (rows.length > 0) await remove(rows)
+    return rows.map(row => row.columns.json)
+  }
+  return { read, remove, take, [Symbol.dispose]: () => connection.close() }
 }
 
 test('rows become jobs with their options, and bad ones stay without blocking the others', async () => {
@@ -117,14 +130,14 @@ test('a read is bounded in bytes, and a deletion spares a new row with the same 
     `INSERT INTO large (queue, data) SELECT 'q', to_json(repeat('x', 1500000)) FROM generate_series(1, 5)`,
   )
   assert.equal((await outbox.take(100)).length, 3)
-  const rows = await outbox.table.read(100)
+  const rows = await outbox.read(100)
   assert.deepEqual(
     rows.map(row => row.position),
     ['4', '5'],
   )
   await database.sql(`TRUNCATE large RESTART IDENTITY; SELECT pg_sleep(0.01);
     INSERT INTO large (queue, data) SELECT 'q', to_json(n) FROM generate_series(1, 5) n`)
-  await outbox.table.delete(rows)
+  await outbox.remove(rows)
   assert.deepEqual(await outbox.take(100), ['1', '2', '3', '4', '5'])
 })
 
@@ -136,7 +149,7 @@ test('a row that is not UTF-8 is rejected, and the rows around it become jobs', 
     ('ascii', '1'), ('ascii', E'"\\xe9"'), ('ascii', '3')`)
   using relay = await startRelay(url, cluster.seeds, 'slotcast_outbox')
   await soon(async () => (await dataIn('ascii')).length === 2, 'two jobs')
-  await relay.prints(['rejected a row'])
+  await relay.prints(['rejected the row at position 2', 'invalid byte sequence'])
   assert.deepEqual(await dataIn('ascii'), ['1', '3'])
   const { rows } = await ascii.query(
     'SELECT position::int FROM slotcast_outbox WHERE error IS NOT NULL',
@@ -173,20 +186,8 @@ test('the start names a wrong URL, password, permission or table, and never the 
 
 test('behind PgBouncer, one of two relays works, and the other takes over', async () => {
   await create('pooled')
-  const port = await freePort()
-  const [users, settings] = [
-    join(database.directory, 'users'),
-    join(database.directory, 'pool.ini'),
-  ]
-  writeFileSync(users, `"postgres" "${PASSWORD}"\n`)
-  writeFileSync(
-    settings,
-    `[databases]\n* = host=127.0.0.1 port=${database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1
-listen_port = ${port}\nunix_socket_dir =\nauth_type = scram-sha-256\nauth_file = ${users}\npool_mode = transaction\ndefault_pool_size = 2\n`,
-  )
-  using pooler = new Watched(unprivileged('/usr/sbin/pgbouncer', [settings]).flat())
-  await pooler.prints(['listening on'])
-  const url = database.url.replace(`:${database.port}`, `:${port}`)
+  using pooler = await startPgBouncer(database, { poolSize: 2 })
+  const { url, port } = pooler
   using first = await startRelay(url, cluster.seeds, 'pooled')
   await first.prints(['this relay works'])
   const variables = [

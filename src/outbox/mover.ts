@@ -1,0 +1,337 @@
+// Moves rows into the cluster, one step at a time, such that no stream's trouble or backlog stops the others.
+//
+// Each job has the id of its row, so a row that is read again adds no second job. Shipments may end at any time, but
+// their results change the state only between two reads.
+
+import { getOrMake } from '../base/get-or-make.ts'
+import type { Ms } from '../base/types.ts'
+import { ReplyError, UsageError } from '../client/errors.ts'
+import type { RetryClock } from '../system/retry.ts'
+import { Cursor, ROWS_MAX } from './cursor.ts'
+import type { JobSender } from './job-sender.ts'
+import type { RowJob } from './row-job.ts'
+import type { Settler } from './settler.ts'
+import { type Sent, type Shipment, verdictOf } from './shipment.ts'
+import { type Hold, type Siding, Sidings, type Stream } from './sidings.ts'
+import { type OutboxTable, READ_BYTES, type Row, type Verdict } from './table.ts'
+import type { Troubles } from './troubles.ts'
+
+/** The next read waits so long for the jobs of the last one. */
+const PATIENCE_MS: Ms = 1_000
+/** A shipment is given up after this time without an answer. */
+const GIVE_UP_MS: Ms = 6_000
+const RETRY_MS: Ms = 1_000
+/** Slow shipments may hold so much. With one read, that stays below the client's `maxQueued`. */
+const SLOW_ROWS_MAX = 2 * ROWS_MAX
+const SLOW_BYTES_MAX = 5 * READ_BYTES
+/** With so many queues on sidings, the main cursor stops. */
+const QUEUES_MAX = 20_000
+const NAME_LENGTH_MAX = 200
+
+type Ports = {
+  readonly table: OutboxTable
+  readonly sender: JobSender
+  readonly settler: Settler
+  readonly troubles: Troubles
+  readonly clock: RetryClock
+  /** After a long pause of this process, another relay may have moved its rows, and their ids may be forgotten. */
+  readonly hasLock: () => boolean
+}
+
+type Trip = {
+  readonly stream: Stream
+  readonly shipment: Shipment
+  readonly bytes: number
+  answers: number
+  movedAt: Ms
+  sent: Sent | null
+}
+
+export class Mover {
+  readonly #ports: Ports
+  readonly #sidings: Sidings
+  readonly #main = new Cursor()
+  readonly #behind = new Cursor()
+  readonly #trips = new Set<Trip>()
+  /** The position of a row that the next read of the main cursor must cover. */
+  #stray: bigint | null = null
+  /** When a row last got its verdict. */
+  movedAt: Ms
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+    this.#sidings = new Sidings(queue => ports.sender.streamsOf(queue))
+    this.movedAt = ports.clock.monotonic()
+  }
+
+  /** How many queues have a stream whose rows wait after a failure. */
+  get heldQueues(): number {
+    return new Set(this.#held().map(({ stream }) => stream.queueHash)).size
+  }
+
+  /** How many queues are on sidings. Each of them lengthens every read. */
+  get sidings(): number {
+    return this.#sidings.queues
+  }
+
+  /** Whether rows have waited for `ms` without a refusal, so that another relay might have a better way to the cluster. */
+  isCutOffFor(ms: Ms): boolean {
+    const since = this.#ports.clock.monotonic() - ms
+    const isSilent = ({ hold }: Siding): boolean =>
+      hold !== null && hold.since <= since && !isRefusal(hold.cause)
+    return this.movedAt <= since && this.#held().some(isSilent)
+  }
+
+  /** @returns whether more rows are known to wait @throws DatabaseFailure */
+  async step(): Promise<boolean> {
+    const { settler } = this.#ports
+    try {
+      await this.#collect()
+      await settler.retry()
+      if (settler.isFull) return false
+      await this.#tryHeld()
+      const mayRead = this.#sidings.queues < QUEUES_MAX
+      if (mayRead) await this.#readMain()
+      return (await this.#readBehind()) || (mayRead && !this.#main.isCaughtUp)
+    } catch (error) {
+      this.#rewind()
+      throw error
+    }
+  }
+
+  /**
+   * Ends all shipments, because this relay has lost its lock or stops.
+   *
+   * @param forgets another relay works, so the troubles of streams are no longer this one's
+   */
+  async halt(forgets: boolean): Promise<void> {
+    this.#rewind()
+    for (const { shipment } of this.#trips) shipment.giveUp()
+    await Promise.all([...this.#trips].map(({ shipment }) => shipment.sent))
+    await this.#collect()
+    await this.#ports.settler.retry()
+    if (!forgets) return
+    this.#sidings.clear()
+    this.#ports.troubles.end('streams')
+  }
+
+  /** Finds rows that no cursor would: their `error` was cleared, or replication has brought them. @throws DatabaseFailure */
+  async findStrays(): Promise<void> {
+    const { table, settler } = this.#ports
+    const first = await table.firstWaiting(this.#sidings.clearFilter, settler.rows)
+    if (first !== null) this.#stray = first
+  }
+
+  #rewind(): void {
+    this.#main.rewind()
+    this.#behind.rewind()
+  }
+
+  #held(): readonly Siding[] {
+    return this.#sidings.all().filter(({ hold }) => hold !== null)
+  }
+
+  async #readMain(): Promise<void> {
+    const sidings = this.#sidings
+    if (this.#stray !== null) this.#main.include(this.#stray)
+    this.#stray = null
+    const rows = await this.#ports.table.read(this.#main, sidings.mainFilter)
+    const streams = await this.#send(rows, stream => sidings.get(stream) === undefined)
+    if (this.#main.isCaughtUp) return
+    // The queue that fills most of a read has a backlog, behind which the rows of other queues should not wait.
+    const middle = rows[rows.length >> 1]?.queueHash
+    const stream = streams.find(({ queueHash }) => queueHash === middle)
+    if (
+      stream === undefined ||
+      2 * rows.filter(row => row.queueHash === middle).length < rows.length
+    )
+      return
+    sidings.setBehind(stream)
+    this.#behind.rewind()
+  }
+
+  /** @returns whether there is more to read */
+  async #readBehind(): Promise<boolean> {
+    const sidings = this.#sidings
+    const filter = sidings.behindFilter
+    if (filter.hashes.length === 0) return false
+    const rows = await this.#ports.table.read(this.#behind, filter)
+    await this.#send(rows, stream => sidings.get(stream)?.state === 'behind')
+    if (!this.#behind.isCaughtUp) return true
+    sidings.release()
+    this.#main.join(this.#behind)
+    return true
+  }
+
+  /** Sends the first row of each held stream again, without waiting for the outcome. */
+  async #tryHeld(): Promise<void> {
+    const { table, clock, hasLock } = this.#ports
+    const dueAt = clock.monotonic() - RETRY_MS
+    const waiting = this.#held().filter(it => it.state === 'held' && holdOf(it).triedAt <= dueAt)
+    const room = this.#room()
+    let bytes = 0
+    const due = waiting
+      .sort((a, b) => holdOf(a).triedAt - holdOf(b).triedAt)
+      .filter((siding, i) => {
+        const fits = i < Math.min(room.rows, ROWS_MAX) && bytes < Math.min(room.bytes, READ_BYTES)
+        bytes += holdOf(siding).row.bytes
+        return fits
+      })
+    const rows = await table.fetch(due.map(siding => holdOf(siding).row))
+    if (!hasLock()) return
+    const jobs = new Map(this.#jobsOf(rows, []).map(job => [job.row.position, job]))
+    for (const { stream, hold } of due) {
+      const job = jobs.get((hold as Hold).row.position)
+      // Somebody may have deleted or changed the row.
+      if (job === undefined || keyOf(this.#sidings.streamOf(job)) !== keyOf(stream))
+        this.#setBehind(stream)
+      else {
+        this.#sidings.set(stream, 'sending', hold)
+        this.#ship(stream, [job])
+      }
+    }
+  }
+
+  /** @returns the streams of all the rows */
+  async #send(
+    rows: readonly Row[],
+    takes: (stream: Stream) => boolean,
+  ): Promise<readonly Stream[]> {
+    const { settler, clock, hasLock } = this.#ports
+    if (!hasLock()) this.#rewind()
+    if (rows.length === 0 || !hasLock()) return []
+    const rejected: Verdict[] = []
+    const groups = new Map<string, { readonly stream: Stream; readonly jobs: RowJob[] }>()
+    for (const job of this.#jobsOf(rows, rejected)) {
+      const stream = this.#sidings.streamOf(job)
+      getOrMake(groups, keyOf(stream), () => ({ stream, jobs: [] })).jobs.push(job)
+    }
+    const trips = [...groups.values()]
+      .filter(({ stream }) => takes(stream))
+      .map(({ stream, jobs }) => this.#ship(stream, jobs))
+    const impatience = new AbortController()
+    await Promise.race([
+      Promise.all(trips.map(({ shipment }) => shipment.sent)),
+      clock.sleep(PATIENCE_MS, impatience.signal),
+    ])
+    impatience.abort()
+    const done = trips.filter(({ sent }) => sent?.stop === null)
+    for (const trip of done) this.#trips.delete(trip)
+    for (const trip of trips) if (this.#trips.has(trip)) this.#sidings.set(trip.stream, 'sending')
+    if (done.length > 0) this.movedAt = clock.monotonic()
+    await settler.settle([...rejected, ...done.flatMap(({ sent }) => (sent as Sent).verdicts)])
+    this.#makeRoom()
+    return [...groups.values()].map(({ stream }) => stream)
+  }
+
+  /** @param rejected gets the rows that are no valid jobs */
+  #jobsOf(rows: readonly Row[], rejected: Verdict[]): readonly RowJob[] {
+    const { sender, settler } = this.#ports
+    const jobs: RowJob[] = []
+    for (const row of rows) {
+      if (settler.has(row)) continue
+      try {
+        jobs.push(sender.jobOf(row))
+      } catch (error) {
+        if (!(error instanceof UsageError)) throw error
+        rejected.push(verdictOf(row, error.message))
+      }
+    }
+    return jobs
+  }
+
+  #ship(stream: Stream, jobs: readonly RowJob[]): Trip {
+    const { sender, clock } = this.#ports
+    const shipment = sender.ship(jobs)
+    const bytes = jobs.reduce((sum, { row }) => sum + row.bytes, 0)
+    const trip: Trip = {
+      stream,
+      shipment,
+      bytes,
+      answers: 0,
+      movedAt: clock.monotonic(),
+      sent: null,
+    }
+    void shipment.sent.then(sent => {
+      trip.sent = sent
+    })
+    this.#trips.add(trip)
+    return trip
+  }
+
+  #room(): { rows: number; bytes: number } {
+    const room = { rows: SLOW_ROWS_MAX, bytes: SLOW_BYTES_MAX }
+    for (const { shipment, bytes } of this.#trips) {
+      room.rows -= shipment.jobs.length
+      room.bytes -= bytes
+    }
+    return room
+  }
+
+  /** The newest shipments are given up, so that the oldest can always finish. */
+  #makeRoom(): void {
+    const room = this.#room()
+    for (const { shipment, bytes } of [...this.#trips].slice(1).reverse()) {
+      if (room.rows >= 0 && room.bytes >= 0) return
+      shipment.giveUp()
+      room.rows += shipment.jobs.length
+      room.bytes += bytes
+    }
+  }
+
+  /** Takes the results of the slow shipments that have ended, and gives up those that do not move. */
+  async #collect(): Promise<void> {
+    const { settler, troubles, clock } = this.#ports
+    const now = clock.monotonic()
+    const verdicts: (readonly Verdict[])[] = []
+    for (const trip of this.#trips) {
+      const { shipment, sent, stream } = trip
+      if (shipment.answers > trip.answers) trip.movedAt = now
+      trip.answers = shipment.answers
+      if (sent === null) {
+        if (now - trip.movedAt >= GIVE_UP_MS) shipment.giveUp()
+        continue
+      }
+      this.#trips.delete(trip)
+      verdicts.push(sent.verdicts)
+      if (sent.verdicts.length > 0) this.movedAt = now
+      if (sent.stop === null) this.#setBehind(stream)
+      else this.#hold(stream, sent.stop.row, sent.stop.cause)
+    }
+    if (this.#held().length === 0) troubles.end('streams', 'the cluster works again')
+    await settler.settle(verdicts.flat())
+  }
+
+  #setBehind(stream: Stream): void {
+    this.#sidings.set(stream, 'behind')
+    this.#behind.rewind()
+  }
+
+  #hold(stream: Stream, row: Row, cause: Error): void {
+    const { troubles, clock } = this.#ports
+    const triedAt = clock.monotonic()
+    const since = this.#sidings.get(stream)?.hold?.since ?? triedAt
+    this.#sidings.set(stream, 'held', { row: { ...row, columns: '' }, cause, since, triedAt })
+    if (this.#sidings.recount(stream)) {
+      this.#behind.rewind()
+      return
+    }
+    const queue = `queue ${stream.queue.slice(0, NAME_LENGTH_MAX)}`
+    const place = stream.count === 1 ? queue : `partition ${stream.index} of ${queue}`
+    troubles.begin('streams', `rows of ${place} wait for the cluster: ${cause.message}`)
+  }
+}
+
+function holdOf({ hold }: Siding): Hold {
+  return hold as Hold
+}
+
+function keyOf({ queueHash, index }: Stream): string {
+  return index === 0 ? queueHash : `${queueHash} ${index}`
+}
+
+/** Whether a node has given an answer that every relay would get. */
+function isRefusal(error: Error): boolean {
+  const reply = error instanceof ReplyError ? error : error.cause
+  return reply instanceof ReplyError && ['OOM', 'ERR'].includes(reply.code)
+}

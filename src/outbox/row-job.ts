@@ -1,0 +1,113 @@
+// Turns the columns of a row into a job, with the checks of the library's `add`.
+
+import { JOB_OPTIONS } from '../base/job-options.ts'
+import type { Ms } from '../base/types.ts'
+import { checkWhole } from '../client/arguments.ts'
+import { UsageError } from '../client/errors.ts'
+import {
+  type Destination,
+  JOB_HINTS,
+  type NewJob,
+  type PreparedJob,
+  prepare,
+  withFields,
+} from '../client/jobs/new-job.ts'
+import { JsonText } from '../client/jobs/payload.ts'
+import { OptionNames } from '../client/option-names.ts'
+import type { Columns, Row } from './table.ts'
+
+const LATEST_AT: Ms = Date.UTC(10_000, 0)
+const IN_COLUMNS = {
+  id: 'use the column id',
+  order: 'use the column order_key',
+  at: 'use the column run_at',
+}
+const KEYS = [
+  ...JOB_OPTIONS.map(({ key }) => key).filter(key => !Object.hasOwn(IN_COLUMNS, key)),
+  ...['delayMs', 'every', 'skipIfWaiting', 'fields', 'rememberIdsMs', 'partitions'],
+]
+const NAMES = new OptionNames<Record<string, unknown>>(
+  'a row',
+  Object.fromEntries(KEYS.map(key => [key, true])),
+  { ...JOB_HINTS, ...IN_COLUMNS, jobId: IN_COLUMNS.id },
+)
+
+export type QueueOptions = {
+  readonly rememberIdsMs?: number | undefined
+  readonly partitions?: number | undefined
+}
+type RowOptions = Omit<NewJob, 'data'> & QueueOptions & { readonly fields?: Record<string, string> }
+
+export type RowJob = {
+  readonly row: Row
+  readonly job: PreparedJob
+  /** The queue gets so many partitions if it does not exist. */
+  readonly partitions: number | undefined
+}
+
+/**
+ * @param destinationOf checks the name and the options of a queue
+ * @throws UsageError
+ */
+export function jobOf(
+  row: Row,
+  destinationOf: (queue: string, options: QueueOptions) => Destination,
+): RowJob {
+  const { columns } = row
+  if (typeof columns === 'string') throw new UsageError(columns)
+  const { queue, json, id, order } = columns
+  const { fields, delayMs, rememberIdsMs, partitions, ...others } = optionsOf(columns)
+  const at = arrivalOf(row, columns.at, delayMs)
+  const options = {
+    ...others,
+    // Adding a schedule a second time changes nothing, so it needs no id.
+    ...(others.every === undefined && { id }),
+    // Many frameworks write an empty text where they mean none.
+    ...(order && { order }),
+    ...(at !== null && { at }),
+  }
+  const job = prepare(
+    destinationOf(queue, { rememberIdsMs, partitions }),
+    new JsonText(json),
+    options,
+  )
+  return { row, job: fields === undefined ? job : withFields(job, fields), partitions }
+}
+
+function optionsOf({ options }: Columns): RowOptions {
+  const given = options === null ? null : parse(options)
+  if (given === null) return {}
+  NAMES.check(given)
+  // SQL makes null of a value that is absent.
+  const own = withoutNulls(given)
+  const { fields } = own
+  if (fields === undefined) return own
+  if (typeof fields !== 'object' || Array.isArray(fields))
+    throw new UsageError('fields must be an object of strings')
+  return { ...own, fields: withoutNulls(fields as object) as Record<string, string> }
+}
+
+function parse(text: string): Record<string, unknown> | null {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new UsageError('options must be JSON')
+  }
+}
+
+function withoutNulls(object: object): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== null))
+}
+
+/** @returns null: the job is due */
+function arrivalOf({ insertedAt }: Row, at: Ms | null, delayMs: Ms | undefined): Ms | null {
+  if (delayMs === undefined) {
+    if (at !== null && at > LATEST_AT) throw new UsageError('run_at is too far in the future')
+    return at
+  }
+  if (at !== null) throw new UsageError('only one of delayMs and run_at can be given')
+  checkWhole('delayMs', delayMs)
+  const dueAt = Math.ceil(Number(insertedAt) * 1_000) + delayMs
+  if (dueAt > LATEST_AT) throw new UsageError('delayMs is too long')
+  return delayMs === 0 ? null : dueAt
+}

@@ -1,0 +1,53 @@
+// The relay gives the jobs of a shipment up together, so none of them may go on without the earlier ones.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
+import { JobSender } from '../../../src/outbox/job-sender.ts'
+import { PlayedCluster } from '../client/played-nodes.ts'
+
+const rowOf = id => ({
+  position: id,
+  bytes: 1,
+  columns: { queue: 'q', json: '1', id, order: 'k', at: null, options: null },
+})
+
+/** Ships two jobs of one key. The played node tells no version, so the second one waits for the first. */
+async function shipTwo(cluster) {
+  const sender = new JobSender(() => cluster.client({ silenceMs: 60_000 }), null)
+  await sender.connect()
+  const calls = []
+  const heard = new Promise(resolve => {
+    cluster.node(1).onCalls = (stream, more) => {
+      calls.push(...more)
+      resolve(outcome =>
+        stream.write(SessionResponse.fromPartial({ results: [{ tag: more[0].tag, outcome }] })),
+      )
+    }
+  })
+  const shipment = sender.ship(['1', '2'].map(id => sender.jobOf(rowOf(id))))
+  return { shipment, calls, answer: await heard }
+}
+
+test('a shipment that is given up waits for no answer, and sends no more', () =>
+  PlayedCluster.run(1, async cluster => {
+    const { shipment, calls, answer } = await shipTwo(cluster)
+    shipment.giveUp()
+    const { verdicts, stop } = await shipment.sent
+    assert.deepEqual([verdicts, stop.row.position, stop.cause.code], [[], '1', 'INDOUBT'])
+    answer({ $case: 'reply', value: { kind: { $case: 'bulk', value: Buffer.from('1-0') } } })
+    await sleep(100)
+    assert.equal(calls.length, 1)
+  }))
+
+test('no job is sent after an earlier one has failed for now', () =>
+  PlayedCluster.run(1, async cluster => {
+    const { shipment, calls, answer } = await shipTwo(cluster)
+    const text = 'ERR the queue is being deleted'
+    answer({ $case: 'error', value: { code: 'ERR', text, reason: 'QUEUE_BEING_DELETED' } })
+    const { verdicts, stop } = await shipment.sent
+    assert.deepEqual([verdicts, stop.row.position, stop.cause.message], [[], '1', text])
+    await sleep(100)
+    assert.equal(calls.length, 1)
+  }))
