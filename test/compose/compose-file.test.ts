@@ -2,19 +2,19 @@
 // work.
 
 import assert from 'node:assert/strict'
-import { execFile, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { Cluster } from 'ioredis'
 import { askAt } from '../chaos/connection.ts'
 import { fullTest, variants } from '../support/full.ts'
 import { POSTGRES } from '../support/redis-servers.ts'
 import { eventually, until } from '../support/until.ts'
-import { composeCommand, noEngine, ROOT } from './engine.ts'
+import { startDatabase } from './database.ts'
+import { composeCommand, noEngine, ROOT, runDocker } from './engine.ts'
 import { assertNoExit } from './exits.ts'
 import { jobsIn, startApplications } from './job-applications.ts'
 import { pasteReadme, readmeBlock } from './readme-block.ts'
@@ -90,10 +90,6 @@ afterEach(() => {
 function containersOf(service: string): string[] {
   const args = ['ps', '--all', '--format={{.Names}}', `--filter=name=${PROJECT}[_-]${service}`]
   return spawnSync('docker', args, { encoding: 'utf8' }).stdout.trim().split('\n').sort()
-}
-
-async function runDocker(...args: string[]): Promise<string> {
-  return (await promisify(execFile)('docker', args)).stdout
 }
 
 function clusterAt(port: number): Cluster {
@@ -324,40 +320,30 @@ fullTest('the profile `backup` stores a point, and tells all five nodes', patien
   assert.match(compose('exec', '-T', 'backup', 'sh', '-c', list), /can restore 2/)
 })
 
-fullTest(
-  'the profile `outbox` turns a row of the database in DATABASE_URL into a job',
-  { ...patience, skip: skip || POSTGRES.missing },
-  async t => {
-    // No image of PostgreSQL is needed: the one that is installed here runs in the nodes' image.
-    const [bin, database] = [dirname(POSTGRES.path), `${PROJECT}-database`]
-    const start = `${bin}/initdb -D /tmp/db -U app -E UTF8 -A scram-sha-256 --pwfile <(echo secret)
-      echo 'host all all all scram-sha-256' >>/tmp/db/pg_hba.conf
-      exec ${POSTGRES.path} -D /tmp/db -h 0.0.0.0 -k /tmp`
-    t.after(async () => {
-      databaseUrl = undefined
-      await runDocker('rm', '-fv', database, ...containersOf('outbox').filter(Boolean))
-    })
-    const place = [`--network=${PROJECT}_default`, `--volume=${dirname(bin)}:${dirname(bin)}:ro`]
-    const shell = ['--no-healthcheck', '--entrypoint=bash', 'slotcast:local', '-ec', start]
-    await runDocker('run', '--detach', `--name=${database}`, ...place, ...shell)
-    databaseUrl = `postgres://app:secret@${database}/postgres`
-    const psql = `${bin}/psql -v ON_ERROR_STOP=1 ${databaseUrl}`
-    const inDatabase = (script: string) => runDocker('exec', database, 'sh', '-ec', script)
-    const answers = () => inDatabase(`${psql} -c 'SELECT 1'`).then(Boolean, () => false)
-    await until(answers, 'PostgreSQL answers', 60_000, 250)
-    await inDatabase(`slotcast outbox schema | ${psql}
-      ${psql} -c "INSERT INTO slotcast_outbox (queue, data) VALUES ('relayed', '[7]')"`)
+test('the profile `outbox` is healthy, and turns a row of a database on the host into a job', {
+  ...patience,
+  skip: skip || POSTGRES.missing,
+}, async t => {
+  const name = `${PROJECT}-database`
+  t.after(async () => {
+    databaseUrl = undefined
+    await runDocker('rm', '-fv', name, ...containersOf('outbox').filter(Boolean))
+  })
+  const database = await startDatabase(name)
+  databaseUrl = database.url
+  compose('--profile', 'outbox', 'up', '-d', '--no-deps', 'outbox')
+  await database.sql(`INSERT INTO slotcast_outbox (queue, data) VALUES ('relayed', '[7]')`)
 
-    compose('--profile', 'outbox', 'up', '-d', '--no-deps', 'outbox')
-    const inRelay = (...args: string[]) => runDocker('exec', ...containersOf('outbox'), ...args)
-    const client = clusterAt(7001)
-    t.after(() => client.disconnect())
-    await until(async () => (await client.xlen('relayed')) === 1, 'the job', 60_000, 100)
-    assert.ok((await client.xrange('relayed', '-', '+')).flat(2).includes('[7]'))
-    await inRelay('cluster/health', '/metrics')
-    assertNoExit(containersOf('outbox'))
-  },
-)
+  const client = clusterAt(7001)
+  t.after(() => client.disconnect())
+  await until(async () => (await client.xlen('relayed')) === 1, 'the job', 60_000, 100)
+  assert.ok((await client.xrange('relayed', '-', '+')).flat(2).includes('[7]'))
+  const relays = containersOf('outbox')
+  const isHealthy = async () =>
+    (await runDocker('inspect', '-f', '{{.State.Health.Status}}', ...relays)) === 'healthy\n'
+  await until(isHealthy, 'the relay is healthy', 60_000, 250)
+  assertNoExit(relays)
+})
 
 for (let round = 1; round <= 10; round += 1) {
   const shell = round % 2 === 0 ? 'zsh' : 'bash'

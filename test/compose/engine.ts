@@ -23,6 +23,10 @@ export const composeCommand: readonly string[] | null = answers('docker', 'compo
     ? ['docker-compose']
     : null
 
+export async function runDocker(...args: string[]): Promise<string> {
+  return (await promisify(execFile)('docker', args)).stdout
+}
+
 /**
  * Builds with the command line, as compose does, so that all test files share the cached layers.
  * @returns the image's ID, since a build in another checkout may take over the tag
