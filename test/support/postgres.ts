@@ -26,7 +26,11 @@ import { until } from './until.ts'
 
 export const PASSWORD = 'postgres-secret-4711'
 const NOBODY = 65_534
-const LOCAL = ['listen_addresses=127.0.0.1', 'unix_socket_directories=']
+const USUAL = [
+  'listen_addresses=127.0.0.1',
+  'unix_socket_directories=',
+  'max_prepared_transactions=4',
+]
 const START_MS = 120_000
 const IS_ROOT = process.getuid?.() === 0
 
@@ -117,13 +121,15 @@ async function killWithChildren(server: ChildProcess): Promise<void> {
   // A stopped server starts no further process.
   server.kill('SIGSTOP')
   const children = execFileSync('pgrep', ['-P', String(server.pid)], { encoding: 'utf8' })
+  // A backend that outlived the others would reveal a commit that still waits for the standby.
+  for (const signal of ['SIGSTOP', 'SIGKILL'])
+    for (const pid of children.trim().split('\n'))
+      try {
+        process.kill(Number(pid), signal)
+      } catch {
+        // The process has ended by itself.
+      }
   server.kill('SIGKILL')
-  for (const pid of children.trim().split('\n'))
-    try {
-      process.kill(Number(pid), 'SIGKILL')
-    } catch {
-      // The process has ended by itself.
-    }
   await ended
 }
 
@@ -132,7 +138,7 @@ async function stoppedServer(further: readonly string[]) {
   const data = join(directory, 'data')
   // The port stays reserved while the server is down.
   const [port = 0] = await reservedPorts(1)
-  const settings = [`port=${port}`, ...LOCAL, ...further]
+  const settings = [`port=${port}`, ...USUAL, ...further]
   const url = `postgres://postgres:${PASSWORD}@127.0.0.1:${port}/postgres`
   const logPath = join(directory, 'log')
   const log = openSync(logPath, 'a')
