@@ -4,6 +4,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
+import { limits } from '../../base/limits.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
@@ -25,6 +26,8 @@ const MEASURE_MS: Ms = 100
 const CUT_FACTOR = 2
 /** After this time above the quota the client with the most is cut off, lest it stop the others by not reading. */
 const OVER_MS_MAX: Ms = 10_000
+/** The buffer in which a command has arrived is at most so many times its size. */
+const INPUT_FACTOR = 4
 /** So many commands of a connection, or after its logout, may log in, whatever others do that need no password. */
 const LOGIN_COMMANDS = 4
 const TOO_MANY = 'its user has too many connections'
@@ -81,15 +84,29 @@ export class Throttle {
    *
    * @param mayWait it may wait for other clients
    * @param givesUp it runs all the same, and only the next command has to wait
+   * @param position its place in the session
    */
-  refuse(session: Session, argv: Argv, mayWait: boolean, givesUp = false): ErrorReply | null {
+  refuse(
+    session: Session,
+    argv: Argv,
+    mayWait: boolean,
+    givesUp = false,
+    position = -1,
+  ): ErrorReply | null {
     const { user, usage } = session.account
     if (user === null) return null
     if (session.isSurplus) {
       if (isFull({ user, usage })) return this.#close(session, { user, usage })
       session.setSurplus(false)
     }
-    const name = usage.exceeded(user.quotas, mayWait, this.#ports.clock.monotonic())
+    let held = usage.memory
+    if (user.quotas.memory > 0 && held > user.quotas.memory) {
+      // A command that was measured while it arrived must not be refused for its own bytes, on every attempt.
+      const input = Math.min(session.inputBytes, INPUT_FACTOR * (argv.end - argv.start))
+      held += bytesOf(session) - session.measuredBytes - session.chargeAt(position) - input
+      if (held <= user.quotas.memory) usage.overSince = null
+    }
+    const name = usage.exceeded(user.quotas, mayWait, this.#ports.clock.monotonic(), held)
     if (name !== null && !givesUp) return this.#pause(session, { user, usage }, name)
     if (name !== null && session.ordered) this.#ports.pause(session, RETRY_MS_MIN)
     usage.take(user.quotas, argv.end - argv.start)
@@ -180,21 +197,27 @@ export class Throttle {
     const { users, sessions } = this.#ports
     for (const { usage } of users.usages) usage.memory = 0
     for (const { account } of sessions.values()) account.usage.memory = 0
-    for (const session of sessions.values()) session.account.usage.memory += bytesOf(session)
+    for (const session of sessions.values()) {
+      session.measuredBytes = bytesOf(session)
+      session.account.usage.memory += session.measuredBytes
+    }
   }
 
+  /** Commands that run do not count: a cut would free nothing sooner, and would hide their outcome from the client. */
   #cutLargest({ user, usage }: UserUsage): void {
     const { memory } = usage
     const most = user.quotas.memory
+    const sessions = memory > most ? [...this.#ports.sessions.values()] : []
+    const own = sessions.filter(session => session.account.usage === usage)
+    const stuck = own.reduce((sum, session) => sum + stuckBytesOf(session), 0)
     const now = this.#ports.clock.monotonic()
-    usage.overSince = memory > most ? (usage.overSince ?? now) : null
+    usage.overSince = stuck > most ? (usage.overSince ?? now) : null
     if (usage.overSince === null) return
-    if (memory <= most * CUT_FACTOR && now - usage.overSince < OVER_MS_MAX) return
-    let largest: Session | null = null
-    for (const session of this.#ports.sessions.values()) {
-      if (session.account.usage !== usage) continue
-      if (largest === null || bytesOf(session) > bytesOf(largest)) largest = session
-    }
+    // One command of any size may be on its way in, for a while.
+    const sender = now - usage.overSince < OVER_MS_MAX ? largestBy(own, arrivingBytesOf) : null
+    const spared = sender === null ? 0 : arrivingBytesOf(sender)
+    if (sender !== null && stuck - spared <= most * CUT_FACTOR) return
+    const largest = largestBy(own, each => stuckBytesOf(each) - (each === sender ? spared : 0))
     if (largest === null) return
     this.#count(usage, 'memory')
     this.#ports.cut(largest, `its user has ${memory} bytes in queues, its quota is ${most}`)
@@ -209,6 +232,25 @@ function isFull({ user, usage }: UserUsage): boolean {
 
 function bytesOf({ received, unread }: Session): number {
   return received.bytes + unread.bytes
+}
+
+function stuckBytesOf(session: Session): number {
+  return bytesOf(session) - session.runningBytes
+}
+
+/** The input behind a command that waits for other clients piles up, so it is not on its way. */
+function arrivingBytesOf(session: Session): number {
+  return session.waitsForOthers ? 0 : Math.min(session.inputBytes, limits.commandBytesMax)
+}
+
+function largestBy(
+  sessions: readonly Session[],
+  sizeOf: (session: Session) => number,
+): Session | null {
+  let largest: Session | null = null
+  for (const session of sessions)
+    if (largest === null || sizeOf(session) > sizeOf(largest)) largest = session
+  return largest
 }
 
 function mostRefused(users: Users): ReadonlyMap<string, number> {

@@ -15,7 +15,7 @@ export class Usage {
   memory = 0
   /** By quota. */
   readonly refused: Record<QuotaName, number> = { ...NO_QUOTAS }
-  /** Since when `memory` is above the quota; null: it is not. Monotonic. */
+  /** Since when `memory` is above the quota, not counting commands that run; null: it is not. Monotonic. */
   overSince: Ms | null = null
   /** By audited command: how many lines about it the log takes (audit.ts). */
   readonly audited = new Map<string, TokenBucket>()
@@ -27,12 +27,13 @@ export class Usage {
    *
    * @param mayWait the command may wait for other clients
    * @param now     monotonic
+   * @param held    the bytes that count against the quota on memory
    */
-  exceeded(quotas: Quotas, mayWait: boolean, now: Ms): QuotaName | null {
+  exceeded(quotas: Quotas, mayWait: boolean, now: Ms, held = this.memory): QuotaName | null {
     const { commands, bytes, memory } = quotas
     if (commands > 0 && this.#commands.left(commands, now) < 1) return 'commands'
     if (bytes > 0 && this.#bytes.left(bytes, now) <= 0) return 'bytes'
-    if (memory > 0 && this.memory > memory) return 'memory'
+    if (memory > 0 && held > memory) return 'memory'
     return mayWait && this.hasAllWaits(quotas) ? 'waits' : null
   }
 

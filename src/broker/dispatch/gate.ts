@@ -83,7 +83,7 @@ export class Gate {
     const isWait = !isQueued && mayWait(command, argv)
     // Others may have begun to wait while it was held.
     if (request.isCounted) return isWait ? this.throttle.refuseWait(session) : null
-    const refusal = this.throttle.refuse(session, argv, isWait, command.givesUp)
+    const refusal = this.throttle.refuse(session, argv, isWait, command.givesUp, request.position)
     request.isCounted = refusal === null
     return refusal
   }

@@ -110,6 +110,10 @@ export class Session implements Requester<Reply>, Subscriber {
   readonly #additions = new Map<number, number>()
   /** Memory for what the session keeps between commands, as of the last `recount`. */
   #kept = 0
+  /** The sum of `#charges`. */
+  #chargedBytes = 0
+  /** The session's part of `Usage.memory`, when that was last measured. */
+  measuredBytes = 0
 
   /** The user of the client. All sessions of a user share it. `become` changes it for RESP. */
   account: Account
@@ -279,8 +283,27 @@ export class Session implements Requester<Reply>, Subscriber {
   /** Counts `bytes` until the command at `position` is answered. The client may be cut off for it. */
   charge(position: number, bytes: number): void {
     this.replies.mark(position, CHARGED)
-    this.#charges.set(position, (this.#charges.get(position) ?? 0) + bytes)
+    this.#charges.set(position, this.chargeAt(position) + bytes)
+    this.#chargedBytes += bytes
     this.received.take(bytes)
+  }
+
+  chargeAt(position: number): number {
+    return this.#charges.get(position) ?? 0
+  }
+
+  /** Bytes of the commands that will be answered without the help of any client. */
+  get runningBytes(): number {
+    let bytes = this.#chargedBytes
+    if (bytes === 0 || this.received.closed) return 0
+    for (const [position, ender] of this.waits.entries())
+      if (ender !== null) bytes -= this.chargeAt(position)
+    return bytes
+  }
+
+  /** Bytes of the buffer in which a RESP connection gathers its next commands. */
+  get inputBytes(): number {
+    return Math.max(0, this.received.bytes - this.#chargedBytes - this.#kept)
   }
 
   /** The command at `position` adds `bytes`. They count until it is answered. */
@@ -361,7 +384,9 @@ export class Session implements Requester<Reply>, Subscriber {
       this.unblockErrors.delete(position)
     }
     if ((marks & CHARGED) !== 0) {
-      this.received.take(-(this.#charges.get(position) ?? 0))
+      const bytes = this.chargeAt(position)
+      this.#chargedBytes -= bytes
+      this.received.take(-bytes)
       this.#charges.delete(position)
     }
     this.unanswered -= 1

@@ -167,6 +167,34 @@ test('a user with too much in queues is refused, and its largest client is cut o
   assert.equal(say(admin, 'PING'), 'PONG')
 })
 
+test('commands that run are answered whatever their size, but a blocked one is cut off', () => {
+  const { rig, shop } = limited('memory 2000')
+  const [second, third] = [login(rig), login(rig)]
+  const large = 'x'.repeat(5_000)
+  rig.shard().manual = true
+  for (const client of [shop, second]) client.send('SET', 'k', large)
+  for (let i = 0; i < 110; i += 1) rig.clock.advance(100)
+  assert.match(textOf(third.ask('PING')), /^TRYAGAIN .* is 2000 bytes in queues/)
+  rig.shard().run()
+  rig.shard().manual = false
+  rig.clock.advance(100)
+  assert.deepEqual([shop.heard.at(-1), second.heard.at(-1), shop.heard.length], ['OK', 'OK', 2])
+  shop.send('BLPOP', large, '0')
+  rig.clock.advance(100)
+  assert.deepEqual([shop.session.received.closed, second.session.received.closed], [true, false])
+})
+
+test('one large command may be on its way in, for ten seconds', () => {
+  const { rig, shop } = limited('memory 2000')
+  const second = login(rig)
+  shop.session.received.take(6_000)
+  second.session.received.take(5_000)
+  for (let i = 0; i < 90; i += 1) rig.clock.advance(100)
+  assert.deepEqual([shop.session.received.closed, second.session.received.closed], [false, true])
+  for (let i = 0; i < 12; i += 1) rig.clock.advance(100)
+  assert.equal(shop.session.received.closed, true)
+})
+
 test('quotas are no rules: ACL LIST is as in Redis, and ACL SETUSER keeps them', () => {
   const { admin } = limited('commands 3 memory 5000')
   const list = admin.await('ACL', 'LIST')
