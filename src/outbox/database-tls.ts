@@ -58,7 +58,9 @@ export class DatabaseTls {
     secured.on('error', () => {})
     await once(secured, 'secureConnect', { signal }).catch((error: NodeJS.ErrnoException) => {
       if (signal.aborted || error.code === 'ECONNRESET') throw error
-      throw new TlsFailure(`TLS with sslmode=${sslmode} failed: ${error.message.trim()}`)
+      // Node.js appends advice about its own flags, which would not help here.
+      const [why] = error.message.trim().split(';')
+      throw new TlsFailure(`TLS with sslmode=${sslmode} failed: ${why}`)
     })
     if (sslnegotiation === 'direct' && secured.alpnProtocol !== PROTOCOL)
       throw new TlsFailure('the server does not support sslnegotiation=direct')

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
+import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -13,7 +14,7 @@ import { promisify } from 'node:util'
 import { dialerOf } from '../../../src/outbox/dial.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { freePort } from '../../support/ports.ts'
-import { PASSWORD, startPostgres } from '../../support/postgres.ts'
+import { PASSWORD, startPostgres, startStandby } from '../../support/postgres.ts'
 import { POSTGRES } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
 
@@ -142,6 +143,13 @@ async function impostor(answers: readonly Buffer[]) {
 test('sslmode and the certificates mean what they mean to psql', async () => {
   const root = `sslrootcert=${tls.ca}`
   const own = `sslcert=${tls.clientCertificate}&sslkey=${tls.clientKey}`
+  const cipher = { cipher: 'aes-256-cbc', passphrase: 'word' }
+  const pem = createPrivateKey(readFileSync(tls.clientKey)).export({
+    type: 'pkcs8',
+    format: 'pem',
+    ...cipher,
+  })
+  const locked = `${own}&sslmode=require&sslkey=${file('locked.key', String(pem))}`
   const renamed = `db.invalid:${database.port}`
   await compare([
     [url(), SECURE],
@@ -171,6 +179,8 @@ test('sslmode and the certificates mean what they mean to psql', async () => {
     [url('ssl_min_protocol_version=TLSv1.3&ssl_max_protocol_version=TLSv1.2'), /is above/],
     [as('certified', own), 'certified postgres public TLSv1.3'],
     [as('certified', `${own}&sslmode=require&sslcertmode=disable`), /client certificate/],
+    [as('certified', `${locked}&sslpassword=word`), 'certified postgres public TLSv1.3'],
+    [as('certified', `${locked}&sslpassword=wrong`), /sslpassword/],
     [url('gssencmode=require'), /gssencmode/],
   ])
 })
@@ -325,6 +335,19 @@ test('several hosts are tried as psql tries them, until one accepts writes', asy
   ])
   assert.equal(await relay(shop(`${elsewhere},${at}`, '')), 'postgres shop public TLSv1.3')
   await assert.rejects(relay(url('dbname=absent')), { state: '3D000' })
+})
+
+test('a standby is passed over until it is promoted', async t => {
+  const standby = await startStandby(other)
+  t.after(standby.stop)
+  const behind = `127.0.0.1:${standby.port}`
+  await compare([
+    [url('target_session_attrs=primary', `${behind},${at}`), SECURE],
+    [url('target_session_attrs=read-write', behind), /read-only standby/],
+  ])
+  assert.equal(await relay(url('', `${behind},${at}`)), SECURE)
+  await standby.promote()
+  await compare([[url('target_session_attrs=primary', `${behind},${at}`), PLAIN]])
 })
 
 test('a silent host gets one attempt, and its connection is closed', async () => {
