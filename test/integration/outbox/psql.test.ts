@@ -187,7 +187,7 @@ test('sslmode and the certificates mean what they mean to psql', async () => {
 
 test('a revoked certificate is refused, also if it is revoked while the relay runs', async () => {
   const openssl = (...args: string[]) =>
-    execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' })
+    execFileSync(join(dirname(POSTGRES.path), 'openssl'), args, { encoding: 'utf8', stdio: 'pipe' })
   const index = file('index', '')
   const config = file('ca.cnf', `[ca]\ndefault_ca=c\n[c]\ndatabase=${index}\ndefault_md=sha256\n`)
   const authority = ['ca', '-config', config, '-cert', tls.ca, '-keyfile', tls.caKey]
