@@ -54,6 +54,21 @@ type Client struct {
 // "slotcast://user:password@a,b:7102/0", with slotcasts:// for TLS. An empty one means 127.0.0.1:7101. The options may
 // be nil. The context limits only the wait.
 func Connect(ctx context.Context, target string, options *Options) (*Client, error) {
+	c, err := ConnectLazily(target, options)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	if err := c.cluster.discover(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// ConnectLazily is like [Connect], but returns at once, even while the cluster is down. Each call connects if it must.
+func ConnectLazily(target string, options *Options) (*Client, error) {
 	seeds, settings, err := parseTarget(target, orZero(options))
 	if err != nil {
 		return nil, err
@@ -61,14 +76,9 @@ func Connect(ctx context.Context, target string, options *Options) (*Client, err
 	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
 	c.directory, c.appenders, c.waits = newDirectory(), newAppenders(), make(chan struct{}, waitsMax)
 	c.middleware, c.writes = orZero(orZero(options).Middleware), newWrites()
+	c.middleware = Middleware{withServer(c.middleware.Add, seeds[0]), withServer(c.middleware.Handle, seeds[0])}
 	c.serving, c.refuse = context.WithCancelCause(context.Background())
 	c.closing, c.stop = context.WithCancel(context.Background())
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	if err := c.cluster.discover(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
 	return c, nil
 }
 

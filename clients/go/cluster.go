@@ -69,6 +69,7 @@ type guide struct {
 func newCluster(seeds []string, options Options) *cluster {
 	c := &cluster{seeds: seeds, dial: dialOptions(options), nodes: map[string]*node{}, leaders: map[uint32]string{}}
 	c.turn = rand.Uint32()
+	c.learnMembers(nil)
 	c.ctx, c.close = context.WithCancelCause(context.Background())
 	return c
 }

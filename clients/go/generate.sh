@@ -54,6 +54,9 @@ gofmt <"$GOBIN/table.go" >"$out/commands/table.go"
 
 node --input-type=module >"$GOBIN/options.go" <<'SCRIPT'
 import { FURTHER_FIELDS_MAX, JOB_OPTIONS, OWN_FIELDS } from '../../src/base/job-options.ts'
+import { limits } from '../../src/base/limits.ts'
+import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
+import { TIME_MAX } from '../../src/machine/stream/delivery/recurrence.ts'
 /** The library needs this cluster version anyway. */
 const VERSION_MIN = 14
 const KINDS = {
@@ -94,6 +97,13 @@ import (
 // A worker gets at most this many fields beside the job's own.
 const furtherFieldsMax = ${FURTHER_FIELDS_MAX}
 
+// A node refuses greater values. Those of a row of the outbox are checked beforehand, since nobody waits for its answer.
+const (
+durationMsMax = ${limits.durationMsMax}
+timeMsMax = ${TIME_MAX}
+partitionsMax = ${PARTITIONS_MAX}
+)
+
 var ownFields = []string{${OWN_FIELDS.map(name => `"${name}"`).join(', ')}}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
@@ -117,6 +127,13 @@ func (o *AddOptions) wireFields() *pb.NewJob {
 return &pb.NewJob{
 ${rows.map(row => row.wire).join('\n')}
 }
+}
+
+// outboxOptions returns those options of the entry for which the outbox has no column.
+func (o *AddOptions) outboxOptions() map[string]any {
+options := map[string]any{}
+${rows.filter(row => !['id', 'order'].includes(row.key)).map(row => `if ${row.isSet} {\noptions["${row.key}"] = ${row.kind === 'flag' ? true : row.word}\n}`).join('\n')}
+return options
 }
 
 // newest returns the option that needs the highest cluster version, or 0 if version ${VERSION_MIN} has them all.

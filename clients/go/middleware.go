@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
+
+	"slotcast/internal/server"
 )
 
 var (
@@ -18,8 +21,8 @@ var (
 // Each function calls next once, and returns its error or another one. A second call does nothing and returns an error.
 // Returning nil without a call fails the add or the attempt, and so does a panic, as a [*PanicError].
 type Middleware struct {
-	// Add runs for each valid job of Add, AddAsync, AddMany and Run. Its next returns once the job is stored or has
-	// failed, and returning nil does not hide that failure.
+	// Add runs for each valid job of Add, AddAsync, AddMany, AddInTransaction and Run. Its next returns once the job is
+	// stored or has failed, and returning nil does not hide that failure.
 	//
 	// For AddAsync and AddMany it runs in a goroutine of its own. The caller waits until next is called, so the jobs
 	// keep their order.
@@ -77,6 +80,17 @@ func nest[J any](outer, inner wrapper[J]) wrapper[J] {
 	}
 	return func(ctx context.Context, job *J, next func(context.Context) error) error {
 		return around(ctx, outer, job, func(ctx context.Context) error { return around(ctx, inner, job, next) })
+	}
+}
+
+// withServer tells middleware the host of the client's first address, for its spans.
+func withServer[J any](wrap wrapper[J], address string) wrapper[J] {
+	if wrap == nil {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(address)
+	return func(ctx context.Context, job *J, next func(context.Context) error) error {
+		return wrap(context.WithValue(ctx, server.HostKey{}, host), job, next)
 	}
 }
 

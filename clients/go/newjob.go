@@ -50,12 +50,9 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	if err := cmp.Or(err, o.checkFields()); err != nil {
 		return err
 	}
-	if err := q.validate(data); err != nil {
-		return invalid("the data is not valid: %w", err)
-	}
-	payload, err := marshal(data)
+	payload, err := q.payloadOf(data)
 	if err != nil {
-		return invalid("JSON cannot hold the data: %w", err)
+		return err
 	}
 	args := make([]any, 0, 16)
 	if o.ID != "" {
@@ -85,6 +82,17 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 		p.job.turn, p.job.hasTurn = crc32.ChecksumIEEE([]byte(key)), true
 	}
 	return p.setWords(q.name, slices.Clip(words[:headWords]), words[headWords:])
+}
+
+func (q *Queue[T]) payloadOf(data T) ([]byte, error) {
+	if err := q.validate(data); err != nil {
+		return nil, invalid("the data is not valid: %w", err)
+	}
+	payload, err := marshal(data)
+	if err != nil {
+		return nil, invalid("JSON cannot hold the data: %w", err)
+	}
+	return payload, nil
 }
 
 // explain names the cluster version if that may be why a job is refused. A node of release 0.3 takes an option that it

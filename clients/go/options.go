@@ -11,6 +11,13 @@ import (
 // A worker gets at most this many fields beside the job's own.
 const furtherFieldsMax = 64
 
+// A node refuses greater values. Those of a row of the outbox are checked beforehand, since nobody waits for its answer.
+const (
+	durationMsMax = 3153600000000
+	timeMsMax     = 281474976710655
+	partitionsMax = 64
+)
+
 var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result"}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
@@ -68,6 +75,18 @@ func (o *AddOptions) wireFields() *pb.NewJob {
 		Timeout:    wholeMilliseconds(o.Timeout),
 		KeepResult: o.KeepResult,
 	}
+}
+
+// outboxOptions returns those options of the entry for which the outbox has no column.
+func (o *AddOptions) outboxOptions() map[string]any {
+	options := map[string]any{}
+	if o.Timeout != 0 {
+		options["timeoutMs"] = milliseconds(o.Timeout)
+	}
+	if o.KeepResult {
+		options["keepResult"] = true
+	}
+	return options
 }
 
 // newest returns the option that needs the highest cluster version, or 0 if version 14 has them all.

@@ -33,6 +33,8 @@ type QueueOptions[T any] struct {
 	// Partitions spreads the queue over the shards. Its first call creates it with so many, or fails. Others then need
 	// only the name.
 	Partitions int
+	// OutboxTable is where [Queue.AddInTransaction] inserts, as NAME or SCHEMA.NAME. The default is slotcast_outbox.
+	OutboxTable string
 }
 
 // NewQueue sends nothing. If an argument is wrong, the queue's methods say so. The options may be nil.

@@ -93,28 +93,11 @@ func (w *wrappedAdd) run() {
 	w.added = Added{stored.EntryID, stored.Duplicate, cmp.Or(err, stored.Err)}
 }
 
-// addFields completes a prepared job with the fields of the middleware, and with those of the propagator that remain.
+// addFields completes a prepared job with its further fields.
 func (c *Client) addFields(p *pending, queue string, given map[string]string, recurs bool) error {
-	for name, value := range given {
-		if slices.Contains(ownFields, name) {
-			return invalid("a middleware cannot set the field %q, which is the job's own", name)
-		}
-		if name == "" || !utf8.ValidString(name) || !utf8.ValidString(value) {
-			return invalid("the field %.40q of a middleware has no name, or is not UTF-8", name)
-		}
-	}
-	if recurs {
-		return p.ctx.Err() // other fields would replace the schedule
-	}
-	fields := map[string]string{}
-	if c.propagator != nil {
-		c.propagator.Inject(p.ctx, fields)
-		maps.DeleteFunc(fields, func(name, _ string) bool {
-			return slices.Contains(ownFields, name) || name == "tracestate" && given["traceparent"] != ""
-		})
-	}
-	if maps.Copy(fields, given); len(fields) > furtherFieldsMax {
-		return invalid("the job has %d further fields, and the limit is %d", len(fields), furtherFieldsMax)
+	fields, err := c.furtherFields(p.ctx, given, recurs)
+	if err != nil {
+		return err
 	}
 	words := slices.Clip(p.fields)
 	for _, name := range slices.SortedFunc(maps.Keys(fields), traceLast) {
@@ -124,6 +107,32 @@ func (c *Client) addFields(p *pending, queue string, given map[string]string, re
 		words = append(words, []byte(name), []byte(fields[name]))
 	}
 	return p.setWords(queue, p.head, words)
+}
+
+// furtherFields checks the fields of the middleware, and joins them with those of the propagator that remain.
+func (c *Client) furtherFields(ctx context.Context, given map[string]string, recurs bool) (map[string]string, error) {
+	for name, value := range given {
+		if slices.Contains(ownFields, name) {
+			return nil, invalid("a middleware cannot set the field %q, which is the job's own", name)
+		}
+		if name == "" || !utf8.ValidString(name) || !utf8.ValidString(value) {
+			return nil, invalid("the field %.40q of a middleware has no name, or is not UTF-8", name)
+		}
+	}
+	if recurs {
+		return nil, nil // other fields would replace the schedule
+	}
+	fields := map[string]string{}
+	if c.propagator != nil {
+		c.propagator.Inject(ctx, fields)
+		maps.DeleteFunc(fields, func(name, _ string) bool {
+			return slices.Contains(ownFields, name) || name == "tracestate" && given["traceparent"] != ""
+		})
+	}
+	if maps.Copy(fields, given); len(fields) > furtherFieldsMax {
+		return nil, invalid("the job has %d further fields, and the limit is %d", len(fields), furtherFieldsMax)
+	}
+	return fields, nil
 }
 
 func traceLast(a, b string) int {

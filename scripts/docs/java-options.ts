@@ -2,6 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
+import { limits } from '../../src/base/limits.ts'
+import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
+import { TIME_MAX } from '../../src/machine/stream/delivery/recurrence.ts'
 import { optionsIn } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
@@ -90,6 +93,20 @@ function versionCheckOf(row: Row): string {
   return `    if (${formsOf(row).isGiven}) ${call};\n`
 }
 
+function outboxLinesOf(row: Row, rows: readonly Row[]): string {
+  if (row.key === 'id' || row.key === 'order') return ''
+  const { isGiven } = formsOf(row)
+  const [name, get] = [camelOf(row.name), `job.get${camelOf(`_${row.name}`)}()`]
+  const value = row.kind === 'duration' ? `Values.millis("the ${name}", ${get}, 1)` : get
+  const needed = rows.find(({ key }) => key === row.needs)
+  const check =
+    needed &&
+    `    if (${isGiven} && !(${formsOf(needed).isGiven})) {
+      throw new IllegalArgumentException("the option ${name} needs the option ${camelOf(needed.name)}");
+    }\n`
+  return `${check ?? ''}    if (${isGiven}) options.put("${row.key}", ${value});\n`
+}
+
 export function javaOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
   const ownFields = ['data', ...rows.map(({ field }) => field)].map(name => `      "${name}"`)
@@ -98,6 +115,8 @@ export function javaOptions(): string {
 package io.slotcast.jobs;
 
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import slotcast.v1.JobOuterClass;
@@ -105,6 +124,9 @@ import slotcast.v1.JobOuterClass;
 /** The part of {@link AddOptions} that a job's entry stores as fields. It is public for method references. */
 public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = ${FURTHER_FIELDS_MAX};
+  static final long DURATION_MS_MAX = ${limits.durationMsMax}L;
+  static final long TIME_MS_MAX = ${TIME_MAX}L;
+  static final int PARTITIONS_MAX = ${PARTITIONS_MAX};
   static final Set<String> OWN_FIELDS = Set.of(
 ${ownFields.join(',\n')});
 
@@ -118,6 +140,12 @@ ${rows.map(getterOf).join('\n')}
   /** Whether a node may refuse one of these options. */
   static boolean mayHaveInvalidOption(JobOuterClass.NewJob job) {
 ${rows.flatMap(row => checksOf(row, rows)).join('')}    return false;
+  }
+
+  /** Checks and returns those of these options for which the outbox has no column. */
+  static Map<String, Object> outboxOptions(JobOuterClass.NewJob job) {
+    var options = new LinkedHashMap<String, Object>();
+${rows.map(row => outboxLinesOf(row, rows)).join('')}    return options;
   }
 
   /** Throws if the cluster is so old that it would ignore one of the options. */

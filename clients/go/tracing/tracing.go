@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"slotcast"
+	"slotcast/internal/server"
 )
 
 const messageID = "messaging.message.id"
@@ -34,15 +35,15 @@ type Options struct {
 	Propagator     propagation.TextMapPropagator // the global one by default, or W3C's if none is set
 }
 
-// Middleware makes a producer span for each added job, and runs each attempt in a consumer span that is its child. The
-// options may be nil.
+// Middleware makes a producer span for each added job, and runs each attempt in a consumer span that is its child and
+// links to it. The options may be nil.
 func Middleware(options *Options) *slotcast.Middleware {
 	o := *cmp.Or(options, &Options{})
 	return &slotcast.Middleware{Add: o.add, Handle: o.handle}
 }
 
 func (o Options) add(ctx context.Context, job *slotcast.Adding, next func(context.Context) error) error {
-	ctx, span := o.start(ctx, "send", job.Queue, trace.SpanKindProducer)
+	ctx, span := o.start(ctx, "send", job.Queue, trace.WithSpanKind(trace.SpanKindProducer))
 	err := errExited
 	defer func() {
 		if id := cmp.Or(job.Options.ID, job.EntryID); id != "" {
@@ -59,9 +60,13 @@ func (o Options) handle(ctx context.Context, job *slotcast.Handling, next func(c
 	// The context has the values of the call of Work, whose trace is not that of the job.
 	ctx = baggage.ContextWithoutBaggage(trace.ContextWithSpanContext(ctx, trace.SpanContext{}))
 	ctx = o.propagator().Extract(ctx, propagation.MapCarrier(job.Fields))
-	ctx, span := o.start(ctx, "process", job.Queue, trace.SpanKindConsumer,
-		text(messageID, job.ID), text("messaging.consumer.group.name", job.Group),
-		attribute.Int("slotcast.delivery", job.Delivery))
+	var creation []trace.Link
+	if link := trace.LinkFromContext(ctx); link.SpanContext.IsValid() {
+		creation = append(creation, link)
+	}
+	ctx, span := o.start(ctx, "process", job.Queue, trace.WithSpanKind(trace.SpanKindConsumer),
+		trace.WithLinks(creation...), trace.WithAttributes(text(messageID, job.ID),
+			text("messaging.consumer.group.name", job.Group), attribute.Int("slotcast.delivery", job.Delivery)))
 	err := errExited
 	defer func() { end(span, err) }()
 	err = next(ctx)
@@ -70,16 +75,19 @@ func (o Options) handle(ctx context.Context, job *slotcast.Handling, next func(c
 
 // start looks the provider up each time, so that a program may set it after it has connected.
 func (o Options) start(
-	ctx context.Context, operation, queue string, kind trace.SpanKind, more ...attribute.KeyValue,
+	ctx context.Context, operation, queue string, options ...trace.SpanStartOption,
 ) (context.Context, trace.Span) {
 	provider, destination := o.TracerProvider, text("messaging.destination.name", queue)
 	if provider == nil {
 		provider = otel.GetTracerProvider()
 	}
-	attributes := append(more, text("messaging.system", "slotcast"), destination,
-		text("messaging.operation.name", operation), text("messaging.operation.type", operation))
+	attributes := []attribute.KeyValue{text("messaging.system", "slotcast"), destination,
+		text("messaging.operation.name", operation), text("messaging.operation.type", operation)}
+	if host, ok := ctx.Value(server.HostKey{}).(string); ok {
+		attributes = append(attributes, text("server.address", host))
+	}
 	name := operation + " " + destination.Value.AsString()
-	return provider.Tracer("slotcast").Start(ctx, name, trace.WithSpanKind(kind), trace.WithAttributes(attributes...))
+	return provider.Tracer("slotcast").Start(ctx, name, append(options, trace.WithAttributes(attributes...))...)
 }
 
 func (o Options) propagator() propagation.TextMapPropagator {

@@ -64,6 +64,7 @@ func TestAnAttemptIsAChildOfItsAdd(t *testing.T) {
 	process := last()
 	equal(t, []any{process.Name(), process.SpanKind()}, []any{"process mail", trace.SpanKindConsumer})
 	equal(t, process.Parent(), send.SpanContext().WithRemote(true))
+	equal(t, process.Links(), []sdk.Link{{SpanContext: process.Parent()}})
 	equal(t, trace.SpanContextFromContext(ctx), process.SpanContext())
 	equal(t, baggage.FromContext(ctx).String(), "tenant=a")
 	equal(t, byKey(process.Attributes()), map[attribute.Key]any{
@@ -81,7 +82,7 @@ func TestAJobWithoutATraceDoesNotJoinThatOfItsWorker(t *testing.T) {
 			members = baggage.FromContext(ctx).Len()
 			return nil
 		})
-		equal(t, []any{last().Parent().IsValid(), members}, []any{false, 0})
+		equal(t, []any{last().Parent().IsValid(), len(last().Links()), members}, []any{false, 0, 0})
 	}
 }
 

@@ -10,8 +10,10 @@ import { LocalCluster } from '../../chaos/cluster.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { ONLY_FULL, variants } from '../../support/full.ts'
 import { buildJavaProject, JVM_FLAGS, missingJava } from '../../support/maven.ts'
+import { POSTGRES } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
 import { Watched } from '../../support/watched.ts'
+import { checkShop, jdbcUrlOf, withOutbox } from './outbox-shop.ts'
 import { checkSpringExample, STATUS_AFTER_SIGTERM } from './spring-example.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), 'utf8')
@@ -237,6 +239,12 @@ for (const version of variants(['4.2.0', '3.5.16']))
         ),
         t.test('runs workers within its middleware, in the trace of their producer', () =>
           passes(launch, 'observed.Observed', alive),
+        ),
+        t.test('traces a request through the outbox', { skip: POSTGRES.missing }, () =>
+          withOutbox(async database => {
+            using shop = launchWithWeb(['outbox.OutboxShop', alive, jdbcUrlOf(database)])
+            await checkShop(shop, database, client, alive, { hasLinks: false })
+          }),
         ),
         t.test('gives each job its own MDC, and stores its adds when it is closed', () =>
           passes(launch, 'closing.Closing', alive),

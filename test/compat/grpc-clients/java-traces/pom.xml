@@ -44,6 +44,11 @@
       <artifactId>opentelemetry-exporter-sender-jdk</artifactId>
       <version>${opentelemetry.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.postgresql</groupId>
+      <artifactId>postgresql</artifactId>
+      <version>42.7.8</version>
+    </dependency>
   </dependencies>
 
   <build>
@@ -60,6 +65,7 @@
           <includes>
             <include>Traces.java</include>
             <include>SpanChecks.java</include>
+            <include>OutboxShop.java</include>
             <include>checks/Expect.java</include>
           </includes>
         </configuration>

@@ -27,6 +27,8 @@ const EXAMPLE = `${directory('go')}main.go`
 /** Its version is that of the library's OpenTelemetry. The latest one could ask for another gRPC, or a newer Go. */
 const OTLP_EXPORTER = 'go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp@v1.45.0'
 
+export const PGX = 'github.com/jackc/pgx/v5@v5.14.1'
+
 export const go: Language = {
   name: 'go',
   missing: () => missingGo(GO_CLIENT),

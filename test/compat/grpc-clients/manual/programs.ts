@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { buildJavaProject, JVM_FLAGS } from '../../../support/maven.ts'
-import { initGoModule, runIn } from '../languages/go.ts'
+import { initGoModule, PGX, runIn } from '../languages/go.ts'
 import { javaClassPath } from '../languages/java.ts'
 import { CLIENT_PYTHON, frameworks, python } from '../languages/python.ts'
 import { buildPackage } from '../languages/typescript.ts'
@@ -15,7 +15,6 @@ type Sources = ReadonlyMap<string, string>
 /** A builder fills an empty folder. @returns a function that gives the command of a source */
 type Builder = (folder: string, sources: Sources, address: string) => (name: string) => string[]
 
-const PGX = 'github.com/jackc/pgx/v5@v5.14.1'
 const PYTHON_MODULES = ['datetime', 'json', 'math', 'threading', 'time', 'uuid']
 const GO_PACKAGES = [
   ...['context', 'encoding/json', 'errors', 'fmt', 'log', 'maps', 'os', 'slices', 'strconv'],

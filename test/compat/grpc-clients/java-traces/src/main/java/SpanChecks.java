@@ -69,11 +69,12 @@ public final class SpanChecks {
         List.of(send.getKind(), send.getParentSpanId()));
     for (SpanData each : attempts) {
       same(List.of(SpanKind.CONSUMER, send.getSpanId()), List.of(each.getKind(), each.getParentSpanId()));
+      same(List.of(send.getSpanId()), each.getLinks().stream().map(link -> link.getSpanContext().getSpanId()).toList());
     }
     same(List.of(StatusCode.UNSET, StatusCode.ERROR, StatusCode.UNSET),
         attempts.stream().map(each -> each.getStatus().getStatusCode()).toList());
     same("exception", attempts.get(1).getEvents().get(0).getName());
-    same(Map.of("messaging.system", "slotcast", "messaging.destination.name", "spans",
+    same(Map.of("messaging.system", "slotcast", "messaging.destination.name", "spans", "server.address", "127.0.0.1",
         "messaging.operation.name", "process", "messaging.operation.type", "process",
         "messaging.message.id", attributesOf(send).get("messaging.message.id"),
         "messaging.consumer.group.name", "workers", "slotcast.delivery", 1L, "error.type", "java.io.IOException"),
@@ -99,6 +100,7 @@ public final class SpanChecks {
     client.queue("malformed", Integer.class).work(job -> {});
     until("the job has run", () -> !named("process malformed").isEmpty());
     same(false, named("process malformed").get(0).getParentSpanContext().isValid());
+    same(List.of(), named("process malformed").get(0).getLinks());
   }
 
   private static void unfitData(Slotcast client) {

@@ -45,6 +45,8 @@ public final class Cluster {
 
   public final Writes writes = new Writes();
   public final Callbacks callbacks = new Callbacks(this);
+  /** The host of the first address, which stands for the cluster in spans. */
+  public final String host;
   final Slots slots;
   final Unreached unreached = new Unreached();
   final AtomicLong redirects = new AtomicLong();
@@ -70,6 +72,7 @@ public final class Cluster {
       Duration deadline) {
     Channels.check();
     this.seeds = seeds.stream().distinct().toList();
+    host = seeds.get(0).replaceAll("^\\[|]?:\\d+$", "");
     this.credentials = credentials;
     this.headers = headers;
     this.executor = executor == null ? pool : executor;

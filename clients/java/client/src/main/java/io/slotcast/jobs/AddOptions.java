@@ -14,7 +14,7 @@ import slotcast.v1.JobOuterClass;
 public final class AddOptions extends EntryOptions {
   static final AddOptions NONE = builder().build();
   /** A node takes a value of this size, and each of a job's values is smaller than the job. */
-  private static final int VALUE_BYTES_MAX = 16 << 20;
+  static final int VALUE_BYTES_MAX = 16 << 20;
 
   AddOptions(JobOuterClass.NewJob job) {
     super(job);
@@ -43,10 +43,14 @@ public final class AddOptions extends EntryOptions {
     if (job.hasEvery() || job.getSkipIfWaiting() || mayHaveInvalidOption(job)) return true;
     if (job.hasDelay() && !Values.isUsual(job.getDelay(), 0)) return true;
     if (job.getAt().getSeconds() > Values.USUAL_SECONDS_MAX) return true;
+    return hasInvalidFields(job) || job.getSerializedSize() > VALUE_BYTES_MAX;
+  }
+
+  static boolean hasInvalidFields(JobOuterClass.NewJob job) {
     for (var field : job.getFieldsList()) {
       if (OWN_FIELDS.contains(field.getName().toStringUtf8())) return true;
     }
-    return job.getFieldsCount() > FURTHER_FIELDS_MAX || job.getSerializedSize() > VALUE_BYTES_MAX;
+    return job.getFieldsCount() > FURTHER_FIELDS_MAX;
   }
 
   /** Takes only one of {@code delay}, {@code at} and {@code every}. */

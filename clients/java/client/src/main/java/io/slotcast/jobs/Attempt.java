@@ -35,8 +35,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   private static final int PROGRESS_BYTES_MAX = 1 << 10;
 
   /** What a worker does with the jobs of one queue. */
-  record Task<T>(Json json, JavaType type, String group, List<JobMiddleware> middleware, JobFunction<T> handler,
-      @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
+  record Task<T>(Json json, JavaType type, String group, String serverAddress, List<JobMiddleware> middleware,
+      JobFunction<T> handler, @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
 
   /** What an attempt needs from its worker. Any thread may call it. */
   interface Host {
@@ -98,6 +98,11 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   @Override
   public String group() {
     return task.group();
+  }
+
+  @Override
+  public String serverAddress() {
+    return task.serverAddress();
   }
 
   @Override

@@ -3,6 +3,8 @@
 package io.slotcast.jobs;
 
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import slotcast.v1.JobOuterClass;
@@ -10,6 +12,9 @@ import slotcast.v1.JobOuterClass;
 /** The part of {@link AddOptions} that a job's entry stores as fields. It is public for method references. */
 public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = 64;
+  static final long DURATION_MS_MAX = 3153600000000L;
+  static final long TIME_MS_MAX = 281474976710655L;
+  static final int PARTITIONS_MAX = 64;
   static final Set<String> OWN_FIELDS = Set.of(
       "data",
       "id",
@@ -56,6 +61,17 @@ public abstract class EntryOptions {
     if (job.hasTimeout() && !Values.isUsual(job.getTimeout(), 1)) return true;
     if (job.getKeepResult() && !(!job.getId().isEmpty())) return true;
     return false;
+  }
+
+  /** Checks and returns those of these options for which the outbox has no column. */
+  static Map<String, Object> outboxOptions(JobOuterClass.NewJob job) {
+    var options = new LinkedHashMap<String, Object>();
+    if (job.hasTimeout()) options.put("timeoutMs", Values.millis("the timeout", job.getTimeout(), 1));
+    if (job.getKeepResult() && !(!job.getId().isEmpty())) {
+      throw new IllegalArgumentException("the option keepResult needs the option id");
+    }
+    if (job.getKeepResult()) options.put("keepResult", job.getKeepResult());
+    return options;
   }
 
   /** Throws if the cluster is so old that it would ignore one of the options. */

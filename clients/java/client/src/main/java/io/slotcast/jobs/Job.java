@@ -25,6 +25,11 @@ public interface Job<T> {
     return JobGroup.WORKERS;
   }
 
+  /** The host of its client's first address, for spans. It is empty for a job that has no client. */
+  default String serverAddress() {
+    return "";
+  }
+
   /** Counts its attempts from 1. */
   int delivery();
 

@@ -7,6 +7,8 @@ import com.google.protobuf.ByteString;
 import io.grpc.MethodDescriptor;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Safety;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -50,14 +52,16 @@ public final class JobQueue<T> {
   /** The name and the options. */
   final JobServiceAddRequest queue;
   final JavaType dataType;
+  final String outboxTable;
   private final Cluster cluster;
   private final JobGroup<T> workers = new JobGroup<>(this, JobGroup.WORKERS);
   private volatile boolean isDeclared;
 
-  JobQueue(Jobs jobs, JobServiceAddRequest queue, JavaType dataType) {
+  JobQueue(Jobs jobs, JobServiceAddRequest queue, JavaType dataType, String outboxTable) {
     this.jobs = jobs;
     this.queue = queue;
     this.dataType = dataType;
+    this.outboxTable = outboxTable;
     cluster = jobs.cluster;
   }
 
@@ -77,6 +81,22 @@ public final class JobQueue<T> {
    */
   public String add(T data, AddOptions options) {
     return jobs.adder.add(queue, data, () -> encode(data, options));
+  }
+
+  public String addInTransaction(Connection connection, T data) throws SQLException {
+    return addInTransaction(connection, data, AddOptions.NONE);
+  }
+
+  /**
+   * Inserts a job into the outbox in PostgreSQL, as part of the connection's transaction. The relay adds it to the
+   * queue after the commit. Returns the job's id, which is random if the options have none. It never calls the cluster.
+   *
+   * @throws IllegalArgumentException if the job is invalid, which leaves the transaction intact
+   * @throws IllegalStateException if the connection is in auto-commit mode
+   */
+  public String addInTransaction(Connection connection, T data, AddOptions options) throws SQLException {
+    var job = options.job.toBuilder().setData(jobs.json.writeData(data, dataType));
+    return Outbox.add(connection, this, data, job);
   }
 
   public CompletableFuture<String> addAsync(T data) {

@@ -30,7 +30,7 @@ public final class Jobs {
   final Router router;
   final Adder adder;
   final Commands commands;
-  private final List<JobMiddleware> middleware;
+  final List<JobMiddleware> middleware;
   private final Set<String> hinted = ConcurrentHashMap.newKeySet();
   private final Set<Worker> workers = ConcurrentHashMap.newKeySet();
   private boolean closed;
@@ -65,7 +65,7 @@ public final class Jobs {
   /** Sends nothing. */
   public <T> JobQueue<T> queue(String name, Type type, QueueOptions options) {
     var queue = options.wire().toBuilder().setQueue(Values.name("the name of the queue", name)).build();
-    return new JobQueue<>(this, queue, json.typeOf(type));
+    return new JobQueue<>(this, queue, json.typeOf(type), options.outboxTable);
   }
 
   /** Starts one worker on up to 64 queues. The jobs of earlier queues come first. */
@@ -92,7 +92,8 @@ public final class Jobs {
     for (JobQueue<T> each : queues) {
       if (each.jobs != this) throw new IllegalArgumentException("the queue " + each.name() + " has another client");
       open.addQueues(each.name()).addPartitions(each.queue.getPartitions());
-      tasks.put(each.name(), new Attempt.Task<>(json, each.dataType, group, middleware, handler, options.onFailure()));
+      tasks.put(each.name(),
+          new Attempt.Task<>(json, each.dataType, group, cluster.host, middleware, handler, options.onFailure()));
     }
     var worker = new Worker(cluster, open, tasks);
     workers.add(worker);

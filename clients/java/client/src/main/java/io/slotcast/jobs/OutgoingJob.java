@@ -16,17 +16,24 @@ public final class OutgoingJob {
   /** These come last, because a node looks for a trace context only among the last fields of an entry. */
   private static final List<String> TRACE_FIELDS = List.of("traceparent", "tracestate", "baggage");
 
+  private final String serverAddress;
   private final String queue;
   private final @Nullable Object data;
   private final JobOuterClass.NewJob job;
   private final Map<String, String> fields;
   private volatile boolean isSealed;
 
-  OutgoingJob(String queue, @Nullable Object data, JobOuterClass.NewJob job) {
+  OutgoingJob(String serverAddress, String queue, @Nullable Object data, JobOuterClass.NewJob job) {
+    this.serverAddress = serverAddress;
     this.queue = queue;
     this.data = data;
     this.job = job;
     fields = Values.fields(job.getFieldsList());
+  }
+
+  /** The host of its client's first address, for spans. */
+  public String serverAddress() {
+    return serverAddress;
   }
 
   /** The name of its queue. */
@@ -39,7 +46,7 @@ public final class OutgoingJob {
     return data;
   }
 
-  /** The options of the add, with the id that {@code run} makes up. */
+  /** The options of the add, with the id that {@code run} or {@code addInTransaction} makes up. */
   public AddOptions options() {
     return new AddOptions(job.toBuilder().clearData().build());
   }

@@ -10,9 +10,11 @@ public final class QueueOptions {
   private static final Duration DAY = Duration.ofDays(1);
 
   private final JobServiceAddRequest wire;
+  final String outboxTable;
 
-  private QueueOptions(JobServiceAddRequest wire) {
+  private QueueOptions(JobServiceAddRequest wire, String outboxTable) {
     this.wire = wire;
+    this.outboxTable = outboxTable;
   }
 
   /** Begins with the defaults. */
@@ -27,6 +29,7 @@ public final class QueueOptions {
   /** Collects the options. */
   public static final class Builder {
     private final JobServiceAddRequest.Builder request = JobServiceAddRequest.newBuilder();
+    private String outboxTable = "slotcast_outbox";
 
     private Builder() {}
 
@@ -47,9 +50,19 @@ public final class QueueOptions {
       return this;
     }
 
+    /** The table of {@link JobQueue#addInTransaction}, as NAME or SCHEMA.NAME. The default is slotcast_outbox. */
+    public Builder outboxTable(String name) {
+      if (!name.matches("([\\w-]{1,63}\\.)?[\\w-]{1,50}")) {
+        throw new IllegalArgumentException(
+            "the outbox table must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME");
+      }
+      outboxTable = name;
+      return this;
+    }
+
     /** The builder can be used again. */
     public QueueOptions build() {
-      return new QueueOptions(request.build());
+      return new QueueOptions(request.build(), outboxTable);
     }
   }
 }

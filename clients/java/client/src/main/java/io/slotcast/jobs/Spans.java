@@ -54,7 +54,7 @@ final class Spans implements JobMiddleware {
       parent = propagator().extract(parent, job.fields(), FIELDS);
     }
     Optional<String> id = job.options().id();
-    SpanBuilder builder = spanOf("send", job.queue(), SpanKind.PRODUCER, parent);
+    SpanBuilder builder = spanOf("send", job.queue(), job.serverAddress(), SpanKind.PRODUCER, parent);
     id.ifPresent(text -> builder.setAttribute(MESSAGE_ID, text));
     Span span = builder.startSpan();
     Context context = parent.with(span);
@@ -72,7 +72,8 @@ final class Spans implements JobMiddleware {
   @Override
   public @Nullable Object handle(Job<?> job, Callable<@Nullable Object> next) throws Exception {
     Context parent = propagator().extract(Context.root(), job.fields(), FIELDS);
-    Span span = spanOf("process", job.queue(), SpanKind.CONSUMER, parent)
+    Span span = spanOf("process", job.queue(), job.serverAddress(), SpanKind.CONSUMER, parent)
+        .addLink(Span.fromContext(parent).getSpanContext()) // OpenTelemetry ignores an invalid one.
         .setAttribute(MESSAGE_ID, job.id())
         .setAttribute("messaging.consumer.group.name", job.group())
         .setAttribute("slotcast.delivery", job.delivery())
@@ -93,10 +94,11 @@ final class Spans implements JobMiddleware {
     return given.fields().isEmpty() ? W3C : given;
   }
 
-  private SpanBuilder spanOf(String operation, String queue, SpanKind kind, Context parent) {
+  private SpanBuilder spanOf(String operation, String queue, String server, SpanKind kind, Context parent) {
     return telemetry.get().getTracer("io.slotcast").spanBuilder(operation + " " + queue)
         .setParent(parent)
         .setSpanKind(kind)
+        .setAttribute("server.address", server)
         .setAttribute("messaging.system", "slotcast")
         .setAttribute("messaging.destination.name", queue)
         .setAttribute("messaging.operation.name", operation)

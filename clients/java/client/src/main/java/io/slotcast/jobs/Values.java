@@ -29,6 +29,15 @@ final class Values {
     return time.getSeconds() >= 0 && time.getSeconds() <= USUAL_SECONDS_MAX && Errors.millis(time) >= leastMs;
   }
 
+  /** Rounds and checks a time as a node does, for a job that no node will answer. */
+  static long millis(String what, com.google.protobuf.Duration time, int leastMs) {
+    double ms = time.getSeconds() * 1000.0 + Math.ceil(time.getNanos() / 1e6);
+    if (time.getSeconds() < 0 || ms < leastMs || ms > EntryOptions.DURATION_MS_MAX) {
+      throw new IllegalArgumentException(what + " must be from " + leastMs + " ms to 100 years, not " + duration(time));
+    }
+    return (long) ms;
+  }
+
   static JobOuterClass.NewJob bounded(JobOuterClass.NewJob job) {
     if (job.getSerializedSize() > MESSAGE_BYTES_MAX) {
       throw new IllegalArgumentException("a job of " + job.getSerializedSize() + " bytes is too large");

@@ -43,7 +43,7 @@ public final class JobObservations implements JobMiddleware {
     var context = new SenderContext<OutgoingJob>(OutgoingJob::setField, Kind.PRODUCER);
     context.setCarrier(job);
     Optional<String> id = job.options().id();
-    Observation observation = observationOf("send", job.queue(), context);
+    Observation observation = observationOf("send", job.queue(), job.serverAddress(), context);
     id.ifPresent(text -> observation.highCardinalityKeyValue(MESSAGE_ID, text));
     Observation.Scope scope = observation.start().openScope();
     try (scope) {
@@ -59,7 +59,7 @@ public final class JobObservations implements JobMiddleware {
   public @Nullable Object handle(Job<?> job, Callable<@Nullable Object> next) throws Exception {
     var context = new ReceiverContext<Map<String, String>>(Map::get, Kind.CONSUMER);
     context.setCarrier(job.fields());
-    Observation observation = observationOf("process", job.queue(), context)
+    Observation observation = observationOf("process", job.queue(), job.serverAddress(), context)
         .lowCardinalityKeyValue("messaging.consumer.group.name", job.group())
         .highCardinalityKeyValue(MESSAGE_ID, job.id())
         .highCardinalityKeyValue("slotcast.delivery", Integer.toString(job.delivery()))
@@ -75,9 +75,10 @@ public final class JobObservations implements JobMiddleware {
     }
   }
 
-  private Observation observationOf(String operation, String queue, Observation.Context context) {
+  private Observation observationOf(String operation, String queue, String server, Observation.Context context) {
     return Observation.createNotStarted("slotcast." + operation, () -> context, registry.get())
         .contextualName(operation + " " + queue)
+        .highCardinalityKeyValue("server.address", server)
         .lowCardinalityKeyValue("messaging.system", "slotcast")
         .lowCardinalityKeyValue("messaging.destination.name", queue)
         .lowCardinalityKeyValue("messaging.operation.name", operation)

@@ -1,0 +1,206 @@
+// Writes a job into the outbox table, within a transaction of the caller's database.
+
+package slotcast
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+var tablePattern = regexp.MustCompile(`^([\w-]{1,63}\.)?[\w-]{1,50}$`)
+
+// execute runs one statement in the caller's transaction.
+type execute func(ctx context.Context, statement string, args []any) error
+
+// AddInTransaction inserts a job into the outbox in PostgreSQL, as part of a transaction. The relay adds it to the queue
+// after the commit. It returns the job's ID, which is random if the options have none, and never calls the cluster.
+//
+// The transaction is a *sql.Tx or a pgx.Tx, or a type that embeds one. An invalid job gets [ErrInvalid], and leaves the
+// transaction intact. The errors of the driver are wrapped. The options may be nil.
+func (q *Queue[T]) AddInTransaction(ctx context.Context, tx any, data T, options *AddOptions) (string, error) {
+	o, id := orZero(options), cmp.Or(orZero(options).ID, newUUID())
+	recurs := o.Every != Schedule{}
+	if !recurs {
+		o.ID = id
+	}
+	exec, err := executorOf(tx)
+	if err := cmp.Or(q.err, err); err != nil {
+		return "", err
+	}
+	row, err := q.rowOf(id, data, o)
+	if err != nil {
+		return "", err
+	}
+	job, stored := &Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}, errNoNext
+	insert := func(ctx context.Context) error {
+		var fields map[string]string
+		if fields, stored = q.client.furtherFields(ctx, job.Fields, recurs); stored != nil {
+			return stored
+		}
+		stored = errExited // the driver may panic
+		if stored = row.insert(ctx, exec, fields); stored == nil {
+			job.EntryID = id
+		}
+		return stored
+	}
+	if q.wrapsAdds() {
+		err = around(ctx, q.client.middleware.Add, job, insert)
+	} else {
+		err = insert(ctx)
+	}
+	if err := cmp.Or(err, stored); err != nil {
+		return "", err
+	}
+	return id, nil
+}
+
+// executorOf asks for a method Commit, because a pool or a connection would store the job outside of the transaction.
+func executorOf(tx any) (execute, error) {
+	if value := reflect.ValueOf(tx); value.Kind() == reflect.Pointer && value.IsNil() {
+		return nil, invalid("the transaction is nil")
+	}
+	switch tx := tx.(type) {
+	case interface {
+		Commit() error
+		ExecContext(context.Context, string, ...any) (sql.Result, error)
+	}:
+		return func(ctx context.Context, statement string, args []any) error {
+			_, err := tx.ExecContext(ctx, statement, args...)
+			return err
+		}, nil
+	case interface{ Commit(context.Context) error }:
+		// No interface can name the result of pgx's Exec without importing pgx.
+		method := reflect.ValueOf(tx).MethodByName("Exec")
+		if !method.IsValid() || method.Type().NumOut() != 2 {
+			break
+		}
+		in := []reflect.Type{reflect.TypeFor[context.Context](), reflect.TypeFor[string](), reflect.TypeFor[[]any]()}
+		if !slices.Equal(slices.Collect(method.Type().Ins()), in) || !method.Type().IsVariadic() ||
+			method.Type().Out(1) != reflect.TypeFor[error]() {
+			break
+		}
+		return func(ctx context.Context, statement string, args []any) error {
+			out := method.CallSlice([]reflect.Value{reflect.ValueOf(ctx), reflect.ValueOf(statement), reflect.ValueOf(args)})
+			return as[error](out[1].Interface())
+		}, nil
+	}
+	return nil, invalid("AddInTransaction needs a transaction, either a *sql.Tx or a pgx.Tx, and has got %T", tx)
+}
+
+// outboxRow is a checked job that lacks only its further fields.
+type outboxRow struct {
+	table   string
+	columns []string // queue, data, id, order_key and run_at, where an empty one is NULL
+	options map[string]any
+}
+
+func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
+	_, err := o.arrival()
+	if err := cmp.Or(err, o.checkFields()); err != nil {
+		return nil, err
+	}
+	table := cmp.Or(q.options.OutboxTable, "slotcast_outbox")
+	switch {
+	case !tablePattern.MatchString(table):
+		return nil, invalid("OutboxTable must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
+	case q.options.Partitions > partitionsMax:
+		return nil, invalid("a queue has at most %d Partitions", partitionsMax)
+	case o.At.After(time.UnixMilli(timeMsMax)):
+		return nil, invalid("At is after %v", time.UnixMilli(timeMsMax).UTC())
+	}
+	for what, text := range map[string]string{"the name of the queue": q.name, "ID": id, "Order": o.Order} {
+		if strings.Contains(text, "\x00") || !utf8.ValidString(text) {
+			return nil, invalid("%s has a NUL or is not UTF-8, so PostgreSQL cannot store it", what)
+		}
+	}
+	options, runAt := o.outboxOptions(), ""
+	switch every := o.Every; {
+	case o.Delay != 0:
+		options["delayMs"] = milliseconds(o.Delay)
+	case !o.At.IsZero():
+		runAt = time.UnixMilli(max(o.At.UnixMilli(), 0)).UTC().Format(time.RFC3339Nano)
+	case every.Cron != "":
+		options["every"] = map[string]any{"name": every.Name, "rule": every.Cron}
+	case milliseconds(every.Interval) > durationMsMax:
+		return nil, invalid("the Interval of Every is above 100 years")
+	case every.Interval != 0:
+		options["every"] = map[string]any{"name": every.Name, "rule": milliseconds(every.Interval)}
+	}
+	if o.SkipIfWaiting {
+		options["skipIfWaiting"] = true
+	}
+	if q.options.RememberIDs != 0 {
+		options["rememberIdsMs"] = rememberWord(q.options.RememberIDs)
+	}
+	if q.options.Partitions != 0 {
+		options["partitions"] = q.options.Partitions
+	}
+	for key, value := range options {
+		if as[int64](value) > durationMsMax {
+			return nil, invalid("the job's %s is above 100 years", key)
+		}
+	}
+	payload, err := q.payloadOf(data)
+	return &outboxRow{table, []string{q.name, string(payload), id, o.Order, runAt}, options}, err
+}
+
+// insert sends each value as text, which all drivers pass on unchanged, even without a prepared statement.
+func (r *outboxRow) insert(ctx context.Context, exec execute, fields map[string]string) error {
+	columns, values, texts := "queue, data, id, order_key, run_at", "$1, $2::text::json, $3, $4, $5::text::timestamptz", r.columns
+	if len(fields) > 0 {
+		r.options["fields"] = orderedFields(fields)
+	}
+	// A table of release 0.5 lacks this column.
+	if len(r.options) > 0 {
+		options, err := marshal(r.options)
+		if err != nil {
+			return invalid("JSON cannot hold the options: %w", err)
+		}
+		columns, values, texts = columns+", options", values+", $6::text::json", append(texts, string(options))
+	}
+	args, size := make([]any, len(texts)), 0
+	for i, text := range texts {
+		if size += len(text); text != "" {
+			args[i] = text
+		}
+	}
+	if size > argumentBytesMax {
+		return invalid("the job's row has %d bytes, and the limit is 16 MiB", size)
+	}
+	table := strings.Replace(r.table, ".", `"."`, 1)
+	if err := exec(ctx, fmt.Sprintf(`INSERT INTO "%s" (%s) VALUES (%s)`, table, columns, values), args); err != nil {
+		return fmt.Errorf("slotcast: cannot insert the job into %s: %w", r.table, err)
+	}
+	return nil
+}
+
+// orderedFields keeps a trace context last in JSON, as it is in an entry.
+type orderedFields map[string]string
+
+func (f orderedFields) MarshalJSON() ([]byte, error) {
+	var pairs [][]byte
+	for _, name := range slices.SortedFunc(maps.Keys(f), traceLast) {
+		pair, _ := json.Marshal(map[string]string{name: f[name]})
+		pairs = append(pairs, pair[1:len(pair)-1])
+	}
+	return fmt.Appendf(nil, "{%s}", bytes.Join(pairs, []byte(","))), nil
+}
+
+func newUUID() string {
+	var b [16]byte
+	rand.Read(b[:])
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}

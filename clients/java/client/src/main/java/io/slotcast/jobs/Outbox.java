@@ -1,0 +1,110 @@
+// Writes a job into the outbox table, within a transaction of the caller's database.
+
+package io.slotcast.jobs;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass;
+import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
+
+/** Checks a job as a node would, because nobody waits for the node's answer. */
+final class Outbox {
+  /** The user's mapper could rename or sort the options. */
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int INTERVAL_MS_MIN = 100;
+
+  private Outbox() {}
+
+  static String add(Connection connection, JobQueue<?> queue, @Nullable Object data, JobOuterClass.NewJob.Builder job)
+      throws SQLException {
+    if (connection.getAutoCommit()) {
+      throw new IllegalStateException("addInTransaction needs a transaction, but the connection is in auto-commit "
+          + "mode: call setAutoCommit(false), or in Spring use @Transactional");
+    }
+    String id = Values.text(job.getId()).orElseGet(() -> UUID.randomUUID().toString());
+    if (!job.hasEvery()) job.setId(id);
+    var outgoing = new OutgoingJob(queue.jobs.cluster.host, queue.name(), data, job.build());
+    var chain = new AddChain(queue.jobs.middleware, outgoing);
+    JobOuterClass.NewJob sealed = chain.prepare();
+    try {
+      insert(connection, queue, id, sealed);
+    } catch (SQLException | RuntimeException | Error error) {
+      chain.settle(null, error);
+      throw error;
+    }
+    chain.settle(new AddedJob(id, false), null);
+    return id;
+  }
+
+  private static void insert(Connection connection, JobQueue<?> queue, String id, JobOuterClass.NewJob job)
+      throws SQLException {
+    require((queue.name() + id + job.getOrder()).indexOf(0) < 0,
+        "the name of the queue, the id or the order has a NUL, which PostgreSQL cannot store");
+    require(isJson(job.getData()), "the data has a raw value that is not JSON");
+    require(job.getAt().getSeconds() < EntryOptions.TIME_MS_MAX / 1000, "the time of arrival is after the year 10888");
+    String runAt = job.hasAt() ? timeOf(job) : "";
+    var texts = new ArrayList<>(List.of(queue.name(), job.getData().toStringUtf8(), id, job.getOrder(), runAt));
+    Map<String, Object> options = optionsOf(queue.queue, job);
+    if (!options.isEmpty()) texts.add(JSON.valueToTree(options).toString());
+    long size = texts.stream().mapToLong(text -> text.getBytes(StandardCharsets.UTF_8).length).sum();
+    require(size <= AddOptions.VALUE_BYTES_MAX, "the job's row has " + size + " bytes, and the limit is 16 MiB");
+    // A table of release 0.5 lacks the column of options.
+    String sql = "INSERT INTO \"" + queue.outboxTable.replace(".", "\".\"") + (options.isEmpty()
+        ? "\" (queue, data, id, order_key, run_at) VALUES (?, ?::json, ?, ?, ?::timestamptz)"
+        : "\" (queue, data, id, order_key, run_at, options) VALUES (?, ?::json, ?, ?, ?::timestamptz, ?::json)");
+    try (var statement = connection.prepareStatement(sql)) {
+      for (int i = 0; i < texts.size(); i++) statement.setString(i + 1, Values.text(texts.get(i)).orElse(null));
+      statement.executeUpdate();
+    }
+  }
+
+  /** PostgreSQL reads no plus sign before a year of five digits. */
+  private static String timeOf(JobOuterClass.NewJob job) {
+    return Instant.ofEpochSecond(job.getAt().getSeconds(), job.getAt().getNanos()).toString().replace("+", "");
+  }
+
+  private static Map<String, Object> optionsOf(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
+    require(!job.hasEvery() || job.getId().isEmpty(), "a recurring job cannot have an id: its name identifies it");
+    require(job.hasEvery() || !job.getSkipIfWaiting(), "the option skipIfWaiting needs the option every");
+    require(!AddOptions.hasInvalidFields(job), "a job has at most " + EntryOptions.FURTHER_FIELDS_MAX
+        + " further fields, and none with the name of one of its own, such as data or id");
+    require(queue.getPartitions() <= EntryOptions.PARTITIONS_MAX,
+        "a queue has at most " + EntryOptions.PARTITIONS_MAX + " partitions");
+    Map<String, Object> options = EntryOptions.outboxOptions(job);
+    if (job.hasDelay()) options.put("delayMs", Values.millis("the delay", job.getDelay(), 0));
+    if (job.hasEvery()) {
+      var every = job.getEvery();
+      Object rule =
+          every.hasInterval() ? Values.millis("the interval", every.getInterval(), INTERVAL_MS_MIN) : every.getCron();
+      options.put("every", Map.of("name", every.getName().toStringUtf8(), "rule", rule));
+    }
+    if (job.getSkipIfWaiting()) options.put("skipIfWaiting", true);
+    if (job.getFieldsCount() > 0) options.put("fields", Values.fields(job.getFieldsList()));
+    if (queue.hasRemember()) options.put("rememberIdsMs", Values.millis("rememberIds", queue.getRemember(), 1));
+    if (queue.hasPartitions()) options.put("partitions", queue.getPartitions());
+    return options;
+  }
+
+  /** Jackson does not check raw values, and PostgreSQL would abort the transaction. */
+  private static boolean isJson(ByteString data) {
+    try (var parser = JSON.createParser(data.toStringUtf8())) {
+      return parser.nextToken() != null && parser.skipChildren().nextToken() == null;
+    } catch (IOException error) {
+      return false;
+    }
+  }
+
+  private static void require(boolean holds, String otherwise) {
+    if (!holds) throw new IllegalArgumentException(otherwise);
+  }
+}
