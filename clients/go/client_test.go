@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -173,4 +176,28 @@ func TestPubSub(t *testing.T) {
 	equal(t, next(t, heard), name+"3")
 	c.Close()
 	check(t, next(t, ended))
+}
+
+func TestALazyClientFindsTheLeadersPastADeadAddress(t *testing.T) {
+	t.Parallel()
+	_, name := live(t, nil)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	check(t, listener.Close())
+	first, _, _ := strings.Cut(os.Getenv("SLOTCAST_TEST_TARGET"), ",")
+	c, err := ConnectLazily(listener.Addr().String()+","+first, nil)
+	check(t, err)
+	defer c.Close()
+	for i := range 8 {
+		equal(t, do(t, c, "INCR", fmt.Sprint(name, i)), int64(1))
+	}
+	queue := NewQueue(c, name, &QueueOptions[int]{Partitions: 2})
+	begin(t, func(ctx context.Context) error {
+		return queue.Work(ctx, Returning(func(_ context.Context, job Job[int]) (int, error) { return -job.Data, nil }), nil)
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var result int
+	check(t, queue.Run(ctx, 7, &result, nil))
+	equal(t, result, -7)
 }

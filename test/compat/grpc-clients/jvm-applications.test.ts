@@ -270,7 +270,7 @@ test('the jar of examples/spring', { skip: skip || ONLY_FULL, timeout }, async (
 })
 
 test('docs/spring.md begins with the code of examples/spring', () => {
-  const [page] = read('../../../docs/spring.md').split('\n## Workers')
+  const [page] = read('../../../docs/spring.md').split('\n## Adding a job in a transaction')
   const blocks = Array.from(page.matchAll(/```java\n(.*?)```/gs), ([, code]) => code)
   const classOf = (name: string) =>
     readFileSync(join(EXAMPLE, `src/main/java/example/${name}.java`), 'utf8').replace(

@@ -63,7 +63,7 @@ export async function checkShop(
   assert.deepEqual(await database.sql('SELECT * FROM orders'), [{ item: 'commit' }])
 
   const queue = client.queue('parcels')
-  assert.equal(await queue.wait(id, { timeoutMs: WAIT_MS }), 'acme')
+  assert.equal(await queue.wait(id, { waitMs: WAIT_MS }), 'acme')
   assert.equal(await queue.get(rolledBack), undefined)
   const [entry, ...others] = await jobsIn(client, 'parcels')
   assert.deepEqual([entry['timeout-ms'], others], ['90000', []])

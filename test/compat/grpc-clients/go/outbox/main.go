@@ -37,6 +37,7 @@ const (
 type (
 	options      = slotcast.AddOptions
 	queueOptions = slotcast.QueueOptions[string]
+	tenantKey    struct{}
 )
 
 var ctx = context.Background()
@@ -152,11 +153,15 @@ func main() {
 	useDrivers(os.Args[2])
 	spans := tracetest.NewSpanRecorder()
 	provider := sdk.NewTracerProvider(sdk.WithSpanProcessor(spans))
-	middleware := slotcast.Chain(tracing.Middleware(&tracing.Options{TracerProvider: provider}), setting("tenant"))
+	tenants := setting("tenant")
+	tenants.Handle = func(ctx context.Context, job *slotcast.Handling, next func(context.Context) error) error {
+		return next(context.WithValue(ctx, tenantKey{}, job.Fields["tenant"]))
+	}
+	middleware := slotcast.Chain(tracing.Middleware(&tracing.Options{TracerProvider: provider}), tenants)
 	parcels := slotcast.NewQueue[string](must(slotcast.ConnectLazily(os.Args[1], &slotcast.Options{Middleware: middleware})), "parcels", nil)
 	go func() {
-		check(parcels.Work(ctx, slotcast.Returning(func(_ context.Context, job slotcast.Job[string]) (string, error) {
-			return job.Fields["tenant"], nil
+		check(parcels.Work(ctx, slotcast.Returning(func(ctx context.Context, _ slotcast.Job[string]) (any, error) {
+			return ctx.Value(tenantKey{}), nil
 		}), nil))
 	}()
 
