@@ -189,7 +189,7 @@ func TestALazyClientFindsTheLeadersPastADeadAddress(t *testing.T) {
 	check(t, err)
 	defer c.Close()
 	for i := range 8 {
-		equal(t, do(t, c, "INCR", fmt.Sprint(name, i)), int64(1))
+		equal(t, do(t, c, "INCR", fmt.Sprint(name, i)), any(int64(1)))
 	}
 	queue := NewQueue(c, name, &QueueOptions[int]{Partitions: 2})
 	begin(t, func(ctx context.Context) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -83,14 +84,16 @@ func nest[J any](outer, inner wrapper[J]) wrapper[J] {
 	}
 }
 
-// withServer tells middleware the host of the client's first address, for its spans.
+// withServer tells middleware the client's first address, for its spans.
 func withServer[J any](wrap wrapper[J], address string) wrapper[J] {
 	if wrap == nil {
 		return nil
 	}
-	host, _, _ := net.SplitHostPort(address)
+	host, port, _ := net.SplitHostPort(address)
+	number, _ := strconv.Atoi(port)
+	var first any = server.Address{Host: host, Port: number}
 	return func(ctx context.Context, job *J, next func(context.Context) error) error {
-		return wrap(context.WithValue(ctx, server.HostKey{}, host), job, next)
+		return wrap(context.WithValue(ctx, server.Key{}, first), job, next)
 	}
 }
 

@@ -83,8 +83,8 @@ func (o Options) start(
 	}
 	attributes := []attribute.KeyValue{text("messaging.system", "slotcast"), destination,
 		text("messaging.operation.name", operation), text("messaging.operation.type", operation)}
-	if host, ok := ctx.Value(server.HostKey{}).(string); ok {
-		attributes = append(attributes, text("server.address", host))
+	if first, ok := ctx.Value(server.Key{}).(server.Address); ok {
+		attributes = append(attributes, text("server.address", first.Host), attribute.Int("server.port", first.Port))
 	}
 	name := operation + " " + destination.Value.AsString()
 	return provider.Tracer("slotcast").Start(ctx, name, append(options, trace.WithAttributes(attributes...))...)

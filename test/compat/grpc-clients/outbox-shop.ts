@@ -74,6 +74,6 @@ export async function checkShop(
     spans.find(span => span.kind.toLowerCase() === kind),
   )
   assert.deepEqual([request.parent, send.parent, process.parent], [CALLER, request.id, send.id])
-  for (const { job, server } of [send, process]) assert.deepEqual([job, server], [id, '127.0.0.1'])
+  for (const { job, server } of [send, process]) assert.deepEqual([job, server], [id, address])
   if (hasLinks) assert.equal(process.links, send.id)
 }

@@ -1,5 +1,11 @@
 // Package server lets the package tracing learn where a client's cluster is.
 package server
 
-// HostKey is the key of a value in the context of middleware: the host of the client's first address.
-type HostKey struct{}
+// Key finds an [Address] in the context of middleware.
+type Key struct{}
+
+// Address is the first one that the client was given.
+type Address struct {
+	Host string
+	Port int
+}

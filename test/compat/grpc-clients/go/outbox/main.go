@@ -186,8 +186,9 @@ func main() {
 			}
 			job, _ := attributes.Value("messaging.message.id")
 			server, _ := attributes.Value("server.address")
+			port, _ := attributes.Value("server.port")
 			fmt.Fprintf(w, "%s|%s|%s|%s|%s|%s|%s\n", span.SpanContext().TraceID(), span.SpanContext().SpanID(),
-				span.Parent().SpanID(), span.SpanKind(), links, job.AsString(), server.AsString())
+				span.Parent().SpanID(), span.SpanKind(), links, job.AsString(), server.AsString()+":"+port.String())
 		}
 	})
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))

@@ -188,7 +188,8 @@ public final class OutboxShop {
     return String.join("|", span.getTraceId(), span.getSpanId(), span.getParentSpanId(), span.getKind().name(),
         span.getLinks().stream().map(link -> link.getSpanContext().getSpanId()).collect(Collectors.joining()),
         span.getAttributes().get(AttributeKey.stringKey("messaging.message.id")),
-        span.getAttributes().get(AttributeKey.stringKey("server.address"))) + "\n";
+        span.getAttributes().get(AttributeKey.stringKey("server.address")))
+        + ":" + span.getAttributes().get(AttributeKey.longKey("server.port")) + "\n";
   }
 
   private static void answer(HttpExchange request, String text) throws IOException {

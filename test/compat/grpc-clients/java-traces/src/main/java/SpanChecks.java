@@ -44,7 +44,7 @@ public final class SpanChecks {
       Span request = sdk.getTracer("test").spanBuilder("request").startSpan();
       try (Scope span = request.makeCurrent();
           Scope baggage = Baggage.builder().put("tenant", "acme").build().makeCurrent()) {
-        attempts(client, request);
+        attempts(client, request, args[0]);
       }
       givenContext(client);
       malformedContext(client);
@@ -52,7 +52,7 @@ public final class SpanChecks {
     }
   }
 
-  private static void attempts(Slotcast client, Span request) {
+  private static void attempts(Slotcast client, Span request, String server) {
     var queue = client.queue("spans", Integer.class);
     var calls = new AtomicInteger();
     queue.serve(job -> switch (calls.incrementAndGet()) {
@@ -74,11 +74,13 @@ public final class SpanChecks {
     same(List.of(StatusCode.UNSET, StatusCode.ERROR, StatusCode.UNSET),
         attempts.stream().map(each -> each.getStatus().getStatusCode()).toList());
     same("exception", attempts.get(1).getEvents().get(0).getName());
-    same(Map.of("messaging.system", "slotcast", "messaging.destination.name", "spans", "server.address", "127.0.0.1",
+    var attributes = attributesOf(attempts.get(1));
+    same(server, attributes.remove("server.address") + ":" + attributes.remove("server.port"));
+    same(Map.of("messaging.system", "slotcast", "messaging.destination.name", "spans",
         "messaging.operation.name", "process", "messaging.operation.type", "process",
         "messaging.message.id", attributesOf(send).get("messaging.message.id"),
         "messaging.consumer.group.name", "workers", "slotcast.delivery", 1L, "error.type", "java.io.IOException"),
-        attributesOf(attempts.get(1)));
+        attributes);
   }
 
   private static void givenContext(Slotcast client) {

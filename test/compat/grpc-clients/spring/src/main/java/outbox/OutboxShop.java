@@ -81,7 +81,8 @@ public class OutboxShop {
       return SPANS.getFinishedSpanItems().stream()
           .map(span -> String.join("|", span.getTraceId(), span.getSpanId(), span.getParentSpanId(),
               span.getKind().name(), "", span.getAttributes().get(AttributeKey.stringKey("messaging.message.id")),
-              span.getAttributes().get(AttributeKey.stringKey("server.address"))))
+              span.getAttributes().get(AttributeKey.stringKey("server.address")))
+              + ":" + span.getAttributes().get(AttributeKey.stringKey("server.port")))
           .collect(Collectors.joining("\n"));
     }
   }

@@ -9,6 +9,7 @@ import io.slotcast.InDoubtException;
 import io.slotcast.Slotcast;
 import io.slotcast.SlotcastException;
 import io.slotcast.UnavailableException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -45,8 +46,8 @@ public final class Cluster {
 
   public final Writes writes = new Writes();
   public final Callbacks callbacks = new Callbacks(this);
-  /** The host of the first address, which stands for the cluster in spans. */
-  public final String host;
+  /** The first address, which stands for the cluster in spans. */
+  public final InetSocketAddress server;
   final Slots slots;
   final Unreached unreached = new Unreached();
   final AtomicLong redirects = new AtomicLong();
@@ -72,7 +73,8 @@ public final class Cluster {
       Duration deadline) {
     Channels.check();
     this.seeds = seeds.stream().distinct().toList();
-    host = seeds.get(0).replaceAll("^\\[|]?:\\d+$", "");
+    String[] first = seeds.get(0).split("]?:(?=\\d+$)");
+    server = InetSocketAddress.createUnresolved(first[0].replace("[", ""), Integer.parseInt(first[1]));
     this.credentials = credentials;
     this.headers = headers;
     this.executor = executor == null ? pool : executor;

@@ -113,7 +113,7 @@ final class Adder {
 
   private Addition prepare(JobServiceAddRequest queue, Object data, JobOuterClass.NewJob job) {
     if (middleware.isEmpty()) return new Addition(queue, job, null);
-    var chain = new AddChain(middleware, new OutgoingJob(cluster.host, queue.getQueue(), data, job));
+    var chain = new AddChain(middleware, new OutgoingJob(cluster.server, queue.getQueue(), data, job));
     return new Addition(queue, chain.prepare(), chain);
   }
 

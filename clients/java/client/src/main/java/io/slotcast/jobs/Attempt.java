@@ -8,6 +8,7 @@ import io.slotcast.internal.Handover;
 import io.slotcast.internal.Log;
 import io.slotcast.internal.LogContext;
 import io.slotcast.internal.Thrown;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -35,7 +36,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   private static final int PROGRESS_BYTES_MAX = 1 << 10;
 
   /** What a worker does with the jobs of one queue. */
-  record Task<T>(Json json, JavaType type, String group, String serverAddress, List<JobMiddleware> middleware,
+  record Task<T>(Json json, JavaType type, String group, InetSocketAddress server, List<JobMiddleware> middleware,
       JobFunction<T> handler, @Nullable BiConsumer<Throwable, Job<?>> onFailure) {}
 
   /** What an attempt needs from its worker. Any thread may call it. */
@@ -101,8 +102,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
-  public String serverAddress() {
-    return task.serverAddress();
+  public Optional<InetSocketAddress> server() {
+    return Optional.of(task.server());
   }
 
   @Override

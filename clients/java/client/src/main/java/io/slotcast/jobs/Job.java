@@ -2,6 +2,7 @@
 
 package io.slotcast.jobs;
 
+import java.net.InetSocketAddress;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +26,9 @@ public interface Job<T> {
     return JobGroup.WORKERS;
   }
 
-  /** The host of its client's first address, for spans. It is empty for a job that has no client. */
-  default String serverAddress() {
-    return "";
+  /** Its client's first address, for spans. It is empty for a job that has no client. */
+  default Optional<InetSocketAddress> server() {
+    return Optional.empty();
   }
 
   /** Counts its attempts from 1. */

@@ -93,7 +93,7 @@ public final class Jobs {
       if (each.jobs != this) throw new IllegalArgumentException("the queue " + each.name() + " has another client");
       open.addQueues(each.name()).addPartitions(each.queue.getPartitions());
       tasks.put(each.name(),
-          new Attempt.Task<>(json, each.dataType, group, cluster.host, middleware, handler, options.onFailure()));
+          new Attempt.Task<>(json, each.dataType, group, cluster.server, middleware, handler, options.onFailure()));
     }
     var worker = new Worker(cluster, open, tasks);
     workers.add(worker);

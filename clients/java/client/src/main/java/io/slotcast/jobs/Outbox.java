@@ -33,7 +33,7 @@ final class Outbox {
     }
     String id = Values.text(job.getId()).orElseGet(() -> UUID.randomUUID().toString());
     if (!job.hasEvery()) job.setId(id);
-    var outgoing = new OutgoingJob(queue.jobs.cluster.host, queue.name(), data, job.build());
+    var outgoing = new OutgoingJob(queue.jobs.cluster.server, queue.name(), data, job.build());
     var chain = new AddChain(queue.jobs.middleware, outgoing);
     JobOuterClass.NewJob sealed = chain.prepare();
     try {

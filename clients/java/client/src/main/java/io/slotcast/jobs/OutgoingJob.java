@@ -3,6 +3,7 @@
 package io.slotcast.jobs;
 
 import com.google.protobuf.ByteString;
+import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,24 +17,24 @@ public final class OutgoingJob {
   /** These come last, because a node looks for a trace context only among the last fields of an entry. */
   private static final List<String> TRACE_FIELDS = List.of("traceparent", "tracestate", "baggage");
 
-  private final String serverAddress;
+  private final InetSocketAddress server;
   private final String queue;
   private final @Nullable Object data;
   private final JobOuterClass.NewJob job;
   private final Map<String, String> fields;
   private volatile boolean isSealed;
 
-  OutgoingJob(String serverAddress, String queue, @Nullable Object data, JobOuterClass.NewJob job) {
-    this.serverAddress = serverAddress;
+  OutgoingJob(InetSocketAddress server, String queue, @Nullable Object data, JobOuterClass.NewJob job) {
+    this.server = server;
     this.queue = queue;
     this.data = data;
     this.job = job;
     fields = Values.fields(job.getFieldsList());
   }
 
-  /** The host of its client's first address, for spans. */
-  public String serverAddress() {
-    return serverAddress;
+  /** Its client's first address, for spans. */
+  public InetSocketAddress server() {
+    return server;
   }
 
   /** The name of its queue. */

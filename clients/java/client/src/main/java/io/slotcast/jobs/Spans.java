@@ -15,6 +15,7 @@ import io.opentelemetry.context.Scope;
 import io.opentelemetry.context.propagation.TextMapGetter;
 import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.slotcast.internal.Thrown;
+import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,7 +55,7 @@ final class Spans implements JobMiddleware {
       parent = propagator().extract(parent, job.fields(), FIELDS);
     }
     Optional<String> id = job.options().id();
-    SpanBuilder builder = spanOf("send", job.queue(), job.serverAddress(), SpanKind.PRODUCER, parent);
+    SpanBuilder builder = spanOf("send", job.queue(), Optional.of(job.server()), SpanKind.PRODUCER, parent);
     id.ifPresent(text -> builder.setAttribute(MESSAGE_ID, text));
     Span span = builder.startSpan();
     Context context = parent.with(span);
@@ -72,7 +73,7 @@ final class Spans implements JobMiddleware {
   @Override
   public @Nullable Object handle(Job<?> job, Callable<@Nullable Object> next) throws Exception {
     Context parent = propagator().extract(Context.root(), job.fields(), FIELDS);
-    Span span = spanOf("process", job.queue(), job.serverAddress(), SpanKind.CONSUMER, parent)
+    Span span = spanOf("process", job.queue(), job.server(), SpanKind.CONSUMER, parent)
         .addLink(Span.fromContext(parent).getSpanContext()) // OpenTelemetry ignores an invalid one.
         .setAttribute(MESSAGE_ID, job.id())
         .setAttribute("messaging.consumer.group.name", job.group())
@@ -94,15 +95,18 @@ final class Spans implements JobMiddleware {
     return given.fields().isEmpty() ? W3C : given;
   }
 
-  private SpanBuilder spanOf(String operation, String queue, String server, SpanKind kind, Context parent) {
-    return telemetry.get().getTracer("io.slotcast").spanBuilder(operation + " " + queue)
+  private SpanBuilder spanOf(
+      String operation, String queue, Optional<InetSocketAddress> server, SpanKind kind, Context parent) {
+    SpanBuilder span = telemetry.get().getTracer("io.slotcast").spanBuilder(operation + " " + queue)
         .setParent(parent)
         .setSpanKind(kind)
-        .setAttribute("server.address", server)
         .setAttribute("messaging.system", "slotcast")
         .setAttribute("messaging.destination.name", queue)
         .setAttribute("messaging.operation.name", operation)
         .setAttribute("messaging.operation.type", operation);
+    server.ifPresent(first ->
+        span.setAttribute("server.address", first.getHostString()).setAttribute("server.port", first.getPort()));
+    return span;
   }
 
   /** Span.recordException would not bound the texts, and would fail on an error that cannot be printed. */

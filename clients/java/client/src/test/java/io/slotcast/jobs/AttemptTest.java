@@ -27,7 +27,7 @@ class AttemptTest {
   private static JobOutcome run(String data, JobFunction<Integer> handler) {
     var job = LeasedJob.newBuilder().setData(ByteString.copyFromUtf8(data)).setKeepResult(true).build();
     var task =
-        new Attempt.Task<>(JSON, JSON.typeOf(Integer.class), "workers", "", List.of(), handler, (error, of) -> {});
+        new Attempt.Task<>(JSON, JSON.typeOf(Integer.class), "workers", null, List.of(), handler, (error, of) -> {});
     // Only progress, time limits and the actions of onCancel need a host.
     return new Attempt<>(job, task, null).run();
   }

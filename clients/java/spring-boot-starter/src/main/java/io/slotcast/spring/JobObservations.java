@@ -2,6 +2,7 @@
 
 package io.slotcast.spring;
 
+import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.Kind;
@@ -14,6 +15,7 @@ import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobMiddleware;
 import io.slotcast.jobs.OutgoingJob;
 import io.slotcast.jobs.RetryLaterException;
+import java.net.InetSocketAddress;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -43,7 +45,7 @@ public final class JobObservations implements JobMiddleware {
     var context = new SenderContext<OutgoingJob>(OutgoingJob::setField, Kind.PRODUCER);
     context.setCarrier(job);
     Optional<String> id = job.options().id();
-    Observation observation = observationOf("send", job.queue(), job.serverAddress(), context);
+    Observation observation = observationOf("send", job.queue(), Optional.of(job.server()), context);
     id.ifPresent(text -> observation.highCardinalityKeyValue(MESSAGE_ID, text));
     Observation.Scope scope = observation.start().openScope();
     try (scope) {
@@ -59,7 +61,7 @@ public final class JobObservations implements JobMiddleware {
   public @Nullable Object handle(Job<?> job, Callable<@Nullable Object> next) throws Exception {
     var context = new ReceiverContext<Map<String, String>>(Map::get, Kind.CONSUMER);
     context.setCarrier(job.fields());
-    Observation observation = observationOf("process", job.queue(), job.serverAddress(), context)
+    Observation observation = observationOf("process", job.queue(), job.server(), context)
         .lowCardinalityKeyValue("messaging.consumer.group.name", job.group())
         .highCardinalityKeyValue(MESSAGE_ID, job.id())
         .highCardinalityKeyValue("slotcast.delivery", Integer.toString(job.delivery()))
@@ -75,10 +77,13 @@ public final class JobObservations implements JobMiddleware {
     }
   }
 
-  private Observation observationOf(String operation, String queue, String server, Observation.Context context) {
+  private Observation observationOf(
+      String operation, String queue, Optional<InetSocketAddress> server, Observation.Context context) {
+    server.ifPresent(first -> context
+        .addHighCardinalityKeyValue(KeyValue.of("server.address", first.getHostString()))
+        .addHighCardinalityKeyValue(KeyValue.of("server.port", Integer.toString(first.getPort()))));
     return Observation.createNotStarted("slotcast." + operation, () -> context, registry.get())
         .contextualName(operation + " " + queue)
-        .highCardinalityKeyValue("server.address", server)
         .lowCardinalityKeyValue("messaging.system", "slotcast")
         .lowCardinalityKeyValue("messaging.destination.name", queue)
         .lowCardinalityKeyValue("messaging.operation.name", operation)
