@@ -12,6 +12,7 @@ import type { JobHandler } from './jobs/job.ts'
 import { JobCalls } from './jobs/job-calls.ts'
 import { Locator } from './jobs/locator.ts'
 import { NodeTurns } from './jobs/node-search.ts'
+import { OutboxWriter } from './jobs/outbox-writer.ts'
 import { Partitioner } from './jobs/partitioner.ts'
 import { Queue, type QueueHost, type QueueOptions } from './jobs/queue.ts'
 import { ScheduleSender } from './jobs/schedule-sender.ts'
@@ -129,7 +130,8 @@ export class Client implements Executor {
     const open = (): number => this.#dispatcher.open
     const adder = new Adder({ partitioner, locator, version, writes: this.#writes, open }, settings)
     const hasMiddleware = settings.middleware.add !== null
-    this.#jobs = { client: this, propagator, hasMiddleware, adder, calls, locator, version }
+    const outbox = new OutboxWriter(settings)
+    this.#jobs = { client: this, propagator, hasMiddleware, adder, outbox, calls, locator, version }
   }
 
   /** Waits for the first slot map: from the node that is asked first or, soon after, from any seed. */

@@ -29,6 +29,7 @@ export { Job, type JobHandler, RetryLater } from './jobs/job.ts'
 export type { JobName } from './jobs/job-name.ts'
 export type { Middleware } from './jobs/middleware.ts'
 export type { AddedJob, AddOptions, NewJob, OutgoingJob } from './jobs/new-job.ts'
+export type { Transaction, TransactionOptions } from './jobs/outbox-writer.ts'
 export type { Schema } from './jobs/payload.ts'
 export {
   type DeadJob,

@@ -94,7 +94,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     retriesPerSecond: positive('retriesPerSecond', options.retriesPerSecond ?? 200),
     replyPrefix: options.replyPrefix ?? 'replies:',
     propagator: options.propagator ?? null,
-    middleware: chainsOf(options.middleware ?? []),
+    middleware: chainsOf(options.middleware ?? [], seeds[0]),
   }
 }
 

@@ -35,22 +35,24 @@ export function tracing(options: TracingOptions = {}): Middleware {
   NAMES.check(options)
   const tracer = (options.tracerProvider ?? trace).getTracer('slotcast')
   return {
-    add(job, next) {
-      const attributes = attributesOf('send', job.queue, job.options.id)
+    add(job, next, address) {
+      const attributes = attributesOf('send', job.queue, job.options.id, address)
       const span = tracer.startSpan(`send ${job.queue}`, { kind: SpanKind.PRODUCER, attributes })
       return within(span, context.active(), async current => {
         inject(current, job.fields)
         span.setAttribute(MESSAGE_ID, (await next()).id)
       })
     },
-    handle(job, next) {
+    handle(job, next, address) {
       const attributes = {
-        ...attributesOf('process', job.queue, job.id),
+        ...attributesOf('process', job.queue, job.id, address),
         'messaging.consumer.group.name': job.group,
         'slotcast.delivery': job.delivery,
       }
       const parent = extract(job.fields)
-      const settings = { kind: SpanKind.CONSUMER, attributes }
+      const creation = trace.getSpanContext(parent)
+      const links = creation === undefined ? [] : [{ context: creation }]
+      const settings = { kind: SpanKind.CONSUMER, attributes, links }
       const span = tracer.startSpan(`process ${job.queue}`, settings, parent)
       return within(span, parent, async () => {
         await next()
@@ -61,13 +63,20 @@ export function tracing(options: TracingOptions = {}): Middleware {
   }
 }
 
-function attributesOf(operation: string, queue: string, id: string | undefined): Attributes {
+function attributesOf(
+  operation: string,
+  queue: string,
+  id: string | undefined,
+  address = '',
+): Attributes {
+  const [, host, port] = /^\[?(.+?)]?:(\d+)$/.exec(address) ?? []
   return {
     'messaging.system': 'slotcast',
     'messaging.destination.name': queue,
     'messaging.operation.name': operation,
     'messaging.operation.type': operation,
     ...(id !== undefined && { [MESSAGE_ID]: id }),
+    ...(host !== undefined && { 'server.address': host, 'server.port': Number(port) }),
   }
 }
 

@@ -192,6 +192,8 @@ test('each attempt runs in a child of the span that has added its job', LIMIT, a
     'messaging.operation.name': operation,
     'messaging.operation.type': operation,
     'messaging.message.id': 'a',
+    'server.address': '127.0.0.1',
+    'server.port': Number(cluster.seeds[0].split(':')[1]),
   })
   assert.deepEqual(
     [send.kind, parentOf(send), send.attributes],
@@ -201,6 +203,11 @@ test('each attempt runs in a child of the span that has added its job', LIMIT, a
     attempts.map(span => [span.kind, parentOf(span), span.status.code === SpanStatusCode.ERROR]),
     [true, false, false].map(isError => [SpanKind.CONSUMER, idOf(send), isError]),
   )
+  for (const { links } of attempts)
+    assert.deepEqual(
+      links.map(link => link.context.spanId),
+      [idOf(send)],
+    )
   assert.deepEqual(spans('inside').map(parentOf), attempts.map(idOf))
   assert.deepEqual(attempts[0].attributes, {
     ...common('process'),
@@ -215,6 +222,7 @@ test('each attempt runs in a child of the span that has added its job', LIMIT, a
   await plain.streams.append('traced', { data: '1', traceparent: 'broken' })
   await eventually(() => spans('process traced').length === 4)
   assert.equal(parentOf(spans('process traced')[3]), undefined)
+  assert.deepEqual(spans('process traced')[3].links, [])
 })
 
 test('spans and logs name only the type of an error that may quote the data', LIMIT, async t => {

@@ -16,8 +16,8 @@ from slotcast._sync import loop
 Outcome = dict[str, Any]
 
 
-def until(holds: Callable[[], object]) -> None:
-    end = time.monotonic() + 10
+def until(holds: Callable[[], object], seconds: float = 10) -> None:
+    end = time.monotonic() + seconds
     while not holds():
         assert time.monotonic() < end, "it did not happen in time"
         time.sleep(0.01)

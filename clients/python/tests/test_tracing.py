@@ -36,7 +36,7 @@ class Spans:
         return found()
 
 
-def test_a_trace_runs_through_all_attempts_of_a_job(either: Connect, name: str) -> None:
+def test_a_trace_runs_through_all_attempts_of_a_job(either: Connect, addresses: str, name: str) -> None:
     spans, seen = Spans(), list[object]()
 
     def handle(job: Any) -> None:
@@ -60,13 +60,16 @@ def test_a_trace_runs_through_all_attempts_of_a_job(either: Connect, name: str) 
     assert (send.kind, send.parent.span_id) == (SpanKind.PRODUCER, parent.context.span_id)
     assert {(span.kind, span.parent.span_id) for span in attempts} == {(SpanKind.CONSUMER, send.context.span_id)}
     assert [span.parent for span in spans.named("inside", 3)] == [span.context for span in attempts]
+    assert [[link.context.span_id for link in span.links] for span in attempts] == [[send.context.span_id]] * 3
+    assert send.links == ()
     assert seen == ["ann"] * 3
     assert [span.status.status_code for span in attempts] == [StatusCode.ERROR, StatusCode.UNSET, StatusCode.UNSET]
     common = {"system": "slotcast", "destination.name": name, "message.id": entry_id}
+    server = {"server.address": "127.0.0.1", "server.port": int(addresses.split(",")[0].split(":")[1])}
 
-    def messaging(operation: str, more: dict[str, str]) -> dict[str, str]:
+    def messaging(operation: str, more: dict[str, str]) -> dict[str, object]:
         every = {**common, **more, "operation.name": operation, "operation.type": operation}
-        return {f"messaging.{key}": value for key, value in every.items()}
+        return {f"messaging.{key}": value for key, value in every.items()} | server
 
     assert send.attributes == messaging("send", {})
     of_first = {"slotcast.delivery": 1, "error.type": "KeyError"}
@@ -96,7 +99,7 @@ def test_a_job_without_a_valid_context_begins_a_trace(either: Connect, client: s
     client.append(name, {"data": 1, "traceparent": b"00-\xff", "baggage": b"\xff"})
     with spans.tracer.start_as_current_span("start-up"):
         api.do(api.client.queue(name).work, lambda job: None)
-    assert [span.parent for span in spans.named(f"process {name}", 2)] == [None, None]
+    assert [(span.parent, span.links) for span in spans.named(f"process {name}", 2)] == [(None, ())] * 2
 
 
 def test_an_attempt_that_returns_after_its_time_limit_has_failed(either: Connect, name: str) -> None:

@@ -1,11 +1,10 @@
-import json
 import threading
 from contextlib import contextmanager
 
 from django.conf import settings
 from django.core.cache import caches
 from django.core.mail import send_mail
-from django.db import close_old_connections, connection
+from django.db import close_old_connections
 from django.db.models import F
 
 import slotcast
@@ -40,11 +39,6 @@ class CacheConnections(slotcast.Middleware, threading.local):
 
 client = slotcast.connect(settings.SLOTCAST_URL, lazy=True, middleware=[DatabaseConnections(), CacheConnections()])
 mail = client.queue("mail")
-
-
-def add_in_transaction(queue, data):
-    with connection.cursor() as cursor:
-        cursor.execute("INSERT INTO slotcast_outbox (queue, data) VALUES (%s, %s)", [queue.name, json.dumps(data)])
 
 
 def send(job):

@@ -1,10 +1,10 @@
 from django.core.exceptions import ValidationError
-from django.db import DataError, IntegrityError, transaction
+from django.db import DataError, IntegrityError, connection, transaction
 from django.http import JsonResponse
 from django.shortcuts import get_object_or_404
 from django.views.decorators.http import require_POST
 
-from .jobs import add_in_transaction, mail
+from .jobs import mail
 from .models import Customer
 
 
@@ -14,7 +14,7 @@ def sign_up(request):
     try:
         with transaction.atomic():
             customer = Customer.objects.create(email=email)
-            add_in_transaction(mail, {"customer": customer.pk, "subject": "Welcome"})
+            mail.add_in_transaction(connection, {"customer": customer.pk, "subject": "Welcome"})
             customer.full_clean()  # An error here rolls back the customer and the job.
     except (DataError, IntegrityError, ValidationError):
         return JsonResponse({"error": "the address is taken or not valid"}, status=400)

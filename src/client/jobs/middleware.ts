@@ -6,19 +6,20 @@ import type { AddedJob, OutgoingJob } from './new-job.ts'
 
 /**
  * Each function must call `next` once. Its return value is ignored, and an error of `next` counts even if it is caught,
- * so a middleware cannot lose a job or a result. It may throw another error in its place.
+ * so a middleware cannot lose a job or a result. It may throw another error in its place. `address` is the first
+ * `host:port` that the client was given.
  */
 export type Middleware = {
-  /** Runs for each job of `add`, `addMany` and `run`. It may set `job.fields` before it calls `next`. */
-  add?(job: OutgoingJob, next: () => Promise<AddedJob>): unknown
+  /** Runs for each job of `add`, `addMany`, `addInTransaction` and `run`. It may set `job.fields` before `next`. */
+  add?(job: OutgoingJob, next: () => Promise<AddedJob>, address?: string): unknown
   /** Runs around each attempt. `next` resolves with the handler's result. */
-  handle?(job: Job<unknown>, next: () => Promise<unknown>): unknown
+  handle?(job: Job<unknown>, next: () => Promise<unknown>, address?: string): unknown
 }
 
 /** Runs `core` inside all the middleware. */
 export type Chain<J, R> = (job: J, core: () => R | Promise<R>) => Promise<R>
 
-type Step<J, R> = (job: J, next: () => Promise<R>) => unknown
+type Step<J, R> = (job: J, next: () => Promise<R>, address?: string) => unknown
 
 /** null: no middleware wraps that. */
 export type Chains = {
@@ -27,7 +28,7 @@ export type Chains = {
 }
 
 /** @throws UsageError */
-export function chainsOf(list: readonly Middleware[]): Chains {
+export function chainsOf(list: readonly Middleware[], address?: string): Chains {
   if (!Array.isArray(list) || !list.every(isMiddleware))
     throw new UsageError(
       'middleware must be an array of objects with the function add, handle or both, such as [tracing()]',
@@ -36,8 +37,8 @@ export function chainsOf(list: readonly Middleware[]): Chains {
   const adding = all.flatMap(each => each.add?.bind(each) ?? [])
   const handling = all.flatMap(each => each.handle?.bind(each) ?? [])
   return {
-    add: chainOf(adding, 'the job was not added'),
-    handle: chainOf(handling, 'the handler has not run'),
+    add: chainOf(adding, 'the job was not added', address),
+    handle: chainOf(handling, 'the handler has not run', address),
   }
 }
 
@@ -47,7 +48,11 @@ function isMiddleware(given: Middleware | null): boolean {
 }
 
 /** @param skipped what it means that `core` was not called */
-function chainOf<J, R>(steps: readonly Step<J, R>[], skipped: string): Chain<J, R> | null {
+function chainOf<J, R>(
+  steps: readonly Step<J, R>[],
+  skipped: string,
+  address?: string,
+): Chain<J, R> | null {
   const enter = async (index: number, job: J, core: () => R | Promise<R>): Promise<R> => {
     const step = steps[index]
     if (step === undefined) return await core()
@@ -65,7 +70,7 @@ function chainOf<J, R>(steps: readonly Step<J, R>[], skipped: string): Chain<J, 
       return result
     }
     try {
-      await step(job, next)
+      await step(job, next, address)
     } finally {
       mayCall = false
     }

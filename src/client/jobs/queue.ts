@@ -42,6 +42,7 @@ import {
   type NewJob,
   prepare,
 } from './new-job.ts'
+import type { OutboxWriter, Transaction, TransactionOptions } from './outbox-writer.ts'
 import { type Schema, storedValueOf } from './payload.ts'
 import {
   checkCount,
@@ -107,6 +108,11 @@ const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
 const { keepResult: _, ...ONCE } = { ...ENTRY_NAMES, delayMs: true, at: true } as const
 const JOB = { ...ONCE, ...ENTRY_NAMES, every: true, skipIfWaiting: true } as const
 const ADD_NAMES = new OptionNames<AddOptions>('add', { ...JOB, ...CALL }, JOB_HINTS)
+const TRANSACTION_NAMES = new OptionNames<TransactionOptions>(
+  'addInTransaction',
+  { ...JOB, table: true, ...CALL },
+  JOB_HINTS,
+)
 const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
 const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
 const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, signal: true })
@@ -147,6 +153,7 @@ export type QueueHost = {
   readonly hasMiddleware: boolean
   readonly version: ClusterVersion
   readonly adder: Adder
+  readonly outbox: OutboxWriter
   readonly calls: JobCalls
   readonly locator: Locator
 }
@@ -196,6 +203,22 @@ export class Queue<Data = unknown, Input = Data> {
     if (more.length > 0) throw new UsageError(`add takes data and options. ${NAMELESS}`)
     ADD_NAMES.check(options, typeof data === 'string' ? NAMELESS : undefined)
     return (await this.#host.adder.add(prepare(this.#destination, data, options), options)).entryId
+  }
+
+  /**
+   * Inserts a job into the outbox table with one statement on `db`, so that it commits or rolls back with the caller's
+   * transaction. It never talks to the cluster. Await it before the transaction ends.
+   *
+   * @param options `deadlineMs` and `signal` apply until the statement is sent
+   * @returns the job's `id`, which is a random UUID unless one is given
+   * @throws UsageError before the statement is sent; the errors of the driver
+   */
+  async addInTransaction(
+    db: Transaction,
+    data: Input,
+    options: TransactionOptions = {},
+  ): Promise<string> {
+    return await this.#host.outbox.add(this.#destination, db, data, TRANSACTION_NAMES.take(options))
   }
 
   /**

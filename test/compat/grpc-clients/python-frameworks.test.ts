@@ -16,7 +16,13 @@ import { Application, beginPost, startMailServer, WAIT_MS } from './python-appli
 
 const PAGES = {
   fastapi: ['main.py'],
-  django: ['shop/views.py', 'shop/jobs.py', 'shop/management/commands/worker.py'],
+  django: [
+    'shop/views.py',
+    'shop/jobs.py',
+    'shop/management/commands/worker.py',
+    'shop/migrations/0002_outbox.py',
+    'shop/tests.py',
+  ],
 }
 
 test('the pages of FastAPI and Django show the code of their examples', () => {
@@ -27,6 +33,15 @@ test('the pages of FastAPI and Django show the code of their examples', () => {
       files.map(file => readFileSync(directory(name) + file, 'utf8')),
     )
   }
+})
+
+test("Django's migration has the SQL that `outbox schema` prints", () => {
+  const file = `${directory('django')}shop/migrations/0002_outbox.sql`
+  assert.equal(
+    readFileSync(file, 'utf8'),
+    execFileSync(process.execPath, [PROGRAM, 'outbox', 'schema'], { encoding: 'utf8' }),
+    `run: bin/slotcast outbox schema > ${file}`,
+  )
 })
 
 const options = { skip: python.missing(), timeout: 480_000 }
@@ -116,14 +131,13 @@ test(
         ]),
       )
 
-    // This command imports the client, and nothing listens at its address.
-    const migration = start([frameworks.python, 'manage.py', 'migrate'], {
-      SLOTCAST_URL: `127.0.0.1:${await freePort()}`,
-    })
-    await database.sql(
-      execFileSync(process.execPath, [PROGRAM, 'outbox', 'schema'], { encoding: 'utf8' }),
-    )
+    // These commands import the client, and nothing listens at its address.
+    const alone = { SLOTCAST_URL: `127.0.0.1:${await freePort()}` }
+    const migration = start([frameworks.python, 'manage.py', 'migrate'], alone)
+    const ownTests = start([frameworks.python, 'manage.py', 'test'], alone)
     assert.equal(await migration.exitCode(), 0, migration.output)
+    assert.equal(await ownTests.exitCode(), 0, ownTests.output)
+    assert.match(ownTests.output, /^Ran 2 tests/m)
     const relay = start([process.execPath, PROGRAM, 'outbox', 'run', '--address', address], {
       SLOTCAST_URL: undefined,
     })

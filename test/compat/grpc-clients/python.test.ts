@@ -5,13 +5,16 @@ import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { startPostgres } from '../../support/postgres.ts'
 import { directory } from './languages/language.ts'
 import { PACKAGE, python, tools } from './languages/python.ts'
 
 const RUN_MS_MAX = 120_000
 const SOURCES = [PACKAGE, directory('python'), join(import.meta.dirname, 'python')]
 const APPLICATIONS = [directory('fastapi'), directory('django')]
-const WITH_PROCESSES = ['forks', 'guest', 'process', 'testing'].map(name => `tests/test_${name}.py`)
+const WITH_PROCESSES = ['forks', 'guest', 'outbox', 'process', 'testing'].map(
+  name => `tests/test_${name}.py`,
+)
 const options = { timeout: 360_000, skip: python.missing() }
 
 async function run(args: readonly string[], variables: object = {}): Promise<void> {
@@ -42,14 +45,17 @@ describe('the Python client', { concurrency: true }, () => {
     ])
   })
 
-  test('passes its own tests', options, async () => {
+  test('passes its own tests', options, async t => {
     tools.build()
+    const database = await startPostgres()
+    t.after(() => database.stop())
     await LocalCluster.run({}, async cluster => {
       const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
       // Each part has a time limit of its own.
       for (const part of [WITH_PROCESSES.map(file => `--ignore=${file}`), WITH_PROCESSES])
         await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider', ...part], {
           CLUSTER_ADDRESSES: addresses,
+          DATABASE_URL: database.url,
           SLOTCAST_BIN: join(PACKAGE, '../../bin/slotcast'),
         })
     })

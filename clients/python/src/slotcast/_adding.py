@@ -104,7 +104,7 @@ class Adder:
             raise TypeError(f"each job must be a slotcast.NewJob, not {type(job).__name__}")
         if not self._link.middleware.adding:
             return self._encode(job, None)
-        around = OpenAdding(Adding(decode(self._key), job))
+        around = OpenAdding(Adding(decode(self._key), job, address=self._link.middleware.address))
         try:
             around.enter(self._link.middleware)
             prepared = around.context.run(self._encode, job, around.adding.fields)
@@ -293,9 +293,9 @@ class Adder:
             raise next(outcome for outcome in outcomes if isinstance(outcome, Exception))
         self._quick_until = _clock.now() + _QUICK_SECONDS
 
-    def _encode(self, job: NewJob, further_fields: dict[str, str] | None) -> Addition:
+    def words_of(self, job: NewJob, further_fields: dict[str, str] | None) -> tuple[list[bytes], list[bytes]]:
+        """Checks a job, and returns the options and the fields of its XADD."""
         options = arrival(job.delay, job.at, job.every)
-        prefix = LATER if options else ""
         if isinstance(written := self._captured.popleft() if self._captured else None, Exception):
             raise written
         fields = [b"data", written or self._format.write_data(job.data)]
@@ -311,6 +311,11 @@ class Adder:
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
             fields += self._format.write_fields(further_fields)
+        return options, fields
+
+    def _encode(self, job: NewJob, further_fields: dict[str, str] | None) -> Addition:
+        options, fields = self.words_of(job, further_fields)
+        prefix = "" if job.delay is None and job.at is None and job.every is None else LATER
         addition = Addition(self._caller, (*options, b"*"), fields, self._link.lanes.loop.create_future())
         addition.id, addition.order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
         addition.prefix, addition.spread_by = prefix, addition.order or addition.id

@@ -260,7 +260,7 @@ def connect(
     if propagator is not None:
         for method in ("inject", "extract"):
             check_callable(getattr(propagator, method, None), f"propagator.{method}")
-    chain, is_lazy = Chain(middleware), flag(lazy, "lazy")
+    chain, is_lazy = Chain(middleware, target.addresses[0]), flag(lazy, "lazy")
 
     async def open() -> Client:
         _process.refuse_patched("thread")

@@ -33,6 +33,8 @@ class Adding:
     """Further fields for its entry, which a middleware may set as it is entered. A recurring job stores none."""
     added: "Added | None" = None
     """Set once the job is stored."""
+    address: str = ""
+    """The first `host:port` that the client was given."""
 
 
 @dataclass(slots=True)
@@ -45,13 +47,15 @@ class Handling:
     """The further fields of its entry."""
     result: Any = None
     """Set once the handler has returned."""
+    address: str = ""
+    """The first `host:port` that the client was given."""
 
 
 class Middleware:
     """A subclass overrides one method or both, usually with `contextlib.contextmanager`. It cannot swallow an error."""
 
     def adding(self, adding: Adding, /) -> AbstractContextManager[object]:
-        """Surrounds each job of `add`, `add_many` and `run`, in the caller's thread or task.
+        """Surrounds each job of `add`, `add_many`, `add_in_transaction` and `run`, in the caller's thread or task.
 
         An error as it is entered refuses the job. An error as it is left is only logged, since the job has been sent.
         """
@@ -65,11 +69,12 @@ class Middleware:
 class Chain:
     """A client's middleware, the outermost first."""
 
-    def __init__(self, middleware: Sequence[Middleware]) -> None:
+    def __init__(self, middleware: Sequence[Middleware], address: str = "") -> None:
         if not isinstance(middleware, Sequence):
             raise TypeError(f"middleware must be a list, not {type(middleware).__name__}")
         for each in middleware:
             _check(each)
+        self.address = address
         self.adding = [each.adding for each in middleware if _overrides(each, "adding")]
         self._handling = [each.handling for each in middleware if _overrides(each, "handling")]
 
@@ -89,7 +94,7 @@ class Chain:
             inner.raise_again()
 
         def wrapped(job: "BaseJob[Any]") -> object:
-            run(handling := Handling(job, group, job._fields()), 0)
+            run(handling := Handling(job, group, job._fields(), address=self.address), 0)
             return handling.result
 
         return wrapped
@@ -113,7 +118,7 @@ class Chain:
             inner.raise_again()
 
         async def wrapped(job: "BaseJob[Any]") -> object:
-            await run(handling := Handling(job, group, job._fields()), 0)
+            await run(handling := Handling(job, group, job._fields(), address=self.address), 0)
             return handling.result
 
         return wrapped

@@ -30,6 +30,7 @@ from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queu
 from ._job_name import JobName, group_of, selector_of
 from ._link import Link
 from ._new_job import AddKeywords, NewJob, check_keywords, showing_keywords
+from ._outbox import TABLE, Insertion, Transaction
 from ._partitions import Locator, split_entry
 from ._router import Added
 from ._settings import GROUP, QueueSettings, unix_ms, write_settings
@@ -70,6 +71,22 @@ class Queue(Generic[Data]):
             check_keywords("add", AddKeywords, misplaced, options)
             adder = self._adder()
             return adder.add(adder.capture(NewJob(data, **options)), next(self._link.calls.numbers))
+        except Exception as error:
+            return raising(error)
+
+    @eager
+    @showing_keywords(AddKeywords)
+    def add_in_transaction(
+        self, db: object, /, data: object, *misplaced: Never, table: str = TABLE, **options: Unpack[AddKeywords]
+    ) -> Pending[str]:
+        """Inserts a job into the outbox `table`, so that it commits or rolls back with the transaction of `db`.
+
+        `db` is a connection, cursor or session of psycopg, psycopg2, asyncpg, Django or SQLAlchemy. The options are
+        those of `add`. It never talks to the cluster, and returns the job's `id`, which by default is a random UUID.
+        """
+        try:
+            transaction = Transaction(db, table)
+            return self._insertion(data, misplaced, options).run_async(transaction)
         except Exception as error:
             return raising(error)
 
@@ -261,6 +278,13 @@ class Queue(Generic[Data]):
 
     def _adder(self, remember_ms: int | None = None, *, is_many: bool = False) -> Adder:
         return Adder(self._link, self._locator, self._format, remember_ms or self._remember_ms, is_many)
+
+    def _insertion(self, data: object, misplaced: Any, options: Any) -> Insertion:
+        check_keywords("add_in_transaction", AddKeywords, misplaced, options)
+        if options.get("id") is None and options.get("every") is None:
+            options["id"] = str(uuid.uuid4())
+        adder, of_queue = self._adder(), {"rememberIdsMs": self._remember_ms, "partitions": self._locator.declared}
+        return Insertion(self._link.middleware, self._text, of_queue, adder, adder.capture(NewJob(data, **options)))
 
     def _begin_run(self, data: object, misplaced: Any, wait: Duration, options: Any) -> tuple[NewJob, Adder]:
         """Returns the job, and an adder that has its `id` remembered for longer than the wait."""

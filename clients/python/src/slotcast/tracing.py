@@ -28,7 +28,7 @@ class Tracing(Middleware):
     @contextlib.contextmanager
     def adding(self, adding: Adding, /) -> Iterator[None]:
         known = {"messaging.message.id": valid_text(adding.job.id)} if isinstance(adding.job.id, str) else {}
-        with self._span("send", adding.queue, trace.SpanKind.PRODUCER, context.get_current(), known) as span:
+        with self._span("send", adding.queue, adding.address, context.get_current(), known) as span:
             propagate.inject(adding.fields)
             try:
                 yield
@@ -46,7 +46,7 @@ class Tracing(Middleware):
             "messaging.consumer.group.name": handling.group,
             "slotcast.delivery": job.delivery,
         }
-        with self._span("process", job.queue, trace.SpanKind.CONSUMER, _stored(handling), attributes) as span:
+        with self._span("process", job.queue, handling.address, _stored(handling), attributes) as span:
             try:
                 yield
             except BaseException as error:
@@ -60,7 +60,7 @@ class Tracing(Middleware):
 
     @contextlib.contextmanager
     def _span(
-        self, operation: str, queue: str, kind: trace.SpanKind, parent: context.Context, more: Mapping[str, str | int]
+        self, operation: str, queue: str, address: str, parent: context.Context, more: Mapping[str, str | int]
     ) -> Iterator[trace.Span]:
         """Makes the span current, together with the baggage of its parent."""
         attributes = {
@@ -70,7 +70,13 @@ class Tracing(Middleware):
             "messaging.operation.type": operation,
             **more,
         }
-        span = self._tracer.start_span(f"{operation} {queue}", parent, kind, attributes)
+        if address:
+            host, _, port = address.rpartition(":")
+            attributes |= {"server.address": host.strip("[]"), "server.port": int(port)}
+        kind = trace.SpanKind.PRODUCER if operation == "send" else trace.SpanKind.CONSUMER
+        creation = trace.get_current_span(parent).get_span_context()
+        links = [trace.Link(creation)] if kind is trace.SpanKind.CONSUMER and creation.is_valid else []
+        span = self._tracer.start_span(f"{operation} {queue}", parent, kind, attributes, links)
         token = context.attach(trace.set_span_in_context(span, parent))
         try:
             yield span

@@ -48,7 +48,7 @@ const plain = environment()
 /** Has the package after `python.build()`. */
 export const CLIENT_PYTHON = plain.python
 
-/** Has the linters, pytest and OpenTelemetry too. */
+/** Has the linters, pytest, OpenTelemetry and the drivers of PostgreSQL too. */
 export const tools = environment('--requirement', 'requirements-dev.txt')
 
 /** Has what examples/fastapi and examples/django need, and the library of Django's Redis cache. */

@@ -7,6 +7,13 @@ from .._arguments import Duration, flag, milliseconds, name_of
 
 OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result"])
 FURTHER_FIELDS_MAX = 64
+# For each field: the key and the type of its option in JSON.
+OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
+    'id': ('id', str),
+    'order': ('order', str),
+    'timeout-ms': ('timeoutMs', int),
+    'keep-result': ('keepResult', bool),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,6 +16,7 @@ from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState
 from .._new_job import AddKeywords, NewJob, check_keywords
+from .._outbox import TABLE, Transaction
 from .._process import end_if_child
 from .._router import Added
 from .._settings import GROUP, QueueSettings
@@ -79,6 +80,13 @@ class Queue(Face[_queue.Queue[Data]]):
         with self._core._adder() as adder:
             entry_id: str = call(adder.add_one, adder.prepare(NewJob(data, **options)))
             return entry_id
+
+    @like(_queue.Queue[Any].add_in_transaction)
+    def add_in_transaction(
+        self, db: object, /, data: object, *misplaced: object, table: str = TABLE, **options: Any
+    ) -> str:
+        transaction = Transaction(db, table)
+        return self._core._insertion(data, misplaced, options).run(transaction)
 
     @like(_queue.Queue[Any].run)
     def run(self, /, data: object, *misplaced: object, wait: Duration = 30, **options: Any) -> Any:

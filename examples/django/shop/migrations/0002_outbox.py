@@ -1,0 +1,9 @@
+from pathlib import Path
+
+from django.db import migrations
+
+
+class Migration(migrations.Migration):
+    dependencies = (("shop", "0001_initial"),)
+    # Going back keeps the table, since rows may still wait in it.
+    operations = (migrations.RunSQL(Path(__file__).with_suffix(".sql").read_text(), migrations.RunSQL.noop),)

@@ -1,0 +1,158 @@
+// Writes jobs as rows of an outbox table, on the caller's own connection to PostgreSQL (docs/outbox.md).
+
+import { randomUUID } from 'node:crypto'
+import { JOB_OPTIONS, OWN_FIELDS } from '../../base/job-options.ts'
+import { limits } from '../../base/limits.ts'
+import { parseTableName, TABLE_NAME_RULE } from '../../base/table-name.ts'
+import { checkWhole } from '../arguments.ts'
+import { QueueFullError, UsageError } from '../errors.ts'
+import type { ClientSettings } from '../options.ts'
+import { AddLine } from './add-line.ts'
+import {
+  type AddedJob,
+  type AddOptions,
+  type Destination,
+  type OutgoingJob,
+  type PreparedJob,
+  prepare,
+} from './new-job.ts'
+import { validate } from './payload.ts'
+
+/** A connection in a transaction, such as a `Client` of `pg`. The text has each of `$1`, `$2` and so on once, in order. */
+export type Transaction = {
+  query(text: string, values: (string | null)[]): PromiseLike<unknown>
+}
+
+export type TransactionOptions = AddOptions & {
+  /** The outbox table, as NAME or SCHEMA.NAME. Default: `slotcast_outbox`. */
+  readonly table?: string
+}
+
+const YEAR_10000 = Date.UTC(10_000, 0)
+const INTERVAL_MS_MIN = 100
+const CASTS: Readonly<Record<string, string>> = {
+  data: '::json',
+  run_at: '::timestamptz',
+  options: '::json',
+}
+
+export class OutboxWriter {
+  readonly #settings: ClientSettings
+  /** Rows have a line of their own, since they must not wait behind jobs that wait for the cluster. */
+  readonly #line: AddLine
+
+  constructor(settings: ClientSettings) {
+    this.#settings = settings
+    // With a chain, the line also checks the fields of a propagator, for which the relay would reject the row.
+    this.#line = new AddLine(settings.middleware.add ?? (async (_, core) => await core()))
+  }
+
+  /** @returns the job's id @throws UsageError; the errors of the driver */
+  async add(
+    to: Destination,
+    db: Transaction,
+    data: unknown,
+    { table = 'slotcast_outbox', ...options }: TransactionOptions,
+  ): Promise<string> {
+    checkTransaction(db)
+    const name = typeof table === 'string' ? parseTableName(table) : null
+    if (name === null) throw new UsageError(`table must be ${TABLE_NAME_RULE}`)
+    const { maxQueued } = this.#settings
+    const line = this.#line
+    if (line.length >= maxQueued) throw new QueueFullError(maxQueued)
+    const { id = randomUUID(), deadlineMs = this.#settings.deadlineMs, signal, every } = options
+    const job = prepare({ ...to, hasMiddleware: true }, data, every ? options : { ...options, id })
+    const checked = to.schema && validate(job.fields[1] as string, to.schema)
+    const wasOpen = statusOf(db) === 'T'
+    let isLate = false
+    const checkOpen = (consequence: string): void => {
+      if (isLate && wasOpen && statusOf(db) === 'I')
+        throw new UsageError(`await addInTransaction before the transaction ends: ${consequence}`)
+    }
+    const turn = line.enter(to.name)
+    const insert = async (full: PreparedJob): Promise<AddedJob> => {
+      const row = rowOf(full, id)
+      checkOpen('the job was not added')
+      const inserted = db.query(statementOf(name.sql, Object.keys(row)), Object.values(row))
+      line.leave(turn)
+      await inserted
+      checkOpen('the job was added outside of it')
+      return { id, entryId: id, duplicate: false }
+    }
+    try {
+      const added = line.add(job, checked, turn, { deadlineMs, restarts: false, signal }, insert)
+      isLate = !turn.isOver
+      return (await added).id
+    } finally {
+      line.leave(turn)
+    }
+  }
+}
+
+function checkTransaction(db: Transaction): void {
+  if (typeof db?.query !== 'function')
+    throw new UsageError(
+      'addInTransaction first takes the connection of a transaction, with a method query(text, values)',
+    )
+  // These are a Pool of pg and a DataSource of TypeORM.
+  if ('totalCount' in db || 'createQueryRunner' in db)
+    throw new UsageError(
+      'addInTransaction needs the connection that runs the transaction. A pool would insert the job on another one',
+    )
+}
+
+/** Newer versions of `pg` tell `T` in a transaction, and `I` outside of one. */
+function statusOf(db: Transaction): unknown {
+  return (db as { getTransactionStatus?(): unknown }).getTransactionStatus?.()
+}
+
+/** Refuses what would abort the transaction, and the sizes and times for which the relay would reject the row. @throws UsageError */
+function rowOf(job: PreparedJob, id: string): Record<string, string | null> {
+  const { to, order, fields } = job
+  const { at = null, delayMs, every } = (job.outgoing as OutgoingJob).options
+  for (const [what, text] of Object.entries({ 'the name of a queue': to.name, id, order }))
+    if (text?.includes('\0'))
+      throw new UsageError(`${what} has a NUL character, which PostgreSQL cannot store`)
+  if (Number(at) >= YEAR_10000) throw new UsageError('at must be before the year 10000')
+  if (typeof every?.rule === 'number') checkWhole('every.rule', every.rule, INTERVAL_MS_MIN)
+  const times = { delayMs, 'every.rule': every?.rule, rememberIdsMs: to.rememberIdsMs }
+  for (const [what, ms] of Object.entries(times))
+    if (Number(ms) > limits.durationMsMax) throw new UsageError(`${what} must be at most 100 years`)
+  const options = JSON.stringify(optionsOf(job))
+  const row = {
+    queue: to.name,
+    data: fields[1] as string,
+    id,
+    order_key: order ?? null,
+    run_at: at === null ? null : new Date(Number(at)).toISOString(),
+    // A table of release 0.5 lacks this column.
+    ...(options !== '{}' && { options }),
+  }
+  const bytes = Object.values(row).reduce((sum, text) => sum + Buffer.byteLength(text ?? ''), 0)
+  if (bytes <= limits.valueBytesMax) return row
+  throw new UsageError(`the job has ${bytes} bytes, and the limit is ${limits.valueBytesMax}`)
+}
+
+/** The column `options`. JSON leaves out the values that are undefined. */
+function optionsOf({ to, fields: words, outgoing }: PreparedJob): object {
+  const { options } = outgoing as OutgoingJob
+  const own = JOB_OPTIONS.filter(({ key }) => key !== 'id' && key !== 'order')
+  const further = words.flatMap((name, i) =>
+    i % 2 === 0 && !OWN_FIELDS.includes(name as string) ? [[name, words[i + 1]]] : [],
+  )
+  return {
+    ...Object.fromEntries(own.map(({ key }) => [key, options[key] || undefined])),
+    delayMs: options.delayMs ?? undefined,
+    every: options.every,
+    skipIfWaiting: options.skipIfWaiting || undefined,
+    fields: further.length > 0 ? Object.fromEntries(further) : undefined,
+    rememberIdsMs: to.rememberIdsMs,
+    partitions: to.partitions,
+  }
+}
+
+/** Each parameter has the type text, since some drivers would encode the value for a `json` once more. */
+function statementOf(table: string, columns: readonly string[]): string {
+  const marks = columns.map((name, i) => `$${i + 1}::text${CASTS[name] ?? ''}`)
+  return `INSERT INTO ${table} (${columns.join(', ')}) VALUES (${marks.join(', ')})`
+}
