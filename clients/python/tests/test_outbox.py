@@ -161,7 +161,7 @@ def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[A
     }
     for message, options in bad.items():
         with pytest.raises((TypeError, ValueError), match=message):
-            mail.add_in_transaction(db, **{"data": 1} | options)
+            mail.add_in_transaction(db, options.pop("data", 1), **options)
     with slotcast.connect(NOWHERE, lazy=True, middleware=[Tenants(data="x")]) as client:
         with pytest.raises(ValueError, match="cannot set the field 'data'"):
             client.queue("mail").add_in_transaction(db, 1)

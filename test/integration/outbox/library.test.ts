@@ -162,7 +162,7 @@ test('one trace runs from a web request through the outbox into a worker', LIMIT
     { maxDeliveries: 1, onFailure() {} },
   )
   assert.equal(await queue.wait(ids[0]), 'ann')
-  await assert.rejects(queue.wait(ids[1], { waitMs: 30_000 }), { reason: 'dead' })
+  await assert.rejects(queue.wait(ids[1], { waitMs: 30_000 }), { why: 'dead' })
   await until(() => spans('process orders').length === 2, 'both attempts', WAIT_MS)
 
   const request = spans('GET')[0]?.spanContext()
