@@ -18,7 +18,7 @@ import {
 } from './new-job.ts'
 import { validate } from './payload.ts'
 
-/** A connection in a transaction, such as a `Client` of `pg`. The text has each of `$1`, `$2` and so on once, in order. */
+/** A connection in a transaction, such as a `Client` of `pg`. The text has `$1`, `$2` and so on, once and in order. */
 export type Transaction = {
   query(text: string, values: (string | null)[]): PromiseLike<unknown>
 }
@@ -106,7 +106,7 @@ function statusOf(db: Transaction): unknown {
   return (db as { getTransactionStatus?(): unknown }).getTransactionStatus?.()
 }
 
-/** Refuses what would abort the transaction, and the sizes and times for which the relay would reject the row. @throws UsageError */
+/** Refuses what would abort the transaction, and sizes and times that the relay would reject. @throws UsageError */
 function rowOf(job: PreparedJob, id: string): Record<string, string | null> {
   const { to, order, fields } = job
   const { at = null, delayMs, every } = (job.outgoing as OutgoingJob).options
