@@ -110,6 +110,7 @@ test(`each committed row becomes one job, in order, through the database's troub
     Array.from({ length: WRITERS_EACH }, (_, i) => new Writer(site, route, i)),
   )
   const ending = new AbortController()
+  let events = 0
 
   async function suffer([name, happen]: Event): Promise<void> {
     const before = writers.map(({ committed }) => committed.length)
@@ -118,6 +119,7 @@ test(`each committed row becomes one job, in order, through the database's troub
     await until(isBusy, 'all writers commit', WAIT_MS)
     t.diagnostic(name)
     await happen()
+    events += 1
     const since = new Date()
     const times = await Promise.all(ROUTES.map(route => flows(site, client, route)))
     t.diagnostic(
@@ -141,6 +143,7 @@ test(`each committed row becomes one job, in order, through the database's troub
       await drained(site.primary, route)
       assert.deepEqual(await site.primary.sql(`SELECT error FROM ${route}`), [])
       await checkJobs(client, route, writers)
+      assert.equal(await client.command('XLEN', `${route}-fresh`), events)
     }
   } catch (error) {
     for (const { route, output } of relays)
