@@ -74,7 +74,7 @@ export class Mover {
     return this.#sidings.queues
   }
 
-  /** Whether rows have waited for `ms` without a refusal, so that another relay might have a better way to the cluster. */
+  /** Whether rows have waited for `ms` without a refusal, so that another relay might fare better. */
   isCutOffFor(ms: Ms): boolean {
     const since = this.#ports.clock.monotonic() - ms
     const isSilent = ({ hold }: Siding): boolean =>
@@ -115,7 +115,7 @@ export class Mover {
     this.#ports.troubles.end('streams')
   }
 
-  /** Finds rows that no cursor would: their `error` was cleared, or replication has brought them. @throws DatabaseFailure */
+  /** Finds rows that no cursor would, such as one whose `error` was cleared. @throws DatabaseFailure */
   async findStrays(): Promise<void> {
     const { table, settler } = this.#ports
     const first = await table.firstWaiting(this.#sidings.clearFilter, settler.rows)

@@ -49,9 +49,8 @@ export class Relay {
   readonly #mover: Mover
   #yieldedAt: Ms = -Infinity
   #cutOffAt: Ms = -Infinity
-  #lastSurveyMs: Ms = 0
   #wasActive: boolean | null = null
-  #survey: Survey = { oldestAgeSeconds: null, rejectedRows: 0 }
+  #survey: Survey = { oldestAgeSeconds: null, rejectedRows: 0, costMs: 0 }
   #surveyedAt: Ms
 
   constructor(ports: RelayPorts, metrics: Metrics) {
@@ -121,6 +120,7 @@ export class Relay {
     await Promise.all([
       this.#repeat(signal, 'lock', () => this.#keepLock()),
       this.#repeat(signal, 'survey', () => this.#look()),
+      this.#repeat(signal, 'strays', () => this.#findStrays()),
       this.#repeat(signal, 'read', () => this.#move()),
     ])
     await this.#mover.halt(false)
@@ -179,23 +179,25 @@ export class Relay {
 
   async #look(): Promise<Ms> {
     const { table, lock, clock } = this.#ports
-    const wasOld = (this.#survey.oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS
-    const since = clock.monotonic()
-    this.#survey = await table.survey()
+    const last = this.#survey
+    const survey = await table.survey()
+    this.#survey = survey
     this.#surveyedAt = clock.monotonic()
-    const { oldestAgeSeconds } = this.#survey
-    if (lock.isHeld && oldestAgeSeconds !== null) await this.#mover.findStrays()
-    // One slow survey may only have waited for the database to come back.
-    const tookMs = Math.min(clock.monotonic() - since, this.#lastSurveyMs)
-    this.#lastSurveyMs = clock.monotonic() - since
     this.#troubles.databaseWorked('survey')
-    const isOld = wasOld && (oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS
-    const cause = lock.isHeld
-      ? 'behind a backlog'
-      : 'for the relay that has the lock, whose log tells why'
+    const isOld = [last, survey].every(it => (it.oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS)
+    const cause = lock.isHeld ? 'behind a backlog' : 'for the other relay, whose log tells why'
     if (isOld && !this.#troubles.isAny) this.#troubles.begin('backlog', `rows wait ${cause}`, false)
     else this.#troubles.end('backlog')
-    return Math.min(Math.max(SURVEY_MS, SURVEY_PAUSES * tookMs), SURVEY_MS_MAX)
+    // One slow survey may only have waited for a lock.
+    return pauseAfter(Math.min(last.costMs, survey.costMs))
+  }
+
+  async #findStrays(): Promise<Ms> {
+    const { lock, clock } = this.#ports
+    const since = clock.monotonic()
+    if (lock.isHeld && this.#survey.oldestAgeSeconds !== null) await this.#mover.findStrays()
+    this.#troubles.databaseWorked('strays')
+    return pauseAfter(clock.monotonic() - since)
   }
 
   async #move(): Promise<Ms> {
@@ -220,4 +222,8 @@ export class Relay {
     else this.#troubles.begin('connect', `rows wait for ${error.message}`)
     return RETRY_MS
   }
+}
+
+function pauseAfter(surveyMs: Ms): Ms {
+  return Math.min(Math.max(SURVEY_MS, SURVEY_PAUSES * surveyMs), SURVEY_MS_MAX)
 }

@@ -8,7 +8,7 @@ import { parseTableName, TABLE_NAME_RULE, type TableName } from '../base/table-n
 
 export type { TableName }
 
-/** The first key of the advisory lock of 0.5. Its bytes are the letters `slot`, and the second key is the table's OID. */
+/** The advisory lock of 0.5 has this key, whose bytes are the letters `slot`, and the table's OID. */
 export const OLD_LOCK_CLASS = 0x736c6f74
 /** Later relays hold this lock, and on a table of 0.5 the old one too. */
 export const LOCK_CLASS = OLD_LOCK_CLASS + 1

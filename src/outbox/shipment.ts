@@ -110,7 +110,7 @@ export class Shipment implements JobCaller {
     return this.#summary()
   }
 
-  /** Creates a queue that is missing. One of another form takes the job as it is, since its transaction has committed. */
+  /** Creates a queue that is missing. A queue of another form takes the job, since its transaction has committed. */
   async #declare({ job, partitions }: RowJob): Promise<void> {
     const { locator } = this.#parts
     if (locator.keysOf(job.to.name).length > 0) return

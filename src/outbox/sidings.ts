@@ -1,8 +1,8 @@
 // The streams whose rows are kept out of the way of all others: a queue, or one partition of a queue.
 //
 // A stream is `sending` while its shipment is slow, and `held` after a failure, when only its first row is tried. It
-// is then `behind`, as is a queue with a backlog. A second cursor reads the streams that are behind, until it has caught
-// up. The jobs of one ordering key go to one stream, so they keep their order through all of this.
+// is then `behind`, as is a queue with a backlog. A second cursor reads the streams that are behind, until it has
+// caught up. The jobs of one ordering key go to one stream, so they keep their order through all of this.
 
 import { crc32 } from 'node:zlib'
 import type { Ms } from '../base/types.ts'

@@ -36,6 +36,8 @@ const ROW_LOCK_MS: Ms = 50
 const BY_INDEX = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
   .map(name => `SET LOCAL ${name} = off;`)
   .join(' ')
+/** This must be the last column, so that the others are computed before it. */
+const COST_MS = `1000 * date_part('epoch', clock_timestamp() - transaction_timestamp())`
 const QUEUE_HASH = 'hashtextextended(queue COLLATE "C", 0)'
 
 /** A position alone may name another row later, as after a failover of the database. */
@@ -73,6 +75,8 @@ export type Survey = {
   /** Null: no row waits. */
   readonly oldestAgeSeconds: number | null
   readonly rejectedRows: number
+  /** How long the server has worked on the survey. */
+  readonly costMs: Ms
 }
 
 export class OutboxTable {
@@ -220,12 +224,13 @@ export class OutboxTable {
     const { results } = await this.#ask(
       ({ timeColumn }) => `SELECT (SELECT count(*) FROM ${sql} WHERE error IS NOT NULL),
         (SELECT date_part('epoch', clock_timestamp()) - date_part('epoch', ${timeColumn})
-        FROM ${sql} WHERE error IS NULL ORDER BY position LIMIT 1)`,
+        FROM ${sql} WHERE error IS NULL ORDER BY position LIMIT 1), ${COST_MS}`,
     )
-    const [rejected, age] = firstOf(results)
+    const [rejected, age, costMs] = firstOf(results)
     return {
       oldestAgeSeconds: age === null ? null : Math.max(0, Number(age)),
       rejectedRows: Number(rejected),
+      costMs: Number(costMs),
     }
   }
 

@@ -10,7 +10,7 @@ const REPEAT_MS: Ms = 60_000
 const LINES_A_MINUTE_MAX = 60
 
 /** Each of these is a kind of query, and has trouble from its failure to its next success. */
-const DATABASE_SOURCES = ['lock', 'read', 'survey', 'renewal'] as const
+const DATABASE_SOURCES = ['lock', 'read', 'survey', 'strays', 'renewal'] as const
 export type DatabaseSource = (typeof DATABASE_SOURCES)[number]
 type Source = DatabaseSource | 'connect' | 'streams' | 'settling' | 'backlog'
 

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Client } from '../../../src/client/index.ts'
-import { freePort } from '../../support/ports.ts'
+import { reservedPorts } from '../../support/ports.ts'
 import type { Postgres } from '../../support/postgres.ts'
 import { PROGRAM } from '../../support/program.ts'
 import { until } from '../../support/until.ts'
@@ -19,7 +19,11 @@ export async function createTable(database: Postgres, table: string) {
 }
 
 /** @param variables each is NAME=VALUE */
-export function runRelay(args: readonly string[], variables: readonly string[] = []) {
+export function runRelay(
+  args: readonly string[],
+  variables: readonly string[] = [],
+  program = PROGRAM,
+) {
   const own = Object.keys(process.env).filter(name => /^(PG|DATABASE_URL$)/.test(name))
   const unset = own.flatMap(name => ['-u', name])
   return new Watched([
@@ -27,7 +31,7 @@ export function runRelay(args: readonly string[], variables: readonly string[] =
     ...unset,
     ...variables,
     process.execPath,
-    PROGRAM,
+    program,
     'outbox',
     'run',
     ...args,
@@ -40,17 +44,30 @@ export async function startRelay(
   table: string,
   variables: string[] = [],
 ) {
-  const address = `127.0.0.1:${await freePort()}`
+  const address = `127.0.0.1:${await reservedPorts(1)}`
   const relay = runRelay(
     [url, '--address', seeds.join(), '--table', table, '--metrics', address],
     variables,
   )
-  await relay.prints(['ready'])
+  await relay.prints(['ready:'])
   const metric = async (name: string) => {
     const text = await (await fetch(`http://${address}/metrics`)).text()
     return Number(new RegExp(`^slotcast_outbox_${name} (.*)$`, 'm').exec(text)?.[1])
   }
-  return Object.assign(relay, { metric })
+  /** Waits until each of the metrics passes its test, or equals its number. */
+  const shows = (wanted: Record<string, number | ((value: number) => boolean)>) => {
+    const holds = async () => {
+      for (const [name, test] of Object.entries(wanted)) {
+        const value = await metric(name)
+        if (typeof test === 'number' ? value !== test : !test(value)) return false
+      }
+      return true
+    }
+    return until(holds, `the metrics ${Object.keys(wanted)}`, WAIT_MS, 100).catch(error => {
+      throw new Error(`${error.message}\n${relay.output}`)
+    })
+  }
+  return Object.assign(relay, { metric, shows })
 }
 
 export function drained(database: Postgres, table: string) {
