@@ -295,7 +295,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The oldest row of the outbox has waited for {{ $value | humanizeDuration }}."
-          action: Read the output of `slotcast outbox run`. Rows wait while the cluster is down or full, or the database is unreachable.
+          action: The output of `slotcast outbox run` names the queue, the lock or the failure of the database that holds the rows up.
           runbook: docs/monitoring.md#slotcastoutboxrowswait
 
       - alert: SlotcastOutboxRowsRejected

@@ -98,7 +98,7 @@ const FOREIGN_CHOICES = new Map<string, readonly string[]>([
   ['ssl', ['true', 'false', '1', '0', '', 'no-verify', ...(CHOICES.sslmode ?? [])]],
   ['sslaccept', ['strict', 'accept_invalid_certs']],
   ['sslfactory', ['org.postgresql.ssl.LibPQFactory', UNVERIFIED_FACTORY, SYSTEM_FACTORY]],
-  ['targetServerType', ['any', 'primary', 'preferPrimary']],
+  ['targetServerType', ['any', 'primary', 'preferPrimary', 'master']],
   ['loadBalanceHosts', ['true', 'false']],
   ['readOnly', ['false']],
 ])

@@ -24,7 +24,7 @@ export function addOutboxCommands(program: Command): void {
     .addHelpText('afterAll', EPILOGUE)
   outbox
     .command('schema')
-    .description('print the SQL that creates the table')
+    .description('print the SQL that creates or upgrades the table')
     .addOption(tableOption())
     .action(async (_, command: Command) => (await load()).schemaCommand(command.opts()))
   addAccessFlags(addAddressFlags(outbox.command('run [url]')))

@@ -54,7 +54,7 @@ async function userFor(name: string) {
   return database.url.replace('//postgres', `//${name}`)
 }
 
-describe('the relay and its database', { concurrency: 4 }, () => {
+describe('the relay follows the primary', { concurrency: true }, () => {
   test('it leaves connections that have gone silent', async () => {
     using network = await startSwitchboard(database.port)
     using relay = await working('silent', through(network))
@@ -125,7 +125,9 @@ describe('the relay and its database', { concurrency: 4 }, () => {
     await writer.end()
     await arrive('switched', numbers)
   })
+})
 
+describe('the relay waits for its database, and says so', { concurrency: true }, () => {
   for (const mode of ['transaction', 'session'] as const)
     test(`a pooler in the mode ${mode} can pause`, async () => {
       const name = `paused_${mode}`
@@ -165,6 +167,27 @@ describe('the relay and its database', { concurrency: 4 }, () => {
     await arrive(name, [0, 1, 2, 3, 4])
   })
 
+  test('it tells of a lock on the table', async () => {
+    using relay = await working('barred')
+    const locker = await database.connect()
+    await locker.query('BEGIN; LOCK barred')
+    await relay.shows(STUCK)
+    await relay.prints(['another transaction has a lock on barred'])
+    await locker.query(`${insertion('barred', 1)}; COMMIT`).then(() => locker.end())
+    await arrive('barred', [0, 1])
+  })
+
+  fullTest('a relay that cannot read leaves the work to one that can', async () => {
+    using first = await working('handed', await userFor('handed'))
+    using second = await startRelay(database.url, cluster.seeds, 'handed')
+    await second.prints(['stands by'])
+    await database.sql(`REVOKE DELETE ON handed FROM handed; ${insertion('handed', 1)}`)
+    await arrive('handed', [0, 1])
+    await first.shows({ active: 0, database_up: 0 })
+  })
+})
+
+describe('the relay goes on', { concurrency: true }, () => {
   test('a locked row is one job, holds up no other, and leaves no backend waiting', async () => {
     const url = await userFor('locked')
     await insert('locked', 0)
@@ -212,16 +235,6 @@ describe('the relay and its database', { concurrency: 4 }, () => {
     await arrive('placed', [1])
   })
 
-  test('it tells of a lock on the table', async () => {
-    using relay = await working('barred')
-    const locker = await database.connect()
-    await locker.query('BEGIN; LOCK barred')
-    await relay.shows(STUCK)
-    await relay.prints(['another transaction has a lock on barred'])
-    await locker.query(`${insertion('barred', 1)}; COMMIT`).then(() => locker.end())
-    await arrive('barred', [0, 1])
-  })
-
   test('a synchronous standby that is down does not hold up the deletion of rows', async t => {
     const lone = await startPostgres()
     t.after(lone.stop)
@@ -231,14 +244,5 @@ describe('the relay and its database', { concurrency: 4 }, () => {
     await sleep(500)
     await lone.sql(`SET synchronous_commit = local; ${insertion('lone', 1)}`)
     await relay.shows({ ...WELL, jobs_total: 2, errors_total: 0 })
-  })
-
-  fullTest('a relay that cannot read leaves the work to one that can', async () => {
-    using first = await working('handed', await userFor('handed'))
-    using second = await startRelay(database.url, cluster.seeds, 'handed')
-    await second.prints(['stands by'])
-    await database.sql(`REVOKE DELETE ON handed FROM handed; ${insertion('handed', 1)}`)
-    await arrive('handed', [0, 1])
-    await first.shows({ active: 0, database_up: 0 })
   })
 })

@@ -38,13 +38,21 @@ export function runRelay(
   ])
 }
 
+const sparePorts: number[] = []
+
+/** A port that is merely free could go to one of the many connections that relays open. */
+async function metricsPort() {
+  if (sparePorts.length === 0) for (const port of await reservedPorts(8)) sparePorts.push(port)
+  return sparePorts.pop()
+}
+
 export async function startRelay(
   url: string,
   seeds: readonly string[],
   table: string,
   variables: string[] = [],
 ) {
-  const address = `127.0.0.1:${await reservedPorts(1)}`
+  const address = `127.0.0.1:${await metricsPort()}`
   const relay = runRelay(
     [url, '--address', seeds.join(), '--table', table, '--metrics', address],
     variables,

@@ -1,27 +1,33 @@
 -- Slotcast's outbox, for PostgreSQL 13 or later. This creates the table, or brings it up to date.
-CREATE TABLE IF NOT EXISTS "slotcast_outbox" (
-  -- Applications write these columns. Only the first two are required.
-  queue          text NOT NULL,
-  data           json NOT NULL,
-  id             text NOT NULL DEFAULT CAST(gen_random_uuid() AS text),
-  order_key      text,
-  run_at         timestamptz,
-  options        json,
-  -- The relay uses these columns.
-  position       bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  transaction_id xid8 NOT NULL DEFAULT pg_current_xact_id(),
-  inserted_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
-  error          text
-);
 DO $$
 DECLARE
-  outbox regclass = '"slotcast_outbox"';
   patience text = current_setting('lock_timeout');
-  is_old boolean = EXISTS (SELECT FROM pg_attribute WHERE attrelid = outbox AND attname = 'created_at')
-    AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = outbox AND attname = 'inserted_at');
-  lacks_transactions boolean = to_regclass('"slotcast_outbox_transactions"') IS NULL;
-  lacks_rejected boolean = to_regclass('"slotcast_outbox_rejected"') IS NULL;
+  outbox regclass;
+  is_old boolean;
+  lacks_transactions boolean;
+  lacks_rejected boolean;
 BEGIN
+  CREATE TABLE IF NOT EXISTS "slotcast_outbox" (
+    -- Applications write these columns. Only the first two are required.
+    queue          text NOT NULL,
+    data           json NOT NULL,
+    id             text NOT NULL DEFAULT CAST(gen_random_uuid() AS text),
+    order_key      text,
+    run_at         timestamptz,
+    options        json,
+    -- The relay uses these columns.
+    position       bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    transaction_id xid8 NOT NULL DEFAULT pg_current_xact_id(),
+    inserted_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+    error          text
+  );
+
+  outbox = '"slotcast_outbox"';
+  is_old = NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = outbox AND attname = 'inserted_at');
+  lacks_transactions = NOT EXISTS (SELECT FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+    WHERE indrelid = outbox AND relname = 'slotcast_outbox_transactions');
+  lacks_rejected = NOT EXISTS (SELECT FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+    WHERE indrelid = outbox AND relname = 'slotcast_outbox_rejected');
   IF NOT (is_old OR lacks_transactions OR lacks_rejected) THEN RETURN; END IF;
   IF is_old AND EXISTS (
     SELECT FROM pg_locks JOIN pg_database d ON d.oid = database AND datname = current_database()
