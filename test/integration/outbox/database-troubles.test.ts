@@ -12,7 +12,7 @@ import { startPgBouncer } from '../../support/pgbouncer.ts'
 import { PASSWORD, type Postgres, startPostgres, startStandby } from '../../support/postgres.ts'
 import { startSwitchboard } from '../../support/switchboard.ts'
 import { until } from '../../support/until.ts'
-import { drained, jobsIn, startRelay, WAIT_MS } from './relays.ts'
+import { jobsIn, startRelay, WAIT_MS } from './relays.ts'
 
 const [database, other, cluster] = await Promise.all([
   startPostgres(),
