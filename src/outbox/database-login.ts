@@ -15,6 +15,8 @@ const METHOD_OF_MESSAGE = new Map([
   ['authenticationMD5Password', 'md5'],
   ['authenticationSASL', 'scram-sha-256'],
 ])
+/** The limit of `pg` is below the counts that guides on passwords advise. This many take a few seconds. */
+const SCRAM_ITERATIONS_MAX = 10_000_000
 
 type Message = { readonly name: string; readonly mechanisms?: readonly string[] }
 
@@ -41,6 +43,7 @@ export class DatabaseLogin {
     const client = new pg.Client({
       ...{ host: host.name, port: host.port, user, database },
       ...{ ssl: false, sslnegotiation: 'postgres', enableChannelBinding: mayBind },
+      ...{ scramMaxIterations: SCRAM_ITERATIONS_MAX },
       stream: () => Object.assign(socket, { connect }),
       password: () => this.#passwordFor(host),
     })

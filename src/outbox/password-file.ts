@@ -17,7 +17,7 @@ export function passwordIn(path: string, wanted: readonly (readonly string[])[])
   const stats = statSync(path, { throwIfNoEntry: false })
   if (!stats?.isFile()) throw lacking('does not exist')
   if (stats.mode & OTHERS_BITS) throw lacking('is ignored until its permissions are 0600 or less')
-  for (const line of readFileSync(path, 'utf8').split(/\r*\n/)) {
+  for (const line of readFileSync(path, 'utf8').split(/\r*(?:\n|$)/)) {
     const [, ...fields] = (line.startsWith('#') ? null : LINE.exec(line)) ?? []
     const texts = fields.map(field => field.replace(/\\(.)/gs, '$1'))
     if (!wanted.every((names, i) => fields[i] === '*' || names.includes(texts[i] as string)))

@@ -102,6 +102,7 @@ const FOREIGN_CHOICES = new Map<string, readonly string[]>([
   ['loadBalanceHosts', ['true', 'false']],
   ['readOnly', ['false']],
 ])
+const AFTER_PASSWORD = 'a parameter after the password'
 const SCHEMA_NAMES = ['schema', 'currentSchema', 'search_path']
 const MEANT = [...DECIDING, ...SCHEMA_NAMES, 'requiressl', 'ssl', 'targetServerType']
 /** A name of this kind, without capitals and separators, concerns the server or the security in some driver. */
@@ -131,8 +132,10 @@ export function translate(pairs: readonly Pair[], warn: (text: string) => void):
   const given = new Map<string, string>()
   const foreign = new Map<string, string>()
   const ignored: string[] = []
-  for (const [i, [written, value]] of pairs.entries()) {
+  for (const [i, [written, text]] of pairs.entries()) {
     const name = ALIASES.get(written) ?? written
+    // Python writes `ssl=True`, and JDBC takes any case.
+    const value = name === 'ssl' ? text.toLowerCase() : text
     const choices = FOREIGN_CHOICES.get(name)
     if (choices?.includes(value) === false)
       refuse(`${name} must be one of ${choices.filter(Boolean).join(', ')} for the relay`)
@@ -141,10 +144,11 @@ export function translate(pairs: readonly Pair[], warn: (text: string) => void):
     else if ((IGNORED as readonly string[]).includes(name)) ignored.push(name)
     else if (isLibpq(name)) given.set(name, value)
     else {
-      refuseIfDeciding(name)
-      // A bare `&` or space in a password makes its rest look like a parameter.
-      const mayBeSecret = i > 0 && pairs[i - 1]?.[0].endsWith('password')
-      ignored.push(mayBeSecret ? 'a parameter after the password' : name)
+      // A bare `&` or space in a password makes its rest look like parameters, mostly without values.
+      const last = pairs.slice(0, i).findLastIndex(([each]) => each.endsWith('password'))
+      const isPiece = last >= 0 && value === ''
+      refuseIfDeciding(name, isPiece ? AFTER_PASSWORD : name)
+      ignored.push(isPiece || (last >= 0 && last === i - 1) ? AFTER_PASSWORD : name)
     }
   }
   if (foreign.get('loadBalanceHosts') === 'true') given.set('load_balance_hosts', 'random')
@@ -180,7 +184,7 @@ function modeOf(ssl: string | undefined, factory: string | undefined): string | 
   return factory === UNVERIFIED_FACTORY ? 'require' : 'verify-full'
 }
 
-function refuseIfDeciding(name: string): void {
+function refuseIfDeciding(name: string, shown: string): void {
   const plain = (text: string): string => text.toLowerCase().replace(/^amp;|^pg|[^a-z\d]/g, '')
   const sorted = (text: string): string => [...text].sort().join('')
   const word = plain(name)
@@ -189,9 +193,10 @@ function refuseIfDeciding(name: string): void {
   const [meant] = MEANT.filter(known => distanceTo(known) <= (known.length > 6 ? 2 : 1)).sort(
     (a, b) => distanceTo(a) - distanceTo(b),
   )
-  if (meant !== undefined) refuse(`there is no parameter ${name}. Did you mean ${meant}?`)
-  if (FOREIGN_DECIDING.test(word) && !word.endsWith('timeout'))
-    refuse(`the relay does not support ${name}. Use the parameters of psql`)
+  if (meant !== undefined && shown === name)
+    refuse(`there is no parameter ${name}. Did you mean ${meant}?`)
+  if (meant !== undefined || (FOREIGN_DECIDING.test(word) && !word.endsWith('timeout')))
+    refuse(`the relay does not support ${shown}. Use the parameters of psql`)
 }
 
 /** Prisma's `schema` is a name as it is. The other parameters are lists in SQL, which folds names without quotes. */

@@ -47,6 +47,7 @@ await other.sql('CREATE DATABASE shop')
 await other.sql('ALTER DATABASE shop SET default_transaction_read_only = on')
 await database.sql(`CREATE SCHEMA sales; CREATE USER trusted; CREATE USER certified;
   CREATE USER "a:b" PASSWORD 'c:d\\e'; CREATE USER clear PASSWORD '${PASSWORD}';
+  SET scram_iterations = 100001; CREATE USER hardened PASSWORD '${PASSWORD}'; RESET scram_iterations;
   CREATE USER tls_only; CREATE USER plain_only; SET password_encryption = md5; CREATE USER old PASSWORD '${PASSWORD}';
   ${account === 'postgres' ? '' : `CREATE USER "${account}" PASSWORD '${PASSWORD}'`}`)
 await database.sql(`ALTER SYSTEM SET ssl_ca_file = 'ca.crt'`)
@@ -225,6 +226,7 @@ test('channel_binding and require_auth mean what they mean to psql', async () =>
     [as('trusted', 'require_auth=!password'), 'trusted postgres public TLSv1.3'],
     [as('trusted', 'require_auth=!none'), /"none", which require_auth/],
     [as('trusted', 'require_auth=scram-sha-256'), /"none", which require_auth/],
+    [as('hardened', 'channel_binding=require'), 'hardened postgres public TLSv1.3'],
     [url('require_auth=none'), /require_auth/],
     [url('require_auth=md5,!none'), /require_auth must/],
   ])
@@ -262,7 +264,7 @@ test('services, password files and variables mean what they mean to psql', async
   const services = '[other]\nbad\n# note\n[shop]\n dbname=shop \ndbname=x\n[next]\nport=1\n'
   const PGSERVICEFILE = file('services', services)
   const PGSYSCONFDIR = dirname(file('etc/pg_service.conf', '[plain]\nsslmode=disable\n'))
-  const lines = `#*:*:*:*:no\nlocalhost:*:*:*:no\n*:1:*:*:no\n*:*:shop:a\\:b:c\\:d\\\\e:x\r\n${at}:*:postgres:${PASSWORD}`
+  const lines = `#*:*:*:*:no\nlocalhost:*:*:*:no\n*:1:*:*:no\n*:*:shop:a\\:b:c\\:d\\\\e:x\r\n${at}:*:postgres:${PASSWORD}\r`
   const passfile = file('secrets/.pgpass', lines)
   const bare = `postgres://postgres@${at}/postgres`
   const SHOP = 'postgres shop public TLSv1.3'

@@ -34,6 +34,7 @@ test('a wrong URL is refused with its fault, and without its password', () => {
     [`${URL}?host=a,b,c&port=1,2`, /port must have one entry/],
     [`${URL}?hostaddr=db`, /hostaddr must be/],
     [`${URL}?user=a%00options`, /user holds a zero byte/],
+    [`${URL}?password=a&tlshunter2`, /a parameter after the password/],
     [`${URL}?sslmode=yes`, /sslmode must be/],
     [`${URL}?sslrootcert=/absent.pem`, /sslrootcert: ENOENT/],
     [`${URL}?sslmode=require&sslcrl=/absent.pem`, /sslcrl .*need sslrootcert/],
@@ -74,7 +75,10 @@ test('harmless parameters of other drivers get one warning, which quotes no piec
   assert.deepEqual(warningsOf(names.map(name => `${name}=1`).join('&')), [
     `the database's URL: the relay ignores ${names.join(', ')}`,
   ])
-  assert.match(warningsOf('password=a&hunter2').join(), /ignores a parameter after the password$/)
+  assert.match(
+    warningsOf('password=a&b=c&hunter2').join(),
+    /ignores a parameter after the password$/,
+  )
 })
 
 test("other drivers' parameters choose the schema and the sslmode", () => {
@@ -91,6 +95,7 @@ test("other drivers' parameters choose the schema and the sslmode", () => {
   for (const [query, schema] of Object.entries(schemas)) assert.equal(of(query).schema, schema)
   const modes = {
     'ssl=true': 'verify-full',
+    'ssl=True': 'verify-full',
     'ssl=true&sslmode=require': 'require',
     'ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory': 'require',
     'ssl=verify-ca': 'verify-ca',
