@@ -1,5 +1,6 @@
 // Sends the jobs of a queue in the order of their calls, however long the schema and the middleware take for each.
 
+import { AsyncResource } from 'node:async_hooks'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { AbortedError, ClosedError, DeadlineError } from '../errors.ts'
 import { Fifo } from '../session/fifo.ts'
@@ -110,6 +111,8 @@ export class AddLine {
             pass(sent)
           }
           this.#advance(turn.line)
+          // An earlier job will send this one, but a driver may find its transaction in the asynchronous context.
+          turn.send &&= AsyncResource.bind(turn.send)
         })
       const begin = (): Promise<AddedJob> => {
         const { outgoing } = job

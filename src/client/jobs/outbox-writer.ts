@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { JOB_OPTIONS, OWN_FIELDS } from '../../base/job-options.ts'
 import { limits } from '../../base/limits.ts'
+import { PARTITIONS_MAX } from '../../base/partitions.ts'
 import { parseTableName, TABLE_NAME_RULE } from '../../base/table-name.ts'
 import { checkWhole } from '../arguments.ts'
 import { QueueFullError, UsageError } from '../errors.ts'
@@ -94,8 +95,9 @@ function checkTransaction(db: Transaction): void {
     throw new UsageError(
       'addInTransaction first takes the connection of a transaction, with a method query(text, values)',
     )
-  // These are a Pool of pg and a DataSource of TypeORM.
-  if ('totalCount' in db || 'createQueryRunner' in db)
+  // These are a Pool of pg, and a DataSource of TypeORM or its own EntityManager.
+  const isPooled = 'getRepository' in db && !(db as { queryRunner?: unknown }).queryRunner
+  if ('totalCount' in db || isPooled)
     throw new UsageError(
       'addInTransaction needs the connection that runs the transaction. A pool would insert the job on another one',
     )
@@ -109,16 +111,19 @@ function statusOf(db: Transaction): unknown {
 /** Refuses what would abort the transaction, and sizes and times that the relay would reject. @throws UsageError */
 function rowOf(job: PreparedJob, id: string): Record<string, string | null> {
   const { to, order, fields } = job
-  const { at = null, delayMs, every } = (job.outgoing as OutgoingJob).options
+  const { at = null, every } = (job.outgoing as OutgoingJob).options
   for (const [what, text] of Object.entries({ 'the name of a queue': to.name, id, order }))
     if (text?.includes('\0'))
       throw new UsageError(`${what} has a NUL character, which PostgreSQL cannot store`)
   if (Number(at) >= YEAR_10000) throw new UsageError('at must be before the year 10000')
   if (typeof every?.rule === 'number') checkWhole('every.rule', every.rule, INTERVAL_MS_MIN)
-  const times = { delayMs, 'every.rule': every?.rule, rememberIdsMs: to.rememberIdsMs }
-  for (const [what, ms] of Object.entries(times))
-    if (Number(ms) > limits.durationMsMax) throw new UsageError(`${what} must be at most 100 years`)
-  const options = JSON.stringify(optionsOf(job))
+  if (Number(to.partitions) > PARTITIONS_MAX)
+    throw new UsageError(`a queue has at most ${PARTITIONS_MAX} partitions`)
+  const given = optionsOf(job)
+  for (const [what, ms] of Object.entries({ ...given, 'every.rule': every?.rule }))
+    if (typeof ms === 'number' && ms > limits.durationMsMax)
+      throw new UsageError(`${what} must be at most 100 years`)
+  const options = JSON.stringify(given)
   const row = {
     queue: to.name,
     data: fields[1] as string,

@@ -1,6 +1,7 @@
 // `addInTransaction` of the TypeScript library, with real PostgreSQL and the real relay.
 
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -20,6 +21,7 @@ import {
   type ClientOptions,
   connect,
   type Middleware,
+  type Transaction,
   type TransactionOptions,
 } from '../../../src/client/index.ts'
 import { tracing } from '../../../src/client/tracing.ts'
@@ -82,11 +84,14 @@ test('a bad job leaves the transaction usable, and errors of the driver pass', L
   const mail = client.queue('mail')
   const given = (options: object) => () =>
     mail.addInTransaction(db, 1, options as TransactionOptions)
+  const manager = { query: db.query.bind(db), getRepository() {}, queryRunner: undefined }
   const refusals: [RegExp, () => Promise<string>][] = [
     [/^id has a NUL/, given({ id: '\0' })],
     [/^order has a NUL/, given({ order: '\0' })],
     [/^at must be before/, given({ at: 2 ** 53 - 1 })],
     [/^delayMs must be at most/, given({ delayMs: 2 ** 53 - 1 })],
+    [/^timeoutMs must be at most/, given({ timeoutMs: 2 ** 53 - 1 })],
+    [/at most 64 partitions/, () => client.queue('a', { partitions: 65 }).addInTransaction(db, 1)],
     [/^every.rule must be/, given({ every: { name: 'a', rule: Number.NaN } })],
     [/cannot have an id/, given({ id: 'a', every: { name: 'a', rule: 1_000 } })],
     [/^table must be/, given({ table: 'a"; --' })],
@@ -99,6 +104,7 @@ test('a bad job leaves the transaction usable, and errors of the driver pass', L
       /A pool would/,
       () => mail.addInTransaction(new pg.Pool({ connectionString: database.url }), 1),
     ],
+    [/A pool would/, () => mail.addInTransaction(manager, 1)],
     [/first takes the connection/, () => mail.addInTransaction({ to: 'ann' } as never, db)],
   ]
   for (const [message, add] of refusals) await assert.rejects(add, { code: 'USAGE', message })
@@ -125,6 +131,19 @@ test('rows keep the order of their calls, and none follows its transaction', LIM
   const overtaken = assert.rejects(mail.addInTransaction(db, 4), /was added outside of it/)
   await Promise.all([db.query('ROLLBACK'), overtaken])
   assert.equal((await db.query(`DELETE FROM ${TABLE}`)).rowCount, 1)
+})
+
+test('a row that waits for an earlier one is inserted in the context of its own call', async t => {
+  const slow: Middleware = { add: (job, next) => (job.data === 1 ? nextTurn().then(next) : next()) }
+  const [client, first] = await begin(t, { middleware: [slow] })
+  const [, second] = await begin(t)
+  const current = new AsyncLocalStorage<pg.Client>()
+  const db: Transaction = {
+    query: (text, values) => (current.getStore() as pg.Client).query(text, values),
+  }
+  const add = (data: number) => client.queue('mail').addInTransaction(db, data)
+  await Promise.all([current.run(first, add, 1), current.run(second, add, 2)])
+  assert.deepEqual([await rows(first, 'data'), await rows(second, 'data')], [[[1]], [[2]]])
 })
 
 test('one trace runs from a web request through the outbox into a worker', LIMIT, async t => {
