@@ -56,7 +56,6 @@ node --input-type=module >"$GOBIN/options.go" <<'SCRIPT'
 import { FURTHER_FIELDS_MAX, JOB_OPTIONS, OWN_FIELDS } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
-import { TIME_MAX } from '../../src/machine/stream/delivery/recurrence.ts'
 /** The library needs this cluster version anyway. */
 const VERSION_MIN = 14
 const KINDS = {
@@ -100,7 +99,6 @@ const furtherFieldsMax = ${FURTHER_FIELDS_MAX}
 // A node refuses greater values. Those of a row of the outbox are checked beforehand, since nobody waits for its answer.
 const (
 durationMsMax = ${limits.durationMsMax}
-timeMsMax = ${TIME_MAX}
 partitionsMax = ${PARTITIONS_MAX}
 )
 

@@ -14,7 +14,6 @@ const furtherFieldsMax = 64
 // A node refuses greater values. Those of a row of the outbox are checked beforehand, since nobody waits for its answer.
 const (
 	durationMsMax = 3153600000000
-	timeMsMax     = 281474976710655
 	partitionsMax = 64
 )
 

@@ -3,14 +3,11 @@
 package slotcast
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -117,8 +114,8 @@ func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 		return nil, invalid("OutboxTable must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
 	case q.options.Partitions > partitionsMax:
 		return nil, invalid("a queue has at most %d Partitions", partitionsMax)
-	case o.At.After(time.UnixMilli(timeMsMax)):
-		return nil, invalid("At is after %v", time.UnixMilli(timeMsMax).UTC())
+	case o.At.UTC().Year() >= 10000:
+		return nil, invalid("At must be before the year 10000")
 	}
 	for what, text := range map[string]string{"the name of the queue": q.name, "ID": id, "Order": o.Order} {
 		if strings.Contains(text, "\x00") || !utf8.ValidString(text) {
@@ -160,7 +157,7 @@ func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 func (r *outboxRow) insert(ctx context.Context, exec execute, fields map[string]string) error {
 	columns, values, texts := "queue, data, id, order_key, run_at", "$1, $2::text::json, $3, $4, $5::text::timestamptz", r.columns
 	if len(fields) > 0 {
-		r.options["fields"] = orderedFields(fields)
+		r.options["fields"] = fields
 	}
 	// A table of release 0.5 lacks this column.
 	if len(r.options) > 0 {
@@ -184,18 +181,6 @@ func (r *outboxRow) insert(ctx context.Context, exec execute, fields map[string]
 		return fmt.Errorf("slotcast: cannot insert the job into %s: %w", r.table, err)
 	}
 	return nil
-}
-
-// orderedFields keeps a trace context last in JSON, as it is in an entry.
-type orderedFields map[string]string
-
-func (f orderedFields) MarshalJSON() ([]byte, error) {
-	var pairs [][]byte
-	for _, name := range slices.SortedFunc(maps.Keys(f), traceLast) {
-		pair, _ := json.Marshal(map[string]string{name: f[name]})
-		pairs = append(pairs, pair[1:len(pair)-1])
-	}
-	return fmt.Appendf(nil, "{%s}", bytes.Join(pairs, []byte(","))), nil
 }
 
 func newUUID() string {

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
-import { TIME_MAX } from '../../src/machine/stream/delivery/recurrence.ts'
 import { optionsIn } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
@@ -125,7 +124,6 @@ import slotcast.v1.JobOuterClass;
 public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = ${FURTHER_FIELDS_MAX};
   static final long DURATION_MS_MAX = ${limits.durationMsMax}L;
-  static final long TIME_MS_MAX = ${TIME_MAX}L;
   static final int PARTITIONS_MAX = ${PARTITIONS_MAX};
   static final Set<String> OWN_FIELDS = Set.of(
 ${ownFields.join(',\n')});

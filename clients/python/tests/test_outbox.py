@@ -167,6 +167,8 @@ def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[A
             client.queue("mail").add_in_transaction(db, 1)
         with pytest.raises(ValueError, match="invalid literal"):
             client.queue("mail", validator=int).add_in_transaction(db, "x")
+    with slotcast.connect(NOWHERE, lazy=True) as client, pytest.raises(ValueError, match="at most 64 partitions"):
+        client.queue("mail", partitions=65).add_in_transaction(db, 1)
     db.execute("CREATE TEMPORARY TABLE old AS SELECT queue, data, id, order_key, run_at FROM slotcast_outbox")
     mail.add_in_transaction(db, 1, table="old")
     assert rows(db) == []

@@ -22,7 +22,7 @@ const DATA = JSON.stringify(`${ODD}\0`)
 const ROWS = [
   ['rows', 'random', null, null, null],
   ['rows', ODD, ODD, 1_900_000_000_123, { timeoutMs: 2, keepResult: true }],
-  ['rows', 'random', null, 253_402_300_800_000, null],
+  ['rows', 'random', null, 253_402_300_799_000, null],
   ['rows', 'random', null, null, { every: { name: ODD, rule: '0 9 * * *' }, skipIfWaiting: true }],
   ['rows', 'random', null, null, { every: { name: 'often', rule: 60_000 } }],
   ['parts', 'random', null, null, { delayMs: 1_500, rememberIdsMs: 3_600_000, partitions: 2 }],

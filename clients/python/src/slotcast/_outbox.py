@@ -21,6 +21,7 @@ TABLE = "slotcast_outbox"
 _TABLE_NAME = re.compile(r"(?:[\w-]{1,63}\.)?[\w-]{1,50}", re.ASCII)
 _TYPES = {"data": "json", "run_at": "timestamptz", "options": "json"}
 _ROW_BYTES_MAX = 16 * 2**20
+_PARTITIONS_MAX = 64
 _NEEDS_AIO = "an asynchronous connection needs a queue of slotcast.aio.connect()"
 
 Row = dict[str, str | None]
@@ -113,6 +114,8 @@ class Insertion:
                 options.setdefault("fields", {})[name] = text
         if len(options.get("fields", ())) > FURTHER_FIELDS_MAX:
             raise ValueError(f"a job may have {FURTHER_FIELDS_MAX} further fields")
+        if options.get("partitions", 1) > _PARTITIONS_MAX:
+            raise ValueError(f"a queue has at most {_PARTITIONS_MAX} partitions")
         options.pop("id", None)
         order, run_at = options.pop("order", None), None
         match arrival(job.delay, job.at, job.every):

@@ -40,7 +40,10 @@ type (
 	tenantKey    struct{}
 )
 
-var ctx = context.Background()
+var (
+	ctx       = context.Background()
+	year10000 = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)
+)
 
 func check(err error) {
 	if err != nil {
@@ -84,7 +87,7 @@ func writeRows(pool, tx any) {
 	}
 	for cause, o := range map[string]options{
 		"ID has a NUL": {ID: "\x00"}, "Order has": {Order: "\xff"}, "negative": {Delay: -1}, "delayMs": {Delay: 101 * year},
-		"timeoutMs": {Timeout: 101 * year}, "At is after": {At: time.Unix(1<<55, 0)}, "needs Every": {SkipIfWaiting: true},
+		"timeoutMs": {Timeout: 101 * year}, "year 10000": {At: year10000}, "needs Every": {SkipIfWaiting: true},
 		"needs an ID": {Every: often, KeepResult: true}, "cannot have an ID": {Every: often, ID: "a"},
 	} {
 		refuses(rows, tx, data, o, cause)
@@ -107,7 +110,7 @@ func writeRows(pool, tx any) {
 	for _, o := range []*options{
 		nil,
 		{ID: odd, Order: odd, At: time.UnixMilli(1_900_000_000_123), Timeout: 1500 * time.Microsecond, KeepResult: true},
-		{At: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)},
+		{At: year10000.Add(-time.Second)},
 		{Every: slotcast.Schedule{Name: odd, Cron: "0 9 * * *"}, SkipIfWaiting: true},
 	} {
 		must(rows.AddInTransaction(ctx, tx, data, o))

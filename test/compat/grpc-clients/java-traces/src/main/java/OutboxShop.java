@@ -129,6 +129,9 @@ public final class OutboxShop {
         "cannot have an id", options().every("a", MINUTE).id("a"),
         "at most 64", options().traceContext(many), "its own", options().traceContext(Map.of("id", "a")))
         .forEach((why, options) -> refuses(rows, db, DATA, options, why));
+    refuses(rows, db, DATA, options().at(Instant.parse("+10000-01-01T00:00:00Z")), "year 10000");
+    refuses(rows, db, DATA, options().traceContext(Map.of("", "a")), "no name");
+    refuses(client.queue("a{}b", Object.class), db, DATA, options(), "hash tag");
     refuses(rows, db, Double.NaN, options(), "JSON");
     refuses(rows, db, List.of(new RawValue("{")), options(), "JSON");
     refuses(rows, db, "a".repeat(16 << 20), options(), "16 MiB");
@@ -143,7 +146,7 @@ public final class OutboxShop {
     for (var options : List.of(
         options().id(ODD).order(ODD).at(Instant.ofEpochMilli(1_900_000_000_123L)).timeout(Duration.ofNanos(1_500_000))
             .keepResult(true),
-        options().at(Instant.parse("+10000-01-01T00:00:00Z")),
+        options().at(Instant.parse("9999-12-31T23:59:59Z")),
         options().every(ODD, "0 9 * * *").skipIfWaiting(true),
         options().every("often", MINUTE))) {
       rows.addInTransaction(db, DATA, options.build());

@@ -13,7 +13,6 @@ import slotcast.v1.JobOuterClass;
 public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = 64;
   static final long DURATION_MS_MAX = 3153600000000L;
-  static final long TIME_MS_MAX = 281474976710655L;
   static final int PARTITIONS_MAX = 64;
   static final Set<String> OWN_FIELDS = Set.of(
       "data",

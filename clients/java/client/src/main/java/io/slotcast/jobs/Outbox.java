@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
@@ -22,6 +23,8 @@ final class Outbox {
   /** The user's mapper could rename or sort the options. */
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int INTERVAL_MS_MIN = 100;
+  private static final Instant YEAR_10000 = Instant.parse("+10000-01-01T00:00:00Z");
+  private static final Pattern HASH_TAG = Pattern.compile("[^{]*\\{[^}]+}");
 
   private Outbox() {}
 
@@ -51,8 +54,11 @@ final class Outbox {
     require((queue.name() + id + job.getOrder()).indexOf(0) < 0,
         "the name of the queue, the id or the order has a NUL, which PostgreSQL cannot store");
     require(isJson(job.getData()), "the data has a raw value that is not JSON");
-    require(job.getAt().getSeconds() < EntryOptions.TIME_MS_MAX / 1000, "the time of arrival is after the year 10888");
-    String runAt = job.hasAt() ? timeOf(job) : "";
+    require(queue.name().indexOf('}') < 0 || HASH_TAG.matcher(queue.name()).lookingAt(),
+        "the name of the queue has a } but no hash tag");
+    Instant at = Instant.ofEpochSecond(job.getAt().getSeconds(), job.getAt().getNanos());
+    require(at.isBefore(YEAR_10000), "the time of arrival must be before the year 10000");
+    String runAt = job.hasAt() ? at.toString() : "";
     var texts = new ArrayList<>(List.of(queue.name(), job.getData().toStringUtf8(), id, job.getOrder(), runAt));
     Map<String, Object> options = optionsOf(queue.queue, job);
     if (!options.isEmpty()) texts.add(JSON.valueToTree(options).toString());
@@ -68,16 +74,12 @@ final class Outbox {
     }
   }
 
-  /** PostgreSQL reads no plus sign before a year of five digits. */
-  private static String timeOf(JobOuterClass.NewJob job) {
-    return Instant.ofEpochSecond(job.getAt().getSeconds(), job.getAt().getNanos()).toString().replace("+", "");
-  }
-
   private static Map<String, Object> optionsOf(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
     require(!job.hasEvery() || job.getId().isEmpty(), "a recurring job cannot have an id: its name identifies it");
     require(job.hasEvery() || !job.getSkipIfWaiting(), "the option skipIfWaiting needs the option every");
     require(!AddOptions.hasInvalidFields(job), "a job has at most " + EntryOptions.FURTHER_FIELDS_MAX
         + " further fields, and none with the name of one of its own, such as data or id");
+    require(job.getFieldsList().stream().noneMatch(field -> field.getName().isEmpty()), "a field has no name");
     require(queue.getPartitions() <= EntryOptions.PARTITIONS_MAX,
         "a queue has at most " + EntryOptions.PARTITIONS_MAX + " partitions");
     Map<String, Object> options = EntryOptions.outboxOptions(job);
