@@ -52,11 +52,14 @@ export class JobSender {
     )
   }
 
-  /** Whether any node answers. */
-  async reachesCluster(): Promise<boolean> {
+  /** @returns why no node answers, or null if one does */
+  async ping(): Promise<Error | null> {
     return await (this.#client as Client).execute(['PING'], { deadlineMs: PING_MS }).then(
-      () => true,
-      error => error instanceof ReplyError && error.code === 'NOPERM',
+      () => null,
+      error => {
+        if (!(error instanceof ReplyError)) return new Error('no node answers')
+        return error.code === 'NOPERM' ? null : error
+      },
     )
   }
 

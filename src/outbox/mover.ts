@@ -45,6 +45,8 @@ type Trip = {
   answers: number
   movedAt: Ms
   sent: Sent | null
+  /** Whether the relay has given it up for a reason of its own, so that its error says nothing about the cluster. */
+  isCutShort: boolean
 }
 
 export class Mover {
@@ -77,9 +79,8 @@ export class Mover {
   /** Whether rows have waited for `ms` without a refusal, so that another relay might fare better. */
   isCutOffFor(ms: Ms): boolean {
     const since = this.#ports.clock.monotonic() - ms
-    const isSilent = ({ hold }: Siding): boolean =>
-      hold !== null && hold.since <= since && !isRefusal(hold.cause)
-    return this.movedAt <= since && this.#held().some(isSilent)
+    const holds = this.#held().map(holdOf)
+    return this.movedAt <= since && holds.some(hold => hold.isSilent && hold.since <= since)
   }
 
   /** @returns whether more rows are known to wait @throws DatabaseFailure */
@@ -106,7 +107,7 @@ export class Mover {
    */
   async halt(forgets: boolean): Promise<void> {
     this.#rewind()
-    for (const { shipment } of this.#trips) shipment.giveUp()
+    for (const trip of this.#trips) cutShort(trip)
     await Promise.all([...this.#trips].map(({ shipment }) => shipment.sent))
     await this.#collect()
     await this.#ports.settler.retry()
@@ -198,8 +199,9 @@ export class Mover {
     takes: (stream: Stream) => boolean,
   ): Promise<readonly Stream[]> {
     const { settler, clock, hasLock } = this.#ports
-    if (!hasLock()) this.#rewind()
-    if (rows.length === 0 || !hasLock()) return []
+    const maySend = hasLock()
+    if (!maySend) this.#rewind()
+    if (rows.length === 0 || !maySend) return []
     const rejected: Verdict[] = []
     const groups = new Map<string, { readonly stream: Stream; readonly jobs: RowJob[] }>()
     for (const job of this.#jobsOf(rows, rejected)) {
@@ -251,6 +253,7 @@ export class Mover {
       answers: 0,
       movedAt: clock.monotonic(),
       sent: null,
+      isCutShort: false,
     }
     void shipment.sent.then(sent => {
       trip.sent = sent
@@ -271,11 +274,11 @@ export class Mover {
   /** The newest shipments are given up, so that the oldest can always finish. */
   #makeRoom(): void {
     const room = this.#room()
-    for (const { shipment, bytes } of [...this.#trips].slice(1).reverse()) {
+    for (const trip of [...this.#trips].slice(1).reverse()) {
       if (room.rows >= 0 && room.bytes >= 0) return
-      shipment.giveUp()
-      room.rows += shipment.jobs.length
-      room.bytes += bytes
+      cutShort(trip)
+      room.rows += trip.shipment.jobs.length
+      room.bytes += trip.bytes
     }
   }
 
@@ -296,7 +299,7 @@ export class Mover {
       verdicts.push(sent.verdicts)
       if (sent.verdicts.length > 0) this.movedAt = now
       if (sent.stop === null) this.#setBehind(stream)
-      else this.#hold(stream, sent.stop.row, sent.stop.cause)
+      else this.#hold(stream, sent.stop.row, trip.isCutShort ? null : sent.stop.cause)
     }
     if (this.#held().length === 0) troubles.end('streams', 'the cluster works again')
     await settler.settle(verdicts.flat())
@@ -307,19 +310,28 @@ export class Mover {
     this.#behind.rewind()
   }
 
-  #hold(stream: Stream, row: Row, cause: Error): void {
+  /** @param cause null: the stream only waits for its turn */
+  #hold(stream: Stream, row: Row, cause: Error | null): void {
     const { troubles, clock } = this.#ports
     const triedAt = clock.monotonic()
-    const since = this.#sidings.get(stream)?.hold?.since ?? triedAt
-    this.#sidings.set(stream, 'held', { row: { ...row, columns: '' }, cause, since, triedAt })
+    const last = this.#sidings.get(stream)?.hold
+    const since = last?.since ?? triedAt
+    const isSilent = cause === null ? last?.isSilent === true : !isRefusal(cause)
+    this.#sidings.set(stream, 'held', { row: { ...row, columns: '' }, isSilent, since, triedAt })
     if (this.#sidings.recount(stream)) {
       this.#behind.rewind()
       return
     }
+    if (cause === null) return
     const queue = `queue ${stream.queue.slice(0, NAME_LENGTH_MAX)}`
     const place = stream.count === 1 ? queue : `partition ${stream.index} of ${queue}`
     troubles.begin('streams', `rows of ${place} wait for the cluster: ${cause.message}`)
   }
+}
+
+function cutShort(trip: Trip): void {
+  trip.isCutShort ||= trip.sent === null
+  trip.shipment.giveUp()
 }
 
 function holdOf({ hold }: Siding): Hold {

@@ -148,9 +148,10 @@ export class Relay {
     }
     // A relay that cannot reach the cluster leaves the lock alone.
     await sender.connect()
-    if (lock.isStandingBy && !(await sender.reachesCluster())) {
+    const failure = lock.isStandingBy ? await sender.ping() : null
+    if (failure !== null) {
       this.#cutOffAt = clock.monotonic()
-      throw new OperationalError('PEER', 'the cluster: no node answers')
+      throw new OperationalError('PEER', `the cluster: ${failure.message}`)
     }
     troubles.end('connect', 'the cluster answers again')
     // After an outage of the cluster, the other relay should go on, because it knows which queues had partitions.

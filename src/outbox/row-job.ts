@@ -17,6 +17,9 @@ import { OptionNames } from '../client/option-names.ts'
 import type { Columns, Row } from './table.ts'
 
 const LATEST_AT: Ms = Date.UTC(10_000, 0)
+/** Valid options are far below this. Millions of empty objects fit into a row, but not into the relay's heap. */
+const VALUES_MAX = 4_096
+const OBJECTS = ['every', 'fields']
 const IN_COLUMNS = {
   id: 'use the column id',
   order: 'use the column order_key',
@@ -80,6 +83,9 @@ function optionsOf({ options }: Columns): RowOptions {
   NAMES.check(given)
   // SQL makes null of a value that is absent.
   const own = withoutNulls(given)
+  for (const name in own)
+    if (typeof own[name] === 'object' && !OBJECTS.includes(name))
+      throw new UsageError(`${name} cannot be an object or an array`)
   const { fields } = own
   if (fields === undefined) return own
   if (typeof fields !== 'object' || Array.isArray(fields))
@@ -88,11 +94,27 @@ function optionsOf({ options }: Columns): RowOptions {
 }
 
 function parse(text: string): Record<string, unknown> | null {
+  if (text.length > VALUES_MAX && valuesIn(text) > VALUES_MAX)
+    throw new UsageError(`options has more than ${VALUES_MAX} values`)
   try {
     return JSON.parse(text)
   } catch {
     throw new UsageError('options must be JSON')
   }
+}
+
+/** Estimates the number of values in a JSON text without making them. */
+function valuesIn(json: string): number {
+  let values = 0
+  let isInString = false
+  for (let i = 0; i < json.length; i += 1) {
+    const character = json[i]
+    if (character === '\\') i += 1
+    else if (character === '"') isInString = !isInString
+    else if (!isInString && (character === ',' || character === '[' || character === '{'))
+      values += 1
+  }
+  return values
 }
 
 function withoutNulls(object: object): Record<string, unknown> {

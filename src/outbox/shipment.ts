@@ -16,6 +16,7 @@ import type { Add, JobCaller } from '../client/jobs/partitioner.ts'
 import type { RowJob } from './row-job.ts'
 import type { Row, Verdict } from './table.ts'
 
+const REASON_LENGTH_MAX = 1_000
 const FAR = { deadlineMs: 24 * 60 * 60_000 } as const
 /** These reasons concern one row or one queue for good. After any other error, the row waits. */
 const REJECTING = ['ERR', 'WRONGTYPE', 'NOPERM', 'DATALOSS', 'ID_NOT_HIGHER', 'QUEUE_IS_PLAIN']
@@ -146,7 +147,9 @@ export class Shipment implements JobCaller {
   }
 }
 
-export function verdictOf({ position, insertedAt }: Row, reason: string | null): Verdict {
+export function verdictOf({ position, insertedAt }: Row, why: string | null): Verdict {
+  // A reason may quote megabytes of its row, which a mere slice would keep in memory.
+  const reason = why && Buffer.from(why.slice(0, REASON_LENGTH_MAX)).toString()
   return { position, insertedAt, reason }
 }
 

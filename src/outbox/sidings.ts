@@ -17,10 +17,11 @@ export type Stream = {
   readonly count: number
 }
 
+/** A hold has no columns, which could be large, and no error, whose stack would keep its whole shipment in memory. */
 export type Hold = {
-  /** The row has no columns, which could be large. */
   readonly row: Row
-  readonly cause: Error
+  /** Whether it has failed without a refusal from a node. */
+  readonly isSilent: boolean
   readonly since: Ms
   readonly triedAt: Ms
 }

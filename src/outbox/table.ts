@@ -20,7 +20,6 @@ import { createAdvice, factsOf, factsQueryOf, type TableFacts } from './table-fa
 
 /** A read ends with the row that reaches this size. */
 export const READ_BYTES = 4 * 1024 * 1024
-const REASON_LENGTH_MAX = 1_000
 const NO_SUCH_COLUMN = '42703'
 /** The class of SQLSTATEs for a missing table, column or permission. */
 const ACCESS_RULE = '42'
@@ -36,6 +35,8 @@ const ROW_LOCK_MS: Ms = 50
 const BY_INDEX = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
   .map(name => `SET LOCAL ${name} = off;`)
   .join(' ')
+/** The planner hashes a list of values only if it fits. Otherwise it compares each row with each value. */
+const HASHING = `SET LOCAL work_mem = '32MB';`
 /** This must be the last column, so that the others are computed before it. */
 const COST_MS = `1000 * date_part('epoch', clock_timestamp() - transaction_timestamp())`
 const QUEUE_HASH = 'hashtextextended(queue COLLATE "C", 0)'
@@ -278,7 +279,7 @@ export class OutboxTable {
     try {
       const results = await this.#connection.query(
         `SET TRANSACTION ISOLATION LEVEL ${isolation}; SET LOCAL statement_timeout = ${this.#statementMs};
-        SET LOCAL lock_timeout = ${lockMs}; SET LOCAL extra_float_digits = 3; ${BY_INDEX} ${statements}`,
+        SET LOCAL lock_timeout = ${lockMs}; SET LOCAL extra_float_digits = 3; ${BY_INDEX} ${HASHING} ${statements}`,
         this.#statementMs + GRACE_MS,
       )
       if (this.#clock.monotonic() - since > STATEMENT_MS / 2) this.#slowAt = this.#clock.monotonic()
@@ -346,5 +347,5 @@ function matching(rows: readonly RowKey[], { timeColumn }: TableFacts): string {
 
 /** Every encoding of a database has printable ASCII. */
 function literalOf(reason: string): string {
-  return pg.escapeLiteral(reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, '?'))
+  return pg.escapeLiteral(reason.replace(/[^ -~]/g, '?'))
 }

@@ -32,6 +32,19 @@ const create = (table: string) => database.sql(schema.replaceAll('slotcast_outbo
 const dataIn = async (queue: string) => (await jobsIn(client, queue)).map(job => job['data'])
 const soon = (holds: () => Promise<boolean>, what: string) => until(holds, what, WAIT_MS, 50)
 
+async function fill(node: typeof client) {
+  await node.command('CONFIG', 'SET', 'maxmemory', 1)
+  const options = { deadlineMs: 300 }
+  await soon(
+    () =>
+      node.streams.append('probe', { n: 1 }, options).then(
+        () => false,
+        () => true,
+      ),
+    'the node is full',
+  )
+}
+
 function openTable(name: string, url = database.url) {
   const connection = new Connection(dialerOf(url, {}, assert.fail), retryClock)
   const table = new OutboxTable(connection, tableNameOf(name), retryClock)
@@ -50,7 +63,7 @@ function openTable(name: string, url = database.url) {
     if (rows.length > 0) await remove(rows)
     return rows.map(row => row.columns.json)
   }
-  return { read, remove, take, [Symbol.dispose]: () => connection.close() }
+  return { table, read, remove, take, [Symbol.dispose]: () => connection.close() }
 }
 
 test('rows become jobs with their options, and bad ones stay without blocking the others', async () => {
@@ -141,6 +154,15 @@ test('a read is bounded in bytes, and a deletion spares a new row with the same 
   assert.deepEqual(await outbox.take(100), ['1', '2', '3', '4', '5'])
 })
 
+test('the search for a waiting row passes many known ones at once, with any work_mem', async () => {
+  await create('known')
+  await database.sql(`INSERT INTO known (queue, data) SELECT 'q', '1' FROM generate_series(1, 30001);
+    CREATE USER frugal SUPERUSER PASSWORD '${PASSWORD}'; ALTER USER frugal SET work_mem = '64kB'`)
+  using outbox = openTable('known', database.url.replace('//postgres', '//frugal'))
+  const known = Array.from({ length: 30_000 }, (_, i) => ({ position: `${i + 1}`, insertedAt: '' }))
+  assert.equal(await outbox.table.firstWaiting({ only: false, hashes: [] }, known), 30_001n)
+})
+
 test('a row that is not UTF-8 is rejected, and the rows around it become jobs', async () => {
   await database.sql(`CREATE DATABASE ascii ENCODING 'SQL_ASCII' TEMPLATE template0`)
   const url = database.url.replace(/postgres$/, 'ascii')
@@ -225,16 +247,7 @@ test('rows wait in order while the cluster is full, and the log and the metrics 
   await create('waiting')
   using relay = await startRelay(database.url, cluster.seeds, 'waiting')
   const before = /^maxmemory:(\d+)/m.exec(String(await client.command('INFO', 'memory')))?.[1]
-  await client.command('CONFIG', 'SET', 'maxmemory', 1)
-  const options = { deadlineMs: 300 }
-  await soon(
-    () =>
-      client.streams.append('probe', { n: 1 }, options).then(
-        () => false,
-        () => true,
-      ),
-    'the node is full',
-  )
+  await fill(client)
   await database.sql(
     `INSERT INTO waiting (queue, data, order_key) SELECT 'waiting', to_json(n), 'k' FROM generate_series(1, 2000) n`,
   )
@@ -251,6 +264,20 @@ test('rows wait in order while the cluster is full, and the log and the metrics 
     'the age returns to 0',
   )
 })
+
+fullTest(
+  'the large rows of many waiting queues fit into the heap, and the log has the cause',
+  async () => {
+    await using full = await startCluster({ nodes: 1, timeoutMs: WAIT_MS })
+    await fill(await full.connect())
+    await create('heavy')
+    await database.sql(`INSERT INTO heavy (queue, data)
+    SELECT 'q' || n, to_json('€' || repeat('x', 500000)) FROM generate_series(1, 300) n`)
+    using relay = await startRelay(database.url, full.seeds, 'heavy')
+    await relay.shows({ waiting_queues: 300 })
+    assert.match(/wait for the cluster.*/.exec(relay.output)?.[0] ?? '', /OOM/)
+  },
+)
 
 fullTest('a row that exceeds the messages of the cluster is rejected', async () => {
   const env = { SLOTCAST_CLUSTER_GRPC_MESSAGE_BYTES_MAX: '2mb' }
