@@ -26,8 +26,8 @@ export class JobSender {
   #client: Client | null = null
   /** Most rows have the same queue as the row before them. */
   #destination: Destination | null = null
-  /** Whether a node has ended a call because of a message that was too large. */
-  #hasMetLimit = false
+  /** A larger row is sent alone. This falls when a message was too large, and rises with each row that has fitted. */
+  #fittingBytes = Infinity
   #lastAlone: Promise<unknown> = Promise.resolve()
 
   /** @param rememberIdsMs null: the broker's default applies */
@@ -76,7 +76,7 @@ export class JobSender {
   ship(jobs: readonly RowJob[]): Shipment {
     const shipment = new Shipment(partsOf(this.#client), jobs, this.#isolation)
     void shipment.sent.then(({ stop }) => {
-      this.#hasMetLimit ||= stop !== null && isOversized(stop.cause)
+      if (stop !== null && isOversized(stop.cause)) this.#fittingBytes = FITTING_BYTES
     })
     return shipment
   }
@@ -101,7 +101,7 @@ export class JobSender {
 
   /** A node ends the whole call for a message that is too large, so only a row that is sent alone can be blamed. */
   readonly #isolation: Isolation = rowJob => {
-    if (!this.#hasMetLimit || rowJob.row.bytes <= FITTING_BYTES) return null
+    if (rowJob.row.bytes <= this.#fittingBytes) return null
     return signal => {
       const outcome = this.#lastAlone.then(() => this.#addAlone(rowJob, signal))
       this.#lastAlone = outcome
@@ -109,7 +109,7 @@ export class JobSender {
     }
   }
 
-  async #addAlone({ job }: RowJob, signal: AbortSignal): Promise<Outcome> {
+  async #addAlone({ row, job }: RowJob, signal: AbortSignal): Promise<Outcome> {
     let client: Client | undefined
     try {
       signal.throwIfAborted()
@@ -118,8 +118,10 @@ export class JobSender {
       const outcome = await new Promise<object>(settle => {
         partitioner.add(job, { deadlineMs: ALONE_MS }, { settle })
       })
-      if (!(outcome instanceof Error)) return null
-      return isOversized(outcome) ? new UsageError(outcome.message) : outcome
+      if (outcome instanceof Error)
+        return isOversized(outcome) ? new UsageError(outcome.message) : outcome
+      this.#fittingBytes = Math.max(this.#fittingBytes, row.bytes)
+      return null
     } catch (error) {
       return error as Error
     } finally {

@@ -148,7 +148,7 @@ export class Mover {
     )
       return
     sidings.setBehind(stream)
-    this.#behind.rewind()
+    this.#behind.join(this.#main)
   }
 
   /** @returns whether there is more to read */
