@@ -30,6 +30,7 @@ export class Connection {
   #link: Link | null = null
   #renewal: Renewal | null = null
   #dialedAt: Ms = 0
+  /** When the first query was asked that the server has not answered. */
   #askedAt: Ms | null = null
   #last: Promise<unknown> = Promise.resolve()
   /** Why no new connection can be opened, while the old one may still work. */
@@ -40,7 +41,7 @@ export class Connection {
     this.#clock = clock
   }
 
-  /** How long the present query has waited for its answer. */
+  /** How long queries have waited, or failed, since the server last answered one. */
   get waitingMs(): Ms {
     return this.#askedAt === null ? 0 : this.#clock.monotonic() - this.#askedAt
   }
@@ -69,11 +70,11 @@ export class Connection {
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(() => {
-      this.#askedAt = this.#clock.monotonic()
-      return work().finally(() => {
-        this.#askedAt = null
-      })
+    const result = this.#last.then(async () => {
+      this.#askedAt ??= this.#clock.monotonic()
+      const value = await work()
+      this.#askedAt = null
+      return value
     })
     this.#last = result.catch(() => {})
     return result
@@ -138,7 +139,8 @@ export class Connection {
       return [results].flat()
     } catch (error) {
       const failure = new DatabaseFailure(textOf(error), error)
-      if (link === this.#link && !failure.concernsStatement) this.close()
+      if (failure.concernsStatement) this.#askedAt = null
+      else if (link === this.#link) this.close()
       throw failure
     } finally {
       unwatch()

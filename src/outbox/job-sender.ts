@@ -1,6 +1,6 @@
 // The relay's side of the cluster.
 //
-// Its client stays open through every failure, because the client remembers which queues have partitions. A new one
+// Its client stays open through an outage, because the client remembers which queues have partitions. A new one
 // would make a plain queue in place of a partitioned one that is waiting for its restore.
 
 import { status } from '@grpc/grpc-js'
@@ -52,15 +52,23 @@ export class JobSender {
     )
   }
 
-  /** @returns why no node answers, or null if one does */
+  /**
+   * Replaces the client if only a new one gets through, as after a change of its password or certificate.
+   *
+   * @returns why no node answers, or null if one does
+   */
   async ping(): Promise<Error | null> {
-    return await (this.#client as Client).execute(['PING'], { deadlineMs: PING_MS }).then(
-      () => null,
-      error => {
-        if (!(error instanceof ReplyError)) return new Error('no node answers')
-        return error.code === 'NOPERM' ? null : error
-      },
-    )
+    const old = this.#client as Client
+    const failure = await ping(old)
+    const fresh = failure && (await this.#connect().catch(() => null))
+    if (fresh === null) return failure
+    const isReplaced = (await ping(old)) !== null
+    if (isReplaced) {
+      this.#client = fresh
+      this.#connecting = Promise.resolve(fresh)
+    }
+    await (isReplaced ? old : fresh).close({ flushMs: 0 })
+    return null
   }
 
   /** How many streams take the jobs of a queue, as far as is known. */
@@ -128,6 +136,16 @@ export class JobSender {
       await client?.close({ flushMs: 0 })
     }
   }
+}
+
+function ping(client: Client): Promise<Error | null> {
+  return client.execute(['PING'], { deadlineMs: PING_MS }).then(
+    () => null,
+    error => {
+      if (!(error instanceof ReplyError)) return new Error('no node answers')
+      return error.code === 'NOPERM' ? null : error
+    },
+  )
 }
 
 function partsOf(client: Client | null): AddingParts {

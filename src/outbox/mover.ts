@@ -5,7 +5,7 @@
 
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Ms } from '../base/types.ts'
-import { ReplyError, UsageError } from '../client/errors.ts'
+import { InDoubtError, ReplyError, UsageError } from '../client/errors.ts'
 import type { RetryClock } from '../system/retry.ts'
 import { Cursor, ROWS_MAX } from './cursor.ts'
 import type { JobSender } from './job-sender.ts'
@@ -13,7 +13,13 @@ import type { RowJob } from './row-job.ts'
 import type { Settler } from './settler.ts'
 import { type Sent, type Shipment, verdictOf } from './shipment.ts'
 import { type Hold, type Siding, Sidings, type Stream } from './sidings.ts'
-import { type OutboxTable, READ_BYTES, type Row, type Verdict } from './table.ts'
+import {
+  type OutboxTable,
+  type PartitionNote,
+  READ_BYTES,
+  type Row,
+  type Verdict,
+} from './table.ts'
 import type { Troubles } from './troubles.ts'
 
 /** The next read waits so long for the jobs of the last one. */
@@ -159,8 +165,8 @@ export class Mover {
     const rows = await this.#ports.table.read(this.#behind, filter)
     await this.#send(rows, stream => sidings.get(stream)?.state === 'behind')
     if (!this.#behind.isCaughtUp) return true
+    // The main cursor's snapshot is the older one, so it finds all rows that have come since.
     sidings.release()
-    this.#main.join(this.#behind)
     return true
   }
 
@@ -284,9 +290,10 @@ export class Mover {
 
   /** Takes the results of the slow shipments that have ended, and gives up those that do not move. */
   async #collect(): Promise<void> {
-    const { settler, troubles, clock } = this.#ports
+    const { table, settler, troubles, clock } = this.#ports
     const now = clock.monotonic()
     const verdicts: (readonly Verdict[])[] = []
+    const notes: PartitionNote[] = []
     for (const trip of this.#trips) {
       const { shipment, sent, stream } = trip
       if (shipment.answers > trip.answers) trip.movedAt = now
@@ -298,11 +305,18 @@ export class Mover {
       this.#trips.delete(trip)
       verdicts.push(sent.verdicts)
       if (sent.verdicts.length > 0) this.movedAt = now
-      if (sent.stop === null) this.#setBehind(stream)
-      else this.#hold(stream, sent.stop.row, trip.isCutShort ? null : sent.stop.cause)
+      if (sent.stop === null) {
+        this.#setBehind(stream)
+        continue
+      }
+      const { job, cause } = sent.stop
+      if (stream.count > 1 && job.hadPartitions === undefined)
+        notes.push({ ...job.row, partitions: stream.count })
+      this.#hold(stream, job.row, trip.isCutShort ? null : cause)
     }
     if (this.#held().length === 0) troubles.end('streams', 'the cluster works again')
     await settler.settle(verdicts.flat())
+    await table.notePartitions(notes)
   }
 
   #setBehind(stream: Stream): void {
@@ -325,7 +339,7 @@ export class Mover {
     if (cause === null) return
     const queue = `queue ${stream.queue.slice(0, NAME_LENGTH_MAX)}`
     const place = stream.count === 1 ? queue : `partition ${stream.index} of ${queue}`
-    troubles.begin('streams', `rows of ${place} wait for the cluster: ${cause.message}`)
+    troubles.begin('streams', `rows of ${place} wait for the cluster: ${explain(cause)}`)
   }
 }
 
@@ -340,6 +354,15 @@ function holdOf({ hold }: Siding): Hold {
 
 function keyOf({ queueHash, index }: Stream): string {
   return index === 0 ? queueHash : `${queueHash} ${index}`
+}
+
+/** The client's own words say that it has given up, whereas the relay tries again. */
+function explain(error: Error): string {
+  if (error instanceof ReplyError && error.reason === 'QUEUE_DELETED')
+    return `${error.message}; restore the queue, create it again, or delete its rows`
+  if (!(error instanceof InDoubtError)) return error.message
+  const last = error.cause instanceof Error ? ` (${error.cause.message})` : ''
+  return `its shard does not answer${last}`
 }
 
 /** Whether a node has given an answer that every relay would get. */

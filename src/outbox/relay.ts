@@ -144,7 +144,9 @@ export class Relay {
     if (lock.isHeld && this.#isUnable()) {
       this.#yieldedAt = clock.monotonic()
       lock.release()
-      return YIELD_MS
+      troubles.begin('lock offer', 'this relay cannot work, so it offers its lock to others', false)
+      await Promise.all([clock.sleep(YIELD_MS), sender.ping()])
+      return 0
     }
     // A relay that cannot reach the cluster leaves the lock alone.
     await sender.connect()
@@ -180,14 +182,17 @@ export class Relay {
 
   async #look(): Promise<Ms> {
     const { table, lock, clock } = this.#ports
-    const last = this.#survey
+    const [last, lastAt] = [this.#survey, this.#surveyedAt]
     const survey = await table.survey()
     this.#survey = survey
     this.#surveyedAt = clock.monotonic()
     this.#troubles.databaseWorked('survey')
     const isOld = [last, survey].every(it => (it.oldestAgeSeconds ?? 0) >= BACKLOG_SECONDS)
     const cause = lock.isHeld ? 'behind a backlog' : 'for the other relay, whose log tells why'
-    if (isOld && !this.#troubles.isAny) this.#troubles.begin('backlog', `rows wait ${cause}`, false)
+    // A relay that moves nothing is about to learn why.
+    const isCause = lock.isHeld ? this.#mover.movedAt > lastAt : lock.isStandingBy
+    if (isOld && isCause && !this.#troubles.isAny)
+      this.#troubles.begin('backlog', `rows wait ${cause}`, false)
     else this.#troubles.end('backlog')
     // One slow survey may only have waited for a lock.
     return pauseAfter(Math.min(last.costMs, survey.costMs))
@@ -210,6 +215,7 @@ export class Relay {
       return IDLE_POLL_MS
     }
     const hasMore = await mover.step()
+    if (mover.movedAt > this.#yieldedAt) this.#troubles.end('lock offer')
     this.#troubles.databaseWorked('read')
     if (hasMore) return 0
     const isBusy = clock.monotonic() - mover.movedAt < BUSY_MS && mover.sidings < MANY_SIDINGS

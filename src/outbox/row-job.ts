@@ -1,6 +1,7 @@
 // Turns the columns of a row into a job, with the checks of the library's `add`.
 
 import { JOB_OPTIONS } from '../base/job-options.ts'
+import { canHavePartitions, PARTITIONS_MAX } from '../base/partitions.ts'
 import type { Ms } from '../base/types.ts'
 import { checkWhole } from '../client/arguments.ts'
 import { UsageError } from '../client/errors.ts'
@@ -27,7 +28,15 @@ const IN_COLUMNS = {
 }
 const KEYS = [
   ...JOB_OPTIONS.map(({ key }) => key).filter(key => !Object.hasOwn(IN_COLUMNS, key)),
-  ...['delayMs', 'every', 'skipIfWaiting', 'fields', 'rememberIdsMs', 'partitions'],
+  ...[
+    'delayMs',
+    'every',
+    'skipIfWaiting',
+    'fields',
+    'rememberIdsMs',
+    'partitions',
+    'hadPartitions',
+  ],
 ]
 const NAMES = new OptionNames<Record<string, unknown>>(
   'a row',
@@ -39,13 +48,16 @@ export type QueueOptions = {
   readonly rememberIdsMs?: number | undefined
   readonly partitions?: number | undefined
 }
-type RowOptions = Omit<NewJob, 'data'> & QueueOptions & { readonly fields?: Record<string, string> }
+type RowOptions = Omit<NewJob, 'data'> &
+  QueueOptions & { readonly fields?: Record<string, string>; readonly hadPartitions?: number }
 
 export type RowJob = {
   readonly row: Row
   readonly job: PreparedJob
   /** The queue gets so many partitions if it does not exist. */
   readonly partitions: number | undefined
+  /** A relay has noted that the queue had so many partitions, so the row waits if the queue does not exist. */
+  readonly hadPartitions: number | undefined
 }
 
 /**
@@ -59,7 +71,10 @@ export function jobOf(
   const { columns } = row
   if (typeof columns === 'string') throw new UsageError(columns)
   const { queue, json, id, order } = columns
-  const { fields, delayMs, rememberIdsMs, partitions, ...others } = optionsOf(columns)
+  const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, ...others } =
+    optionsOf(columns)
+  for (const count of [partitions, hadPartitions])
+    if (count !== undefined) checkPartitions(queue, count)
   const at = arrivalOf(row, columns.at, delayMs)
   const options = {
     ...others,
@@ -74,7 +89,21 @@ export function jobOf(
     new JsonText(json),
     options,
   )
-  return { row, job: fields === undefined ? job : withFields(job, fields), partitions }
+  return {
+    row,
+    job: fields === undefined ? job : withFields(job, fields),
+    partitions,
+    hadPartitions,
+  }
+}
+
+function checkPartitions(queue: string, count: number): void {
+  if (!Number.isInteger(count) || count < 1 || count > PARTITIONS_MAX)
+    throw new UsageError(`partitions must be a whole number from 1 to ${PARTITIONS_MAX}`)
+  if (!canHavePartitions(queue))
+    throw new UsageError(
+      'a queue with braces in its name, or a very long name, cannot have partitions',
+    )
 }
 
 function optionsOf({ options }: Columns): RowOptions {

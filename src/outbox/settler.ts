@@ -56,7 +56,7 @@ export class Settler {
     if (verdicts.length === 0) return
     const rejected = verdicts.filter(({ reason }) => reason !== null)
     const [first] = rejected
-    const others = rejected.length > 1 ? ` and ${rejected.length - 1} more` : ''
+    const others = rejected.length > 1 ? `, as the first of ${rejected.length}` : ''
     if (first !== undefined)
       this.#ports.say(`rejected the row at position ${first.position}${others}: ${first.reason}`)
     // The cause is found, and told, by the next attempt.
@@ -78,7 +78,8 @@ export class Settler {
     const isMoving = isNarrowing || (!isFailure && outcome < verdicts.length)
     this.#retryAt = clock.monotonic() + (isMoving ? 0 : RETRY_MS)
     if (this.#left.size === 0) troubles.end('settling', 'the rows that had to stay have gone')
-    if (outcome === 0 || isMoving) return
+    // The other queries tell of a database that is down.
+    if (outcome === 0 || isMoving || (isFailure && !outcome.concernsStatement)) return
     const first = verdicts[0] as Verdict
     const locker = isFailure ? null : await table.lockerOf(first).catch(() => null)
     const why = isFailure

@@ -3,6 +3,7 @@
 // The client keeps jobs in order for as long as it gives none of them up. If one job failed or reached its deadline, a
 // later one could be stored without it. So the jobs have no deadline that matters, and are given up together.
 
+import { partitionKeysOf } from '../base/partitions.ts'
 import type { AddingParts } from '../client/client.ts'
 import {
   AbortedError,
@@ -23,8 +24,8 @@ const REJECTING = ['ERR', 'WRONGTYPE', 'NOPERM', 'DATALOSS', 'ID_NOT_HIGHER', 'Q
 
 export type Sent = {
   readonly verdicts: readonly Verdict[]
-  /** The first row that has to be sent again, and why. Null: there is none. */
-  readonly stop: { readonly row: Row; readonly cause: Error } | null
+  /** The first job that has to be sent again, and why. Null: there is none. */
+  readonly stop: { readonly job: RowJob; readonly cause: Error } | null
 }
 
 /** Null: the job is stored. */
@@ -82,8 +83,8 @@ export class Shipment implements JobCaller {
     let position = 0
     let followsSchedule = false
     try {
-      const stating = this.jobs.find(({ partitions }) => partitions !== undefined)
-      if (stating !== undefined) await this.#declare(stating)
+      const stating = this.jobs.find(job => (job.hadPartitions ?? job.partitions) !== undefined)
+      if (stating !== undefined) await this.#locate(stating)
       for (; position < this.jobs.length; position += 1) {
         const rowJob = this.jobs[position] as RowJob
         const { job } = rowJob
@@ -111,15 +112,23 @@ export class Shipment implements JobCaller {
     return this.#summary()
   }
 
-  /** Creates a queue that is missing. A queue of another form takes the job, since its transaction has committed. */
-  async #declare({ job, partitions }: RowJob): Promise<void> {
+  /**
+   * Creates a queue that is missing, or fails if it was lost. A queue of another form takes the jobs, since their
+   * transactions have committed.
+   */
+  async #locate({ job, partitions }: RowJob): Promise<void> {
     const { locator } = this.#parts
-    if (locator.keysOf(job.to.name).length > 0) return
-    await locator
-      .locate(job.to.name, { partitions }, { signal: this.#abort.signal })
-      .catch(error => {
-        if (!isRejection(error)) throw error
-      })
+    const { name } = job.to
+    if (locator.keysOf(name).length > 0) return
+    const had = this.jobs.find(it => it.hadPartitions !== undefined)?.hadPartitions
+    const call = { signal: this.#abort.signal }
+    try {
+      if (had === undefined) await locator.locate(name, { partitions }, call)
+      else if ((await locator.locate(name, {}, call)).length === 0)
+        await locator.locate(name, { missing: partitionKeysOf(name, had)[0] }, call)
+    } catch (error) {
+      if (!isRejection(error)) throw error
+    }
   }
 
   #answered(): Promise<void> {
@@ -132,7 +141,8 @@ export class Shipment implements JobCaller {
   #summary(): Sent {
     const verdicts: Verdict[] = []
     let stop: Sent['stop'] = null
-    for (const [i, { row }] of this.jobs.entries()) {
+    for (const [i, job] of this.jobs.entries()) {
+      const { row } = job
       const outcome = this.#outcomes[i]
       if (outcome === null) verdicts.push(verdictOf(row, null))
       else if (outcome !== undefined && isRejection(outcome))
@@ -140,7 +150,7 @@ export class Shipment implements JobCaller {
       else if (stop === null) {
         const cause = this.#failure ?? outcome
         const isKnown = cause !== undefined && !(cause instanceof AbortedError)
-        stop = { row, cause: isKnown ? cause : new Error('no node has answered') }
+        stop = { job, cause: isKnown ? cause : new Error('no node has answered') }
       }
     }
     return { verdicts, stop }

@@ -69,6 +69,8 @@ export type Columns = {
 /** A row that has to leave the table or, with a reason, can never become a job. */
 export type Verdict = RowKey & { readonly reason: string | null }
 
+export type PartitionNote = RowKey & { readonly partitions: number }
+
 /** The rows of only these queues, or of all others. */
 export type QueueFilter = { readonly only: boolean; readonly hashes: readonly string[] }
 
@@ -187,9 +189,7 @@ export class OutboxTable {
     const { sql } = this.#name
     const facts = this.#facts ?? (await this.check())
     const target = (rows: readonly Verdict[]): string =>
-      skipsLocks
-        ? `position = ANY (ARRAY(SELECT position FROM ${sql} WHERE ${matching(rows, facts)} FOR UPDATE SKIP LOCKED))`
-        : matching(rows, facts)
+      skipsLocks ? this.#unlocked(rows, facts) : matching(rows, facts)
     const stored = verdicts.filter(({ reason }) => reason === null)
     const rejected = verdicts.filter(({ reason }) => reason !== null)
     const reasons = rejected.map(({ reason }) => literalOf(reason as string))
@@ -210,6 +210,29 @@ export class OutboxTable {
       `SELECT position FROM ${sql} WHERE ${matching(verdicts, facts)} AND error IS NULL`,
     )
     return new Set(left.at(-1)?.rows.map(([position]) => position as string))
+  }
+
+  /**
+   * Writes into rows that wait how many partitions their queues have. Should such a queue be lost, a later relay then
+   * waits for its restore too, and does not make a plain queue in its place. A failure only leaves the rows as they are.
+   */
+  async notePartitions(notes: readonly PartitionNote[]): Promise<void> {
+    const facts = this.#facts
+    if (notes.length === 0 || !facts?.hasOptions) return
+    const count = `(ARRAY[${notes.map(note => note.partitions)}])[array_position(${positionsOf(notes)}, position)]`
+    await this.#run(
+      `SET LOCAL synchronous_commit = local; UPDATE ${this.#name.sql}
+      SET options = coalesce(nullif(options::jsonb, 'null'), '{}') || jsonb_build_object('hadPartitions', ${count})
+      WHERE ${this.#unlocked(notes, facts)}`,
+      ROW_LOCK_MS,
+    ).catch((error: unknown) => {
+      if (!(error instanceof DatabaseFailure)) throw error
+    })
+  }
+
+  #unlocked(rows: readonly RowKey[], facts: TableFacts): string {
+    const selection = `SELECT position FROM ${this.#name.sql} WHERE ${matching(rows, facts)}`
+    return `position = ANY (ARRAY(${selection} FOR UPDATE SKIP LOCKED))`
   }
 
   /** The process ID of a backend that has locked the row, if it is known. @throws DatabaseFailure */

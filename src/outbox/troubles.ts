@@ -12,7 +12,7 @@ const LINES_A_MINUTE_MAX = 60
 /** Each of these is a kind of query, and has trouble from its failure to its next success. */
 const DATABASE_SOURCES = ['lock', 'read', 'survey', 'strays', 'renewal'] as const
 export type DatabaseSource = (typeof DATABASE_SOURCES)[number]
-type Source = DatabaseSource | 'connect' | 'streams' | 'settling' | 'backlog'
+type Source = DatabaseSource | 'connect' | 'streams' | 'settling' | 'backlog' | 'lock offer'
 
 export class Troubles {
   readonly #errors: Counter
@@ -28,7 +28,7 @@ export class Troubles {
   }
 
   get isAny(): boolean {
-    return [...this.#since.keys()].some(source => source !== 'backlog')
+    return [...this.#since.keys()].some(source => source !== 'backlog' && source !== 'lock offer')
   }
 
   /** How long any of the sources has had trouble. Null: none has. */

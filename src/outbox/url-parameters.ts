@@ -207,6 +207,8 @@ function schemaOf(name: string, value: string): string | null {
     name === 'schema' ? [value] : value.split(',').map(each => folded(each.trim()))
   // This list is PostgreSQL's own default.
   if (first === '$user' && others.join() === 'public') return null
+  // Release 0.5 has worked with such a list, and a missing table is an error.
+  if (first === 'public') return first
   if (!/^[\w-]{1,63}$/.test(first) || others.some(other => other !== 'public'))
     refuse(`${name} must name one schema, of letters, digits, _ and -`)
   return first

@@ -103,6 +103,9 @@ async function queueIsLost(cluster: LocalCluster) {
   await insert('lost', 'mail', 'ann', 0, 1)
   await relay.prints(['the partitioned queue was deleted'])
   await relay.shows({ jobs_total: 11, waiting_queues: 1, rejected_rows: 0 })
+  // The standby has never sent a job to the queue, and learns from the first row that it had partitions.
+  relay.child.kill('SIGTERM')
+  await standby.prints(['the partitioned queue was deleted; restore the queue'])
   await rig.restore('--keys', '*')
   await insert('lost', 'orders', 'ann', 20, 30)
   await drained(database, 'lost')
@@ -111,7 +114,7 @@ async function queueIsLost(cluster: LocalCluster) {
 
   await client.queue('orders').delete()
   await insert('lost', 'orders', 'ann', 30, 40)
-  await relay.shows({ waiting_queues: 1, rejected_rows: 0 })
+  await standby.shows({ waiting_queues: 1, rejected_rows: 0 })
   await client.queue('orders').add(29)
   await drained(database, 'lost')
   assert.deepEqual(

@@ -1,7 +1,7 @@
 // `slotcast outbox` between a real PostgreSQL and a real node.
 
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { Connection } from '../../../src/outbox/connection.ts'
@@ -230,11 +230,15 @@ test('behind PgBouncer, one of two relays works, and the other takes over', asyn
   assert.equal(await second.metric('active'), 1)
 })
 
-fullTest('relays name a login that the cluster no longer takes, and the row waits', async () => {
+fullTest('relays name a login that the cluster no longer takes, and find the new password', async () => {
   await create('refused')
-  const allow = () => client.command('ACL', 'SETUSER', 'relay', 'on', '>secret', '~*', '+@all')
-  await allow()
-  const login = ['SLOTCAST_USER=relay', 'SLOTCAST_PASSWORD=secret']
+  const file = join(database.directory, 'relay-password')
+  const allow = (password: string) => {
+    writeFileSync(file, password)
+    return client.command('ACL', 'SETUSER', 'relay', 'on', `>${password}`, '~*', '+@all')
+  }
+  await allow('first-secret')
+  const login = ['SLOTCAST_USER=relay', `SLOTCAST_PASSWORD_FILE=${file}`]
   using first = await startRelay(database.url, cluster.seeds, 'refused', login)
   await first.prints(['this relay works'])
   using second = await startRelay(database.url, cluster.seeds, 'refused', login)
@@ -242,7 +246,7 @@ fullTest('relays name a login that the cluster no longer takes, and the row wait
   await second.prints(['WRONGPASS'])
   await database.sql(`INSERT INTO refused (queue, data) VALUES ('refused', '1')`)
   await first.prints(['WRONGPASS'])
-  await allow()
+  await allow('second-secret')
   await drained(database, 'refused')
   assert.deepEqual(await dataIn('refused'), ['1'])
 })

@@ -63,6 +63,7 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
     [{ every: 'daily' }, /every must be an object/],
     [{ every: { name: 'x', rule: 'never' } }, /ERR/],
     [{ partitions: 0 }, /partitions must be/],
+    [{ partitions: 65 }, /partitions must be .* to 64/],
     [{ rememberIdsMs: 'long' }, /rememberIdsMs must be/],
   ]
   for (const [i, [options]] of wrong.entries()) await insert('q', `wrong ${i}`, options)

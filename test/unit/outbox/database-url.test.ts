@@ -88,6 +88,7 @@ test("other drivers' parameters choose the schema and the sslmode", () => {
     '': null,
     'schema=public': 'public',
     'schema=Shop': 'Shop',
+    'currentSchema=public,extensions': 'public',
     'currentSchema=Shop,%20public': 'shop',
     'search_path=%22Shop%22': 'Shop',
     'search_path="$user",public': null,

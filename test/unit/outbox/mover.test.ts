@@ -96,6 +96,7 @@ class PlayedTable {
   }
 
   lockerOf = async () => null
+  notePartitions = async () => {}
 }
 
 /** The cluster and its client, which learns of partitions by its first job. */
@@ -122,7 +123,7 @@ class PlayedSender {
       this.#flying.delete(fly)
       resolve({
         verdicts,
-        stop: left.length > 0 ? { row: left[0], cause: new Error('played') } : null,
+        stop: left.length > 0 ? { job: { row: left[0] }, cause: new Error('played') } : null,
       })
     }
     const shipment = { jobs, sent, answers: 0, giveUp }

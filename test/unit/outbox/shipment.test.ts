@@ -35,7 +35,7 @@ test('a shipment that is given up waits for no answer, and sends no more', () =>
     const { shipment, calls, answer } = await shipTwo(cluster)
     shipment.giveUp()
     const { verdicts, stop } = await shipment.sent
-    assert.deepEqual([verdicts, stop.row.position, stop.cause.code], [[], '1', 'INDOUBT'])
+    assert.deepEqual([verdicts, stop.job.row.position, stop.cause.code], [[], '1', 'INDOUBT'])
     answer({ $case: 'reply', value: { kind: { $case: 'bulk', value: Buffer.from('1-0') } } })
     await sleep(100)
     assert.equal(calls.length, 1)
@@ -47,7 +47,7 @@ test('no job is sent after an earlier one has failed for now', () =>
     const text = 'ERR the queue is being deleted'
     answer({ $case: 'error', value: { code: 'ERR', text, reason: 'QUEUE_BEING_DELETED' } })
     const { verdicts, stop } = await shipment.sent
-    assert.deepEqual([verdicts, stop.row.position, stop.cause.message], [[], '1', text])
+    assert.deepEqual([verdicts, stop.job.row.position, stop.cause.message], [[], '1', text])
     await sleep(100)
     assert.equal(calls.length, 1)
   }))
