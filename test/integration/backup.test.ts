@@ -25,7 +25,7 @@ const CASES = [
   ...variants(Object.entries(MISTAKES)),
   ...variants(Object.entries(SINGLE_KEYS)),
   ...variants(Object.entries(QUEUES)),
-  ...variants(Object.entries(PARTITIONED)),
+  ...variants(Object.entries(PARTITIONED), 4),
   ...variants(Object.entries(NEW_APPLICATION), 4),
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),

@@ -189,7 +189,8 @@ function shareOf(shares: Shares, key: Placed): Unit {
 }
 
 /** The ids and records of jobs outlive a deleted stream, and clients make a list and its partitions again. */
-function lacksNothing({ parent, queue, record: { value } }: Placed): boolean {
+function lacksNothing({ parent, queue, lacksOnlyList, record: { value } }: Placed): boolean {
+  if (lacksOnlyList === true) return true
   return value instanceof Stream ? queue !== null && isBlank(value) : (parent ?? queue) !== null
 }
 

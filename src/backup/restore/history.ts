@@ -169,47 +169,59 @@ export async function replay(
   return { index: applied + 1, position: 0, point: null }
 }
 
+/** Where `replayOn` ends. */
+export type Bounds = {
+  readonly until: Ms
+  /** Is asked after each entry, and after the part of one that is before `stop`. */
+  readonly wantsMore: () => boolean
+  readonly stop?: Pick<CommandId, 'index' | 'position'>
+}
+
 /**
- * Goes on with a replay that has stopped, while `wantsMore` says so after each entry. It ends quietly at the time
- * `until`, at the newest point, at a gap and at damage, since no restore needs these entries.
+ * Goes on with a replay that has stopped. It also ends quietly at the newest point, at a gap and at damage.
+ *
+ * @returns the command at `stop`; null: it has ended elsewhere
  */
 export async function replayOn(
   catalog: Catalog,
   shard: ShardId,
   machine: Replayed,
   next: NextCommand & { readonly point: number },
-  { until, wantsMore }: { readonly until: Ms; readonly wantsMore: () => boolean },
-): Promise<void> {
+  { until, wantsMore, stop }: Bounds,
+): Promise<NextCommand | null> {
   let { index: wanted, position } = next
   const { newest } = await catalog.extent()
   for await (const point of catalog.points(next.point, newest)) {
-    if (point instanceof Damage) return
+    if (point instanceof Damage) return null
     const { section = null, last = 0 } = point.shards.find(each => each.shard === shard) ?? {}
     if (section === null || last < wanted) continue
     const bytes = await catalog.entries(point, section).catch(asDamage)
-    if (bytes instanceof Damage || section.first > wanted) return
+    if (bytes instanceof Damage || section.first > wanted) return null
     for (const { index, term, payload } of entriesIn(bytes, section.first)) {
       if (index < wanted) continue
-      if (payload !== null) {
-        if (payloadNow(payload) > until) return
+      const end = index === stop?.index ? stop.position : null
+      if (payload !== null && end !== position) {
+        if (payloadNow(payload) > until) return null
         try {
-          const rest = position === 0 ? payload : remainder(payload, position)
+          const front = end === null ? payload : shortened(payload, end)
           applyEntry(
             machine,
-            rest,
+            position === 0 ? front : remainder(front, position),
             index,
             term,
             cause => new Damage(catalog, pointName(point.number), `${cause}`),
           )
         } catch (error) {
           asDamage(error)
-          return
+          return null
         }
       }
+      if (!wantsMore()) return null
+      if (end !== null) return { index, position: end, point: point.number }
       wanted = index + 1
       position = 0
-      if (!wantsMore()) return
     }
-    if (point.time > until) return
+    if (point.time > until) return null
   }
+  return null
 }

@@ -47,6 +47,8 @@ export class LateEntries {
   readonly #watched: Watched[] = []
   /** By database and key: the streams that a watched queue lacked, such as that of its delayed jobs. */
   readonly #awaited = new Map<Keyspace, Map<string, Watched>>()
+  /** The number of the first key that has not been compared with `#awaited`. */
+  readonly #unseen = new Map<Keyspace, number>()
 
   /** @param machine a shard at the moment of the restore */
   constructor(machine: Machine) {
@@ -63,6 +65,14 @@ export class LateEntries {
     }
   }
 
+  /** Must run after each entry that the machine applies before `find`. */
+  noteEntry(): void {
+    for (const [keyspace, first] of this.#unseen) {
+      this.#noteNewKeys(keyspace, first)
+      this.#unseen.set(keyspace, keyspace.nextNumber)
+    }
+  }
+
   /** Changes the machine, unless no stream was noted. */
   async find(replayOn: ReplayOn): Promise<LateStream[]> {
     const watched = this.#watched
@@ -74,12 +84,8 @@ export class LateEntries {
       else if (stream.isMissed && !(stream.isLost() && stream.isHere()))
         late.push({ restored, verdict: 'unknown' })
     }
-    const numbers = new Map([...this.#awaited.keys()].map(each => [each, each.nextNumber]))
     await replayOn(() => {
-      for (const [keyspace, first] of numbers) {
-        this.#noteNewKeys(keyspace, first)
-        numbers.set(keyspace, keyspace.nextNumber)
-      }
+      this.noteEntry()
       // A lost stream no longer changes, so it can wait for its turn, and an entry costs one look.
       while (watched.at(-1)?.isLost() === true) judge(watched.pop() as Watched)
       return watched.length > 0
@@ -105,8 +111,10 @@ export class LateEntries {
     }
     this.#watched.push(watched)
     for (const other of trims === null ? [laterKeyOf(key), ...targetKeysOf(key)] : [])
-      if (other !== null && keyspace.recordOf(other) === null)
+      if (other !== null && keyspace.recordOf(other) === null) {
         getOrMake(this.#awaited, keyspace, () => new Map()).set(other, watched)
+        this.#unseen.set(keyspace, keyspace.nextNumber)
+      }
   }
 
   /** Watches the streams that were made for a watched queue before its loss. */

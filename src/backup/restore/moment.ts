@@ -13,6 +13,7 @@ import { type CommandId, commandIdText } from './commands.ts'
 import { type Step, stepOf } from './deletions.ts'
 import { sweepsOf } from './find.ts'
 import type { Stop } from './history.ts'
+import { findSweeps, type Sweeps } from './last-states.ts'
 
 /** With none of its fields: the newest complete point. */
 export type Wanted = {
@@ -20,6 +21,8 @@ export type Wanted = {
   readonly before?: readonly CommandId[] | undefined
   /** The point that counts as the newest. */
   readonly point?: number | undefined
+  /** The partitions of a queue whose deletion `before` names are taken from just before their own deletion. */
+  readonly followsDeletions?: boolean
 }
 
 export type Moment = {
@@ -28,6 +31,8 @@ export type Moment = {
   readonly start: Point
   readonly end: Point
   readonly stopOf: (shard: ShardId) => Stop | null
+  /** Absent: all keys are taken at the stops. */
+  readonly later?: Sweeps
 }
 
 /** A command with the number of its point. */
@@ -60,9 +65,10 @@ export async function namingTimes<T>(catalog: Catalog, work: () => Promise<T>): 
 }
 
 /** @throws Unreachable, Damage, Refused */
-export async function momentOf(catalog: Catalog, { at, before, point }: Wanted): Promise<Moment> {
+export async function momentOf(catalog: Catalog, wanted: Wanted): Promise<Moment> {
+  const { at, before, point } = wanted
   const extent = await catalog.extent()
-  if (before !== undefined) return momentBefore(catalog, extent, before)
+  if (before !== undefined) return momentBefore(catalog, extent, before, wanted)
   if (at !== undefined) return momentAt(catalog, extent, at)
   // A damaged point is not passed over, since the user would get older data without a word.
   for (
@@ -93,6 +99,7 @@ async function momentBefore(
   catalog: Catalog,
   extent: Extent,
   commands: readonly CommandId[],
+  { point = extent.newest, followsDeletions = false }: Wanted,
 ): Promise<Moment> {
   const named = await locate(catalog, extent, [...firstsOf(commands).values()])
   const sweeps = await sweepsAfter(catalog, extent, named)
@@ -103,16 +110,22 @@ async function momentBefore(
   const end = await catalog.firstComplete(Math.max(last, extent.first), extent.newest, 1)
   if (end === null) throw new Unreachable(time, 'no complete point follows it yet')
   const stopOf = (shard: ShardId): Stop => stops.get(shard) ?? { time }
+  const begins = named.flatMap(({ step }) => (step?.kind === 'begin' ? step : []))
+  const range = { first, newest: Math.min(point, extent.newest) }
+  const moment =
+    followsDeletions && begins.length > 0
+      ? { time, end, stopOf, later: await findSweeps(catalog, begins, { end, stopOf }, range) }
+      : { time, end, stopOf }
   const earlier = await catalog.completeAt(time, { first: extent.first, newest: first - 1 })
   if (earlier !== null && (await gapBetween(catalog, earlier, end)) === null)
-    return { time, start: earlier, end, stopOf }
+    return { ...moment, start: earlier }
   // The log since a base reaches back to before the point that has it first.
   const isEarlier = end.shards.every(({ shard, base }) => {
     const stop = stops.get(shard)
     return base === null || (stop === undefined ? base.time <= time : base.index < stop.index)
   })
   if (!isEarlier) throw new Unreachable(time, 'the backup has no state from before it')
-  return { time, start: end, end, stopOf }
+  return { ...moment, start: end }
 }
 
 function firstsOf(commands: readonly CommandId[]): Map<ShardId, CommandId> {

@@ -9,7 +9,9 @@ import type { Machine } from '../../machine/machine.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { MetaMachine } from '../../topology/meta-machine.ts'
 import type { Catalog } from '../store/catalog.ts'
+import { commandIdText } from './commands.ts'
 import {
+  type Bounds,
   bytesOf,
   discard,
   type History,
@@ -20,17 +22,34 @@ import {
   replayOn,
   type Stop,
 } from './history.ts'
+import { type Sweep, scopesOf } from './last-states.ts'
 import { type Moment, Unreachable } from './moment.ts'
+import type { Scope } from './past-keys.ts'
 import { SlotSources, watchDrops } from './slot-sources.ts'
 
 /** A replay goes on for at most so much of the log's time, since a day of a busy log takes hours. */
 const BEYOND_MS_MAX: Ms = 3_600_000
 
-/** A shard up to a stop. */
-type Source = { readonly history: History; readonly stop: Stop | null }
+/** A shard up to a stop, and the later sweeps before which its partitions are taken. */
+type Source = {
+  readonly history: History
+  readonly stop: Stop | null
+  readonly sweeps: readonly Sweep[]
+}
 
-/** The keys of `ranges` in `machine` are those of the cluster. It may have others too. */
-export type Piece = { readonly machine: Machine; readonly ranges: Ranges }
+/** A replay of a source. `isSpent`: it has gone past the stop. */
+type Held = {
+  readonly source: Source
+  readonly machine: Machine
+  next: NextCommand
+  isSpent: boolean
+}
+
+/** The keys of `ranges` and `scope` in `machine` are those of the cluster. It may have others too. */
+export type Piece = { readonly machine: Machine; readonly ranges: Ranges; readonly scope: Scope }
+
+/** The scopes of a shard. Its machine goes on between them, and `afterEntry` runs after each entry. */
+export type Scopes = (afterEntry?: () => void) => AsyncIterable<Scope>
 
 export type OnProgress = (done: number) => void
 
@@ -46,7 +65,7 @@ export class PastCluster {
   /** In the order of `each`. */
   #slots: (readonly [Source, Ranges])[] = []
   /** The state of the last replay. A cluster of one shard needs no second one. */
-  #held: { readonly source: Source; readonly machine: Machine } | null = null
+  #held: Held | null = null
 
   /** @param workDir see `newMachine` */
   constructor(catalog: Catalog, moment: Moment, workDir?: string) {
@@ -64,11 +83,11 @@ export class PastCluster {
    * @throws Damage, Unreachable
    */
   async check<T>(
-    inspect: (machine: Machine, replayOn: ReplayOn) => Promise<T>,
+    inspect: (machine: Machine, replayOn: ReplayOn, scopes: Scopes) => Promise<T>,
     onProgress: OnProgress,
     replaysOn = false,
   ): Promise<{ readonly found: T; readonly ranges: Ranges }[]> {
-    const { start, end, time, stopOf } = this.moment
+    const { start, end, time, stopOf, later } = this.moment
     const all = await historiesOf(this.#catalog, start, end)
     const histories = all.filter(({ shard }) => shard !== META_SHARD)
     const founded = await this.#replayMeta(all[0] as History)
@@ -80,29 +99,34 @@ export class PastCluster {
       done += bytes
       onProgress(done / total)
     }
+    const look = async (held: Held): Promise<void> => {
+      const replayOn: ReplayOn = async wantsMore => {
+        await this.#replayOn(held, { until: time + BEYOND_MS_MAX, wantsMore })
+      }
+      const scopes: Scopes = afterEntry => this.#scopesOf(held, afterEntry)
+      findings.set(held.source, await inspect(held.machine, replayOn, scopes))
+    }
     for (const history of histories) {
-      const source = { history, stop: stopOf(history.shard) }
-      const machine = this.#hold(source)
+      const sweeps = later?.sweeps.filter(({ shard }) => shard === history.shard) ?? []
+      const source = { history, stop: stopOf(history.shard), sweeps }
+      const held = this.#hold(source)
+      const { machine } = held
       const after = watchDrops(machine.ownership, (index, fence) =>
-        sources.addDropped({ history, stop: { index, position: 0 } }, fence),
+        sources.addDropped({ history, stop: { index, position: 0 }, sweeps: [] }, fence),
       )
-      const next = await replay(this.#catalog, history, machine, {
+      held.next = await replay(this.#catalog, history, machine, {
         stop: source.stop,
         after,
         onBytes,
       })
       sources.add(source, machine.ownership, founded.get(history.shard) ?? [])
-      findings.set(source, await inspect(machine, this.#replayOn(source, machine, next)))
+      await look(held)
     }
     const slots = end.mode === 'cluster' ? sources.assign() : wholeOf(findings.keys())
     if (slots === null) throw new Unreachable(time, 'slots were moving just when a base was taken')
     const results = []
     for (const [source, ranges] of slots) {
-      if (!findings.has(source)) {
-        const machine = this.#hold(source)
-        const next = await replay(this.#catalog, source.history, machine, { stop: source.stop })
-        findings.set(source, await inspect(machine, this.#replayOn(source, machine, next)))
-      }
+      if (!findings.has(source)) await look(await this.#stateOf(source))
       results.push({ found: findings.get(source) as T, ranges })
     }
     const held = replaysOn ? undefined : this.#held?.source
@@ -116,8 +140,11 @@ export class PastCluster {
    * @throws Damage
    */
   async each(take: (piece: Piece) => Promise<void>): Promise<void> {
-    for (const [source, ranges] of this.#slots)
-      await take({ machine: await this.#stateOf(source), ranges })
+    for (const [source, ranges] of this.#slots) {
+      const held = await this.#stateOf(source)
+      for await (const scope of this.#scopesOf(held))
+        await take({ machine: held.machine, ranges, scope })
+    }
   }
 
   /** Frees the temporary space of the last replay. */
@@ -126,28 +153,37 @@ export class PastCluster {
     this.#held = null
   }
 
-  #hold(source: Source): Machine {
+  #hold(source: Source): Held {
     this.close()
-    this.#held = { source, machine: newMachine(this.#workDir) }
-    return this.#held.machine
+    const next = { index: 1, position: 0, point: null }
+    this.#held = { source, machine: newMachine(this.#workDir), next, isSpent: false }
+    return this.#held
   }
 
-  #replayOn({ history }: Source, machine: Machine, next: NextCommand): ReplayOn {
-    const { end, time } = this.moment
-    const from = { ...next, point: next.point ?? end.number + 1 }
-    return async wantsMore => {
-      const bounds = { until: time + BEYOND_MS_MAX, wantsMore }
-      await replayOn(this.#catalog, history.shard, machine, from, bounds)
-      // The machine no longer has the state of the moment.
-      this.close()
+  #replayOn(held: Held, bounds: Bounds): Promise<NextCommand | null> {
+    const from = { ...held.next, point: held.next.point ?? this.moment.end.number + 1 }
+    held.isSpent = true
+    return replayOn(this.#catalog, held.source.history.shard, held.machine, from, bounds)
+  }
+
+  #scopesOf(held: Held, afterEntry?: () => void): AsyncIterable<Scope> {
+    const wantsMore = (): boolean => {
+      afterEntry?.()
+      return true
     }
+    return scopesOf(held.machine, held.source.sweeps, async stop => {
+      const next = await this.#replayOn(held, { until: Infinity, wantsMore, stop })
+      if (next === null)
+        throw new Unreachable(null, `the log cannot be replayed up to ${commandIdText(stop)}`)
+      held.next = next
+    })
   }
 
-  async #stateOf(source: Source): Promise<Machine> {
-    if (this.#held?.source === source) return this.#held.machine
-    const machine = this.#hold(source)
-    await replay(this.#catalog, source.history, machine, { stop: source.stop })
-    return machine
+  async #stateOf(source: Source): Promise<Held> {
+    if (this.#held?.source === source && !this.#held.isSpent) return this.#held
+    const held = this.#hold(source)
+    held.next = await replay(this.#catalog, source.history, held.machine, { stop: source.stop })
+    return held
   }
 
   /** @returns the slots that each shard had when it was first seen */

@@ -56,6 +56,13 @@ export type KeyFilter = {
   readonly only?: { readonly database: Database; readonly queue: string } | undefined
 }
 
+/** The keys of a shard that are taken from one of its states (last-states.ts). */
+export type Scope = {
+  readonly recordsIn: (keyspace: Keyspace) => Iterable<KeyRecord>
+  /** Whether one of these keys is taken from a later state. */
+  readonly skips: (database: Database, key: string) => boolean
+}
+
 export function isList({ queue, record }: PastKey): boolean {
   return queue?.name === record.key
 }
@@ -131,6 +138,7 @@ export function* pastKeys(
   machine: Machine,
   ranges: Ranges,
   { time, patterns, matched, only }: KeyFilter,
+  scope: Scope = { recordsIn, skips: () => false },
 ): Generator<PastKey> {
   const slots = new Uint8Array(SLOT_COUNT)
   for (const { first, last } of ranges) slots.fill(1, first, last + 1)
@@ -140,11 +148,11 @@ export function* pastKeys(
     return globs?.length !== 0
   }
   for (const keyspace of machine.keyspace.databases) {
-    const parents = patterns === null ? null : parentsIn(keyspace, matches)
+    const parents = patterns === null ? null : parentsIn(keyspace, scope, matches)
     const database = keyspace.number
     const streams: PastKey[] = []
-    for (const record of recordsIn(keyspace)) {
-      if (slots[record.slot] !== 1) continue
+    for (const record of scope.recordsIn(keyspace)) {
+      if (slots[record.slot] !== 1 || scope.skips(database, record.key)) continue
       if (isDeadAt(record, time) && !isUnfinishedRecord(record)) continue
       const parent = parents && (parents.get(record.key) ?? queueOf(keyspace, record.key, matches))
       const queue =
@@ -178,8 +186,9 @@ function partitionedOf(
   }
 }
 
-function* recordsIn({ store }: Keyspace): Generator<KeyRecord> {
-  for (let at = store.order.from(0); at !== NOWHERE; ) {
+/** @param from the number of the first key */
+export function* recordsIn({ store }: Keyspace, from = 0): Generator<KeyRecord> {
+  for (let at = store.order.from(from); at !== NOWHERE; ) {
     const record = store.read(at)
     yield record
     at = store.order.from(record.number + 1)
@@ -192,9 +201,13 @@ function isWanted(stream: string, matches: (key: string) => boolean): boolean {
 }
 
 /** The streams that are wanted, by the names of their companions. */
-function parentsIn(keyspace: Keyspace, matches: (key: string) => boolean): Map<string, string> {
+function parentsIn(
+  keyspace: Keyspace,
+  scope: Scope,
+  matches: (key: string) => boolean,
+): Map<string, string> {
   const parents = new Map<string, string>()
-  for (const { key, value } of recordsIn(keyspace)) {
+  for (const { key, value } of scope.recordsIn(keyspace)) {
     if (!(value instanceof Stream) || !isWanted(key, matches)) continue
     for (const companion of [laterKeyOf(key), ...deadLetterKeysOf(key, value)])
       if (companion !== null && keyspace.recordOf(companion) !== null) parents.set(companion, key)

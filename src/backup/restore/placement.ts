@@ -58,6 +58,8 @@ export type Placed = PastKey & {
   readonly warning?: string | undefined
   /** The target has the list of its partitioned queue. */
   readonly isListed?: boolean
+  /** Its queue has lost only the list, so a partition that is kept lacks nothing. */
+  readonly lacksOnlyList?: boolean
 }
 
 /** For the load. A client may make a key after it was asked for, so only the shard decides. */
@@ -164,7 +166,13 @@ async function placeInQueue(
   const isListed = first.isListed && first.count === count
   // What a lost queue has by now are new jobs. An earlier attempt may have found it lost.
   const isSpared = conflict === 'replace' && (!isListed || target.load?.state === 'open')
-  const one = { ...(await placeKey(key, target, isSpared ? 'keep' : conflict)), isListed }
+  const lacksOnlyList =
+    isWhole && conflict !== 'replace' && !first.isListed && first.count === count
+  const one = {
+    ...(await placeKey(key, target, isSpared ? 'keep' : conflict)),
+    isListed,
+    lacksOnlyList,
+  }
   return isList(key) && isSpared && isListed ? { ...one, warning: NOT_REPLACED } : one
 }
 

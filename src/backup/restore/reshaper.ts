@@ -80,8 +80,8 @@ export class Reshaper {
     const gathered = new Map(forms.map(form => [idOfForm(form), [] as PastKey[]]))
     // The size of a queue that has turned out foreign only during the load is not known beforehand.
     let room = this.#bytesMax
-    await this.#past.each(async ({ machine, ranges }) => {
-      for (const key of pastKeys(machine, ranges, this.#filter)) {
+    await this.#past.each(async ({ machine, ranges, scope }) => {
+      for (const key of pastKeys(machine, ranges, this.#filter, scope)) {
         const part = queuePartOf(key)
         const id = part === null ? '' : idOfForm(part.form)
         if (!gathered.has(id) || this.#seen?.isNew(key) === false) continue

@@ -12,6 +12,7 @@ import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.t
 import { type Glob, readGlob } from '../../machine/glob.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { RESTORE_PREFIX } from '../../machine/load/frames.ts'
+import type { Machine } from '../../machine/machine.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
 import type { Catalog } from '../store/catalog.ts'
@@ -30,9 +31,9 @@ import {
 import { LateEntries, type LateStream } from './late-entries.ts'
 import { LiveQueues } from './live-queues.ts'
 import { locate, momentOf, namingTimes, type Wanted } from './moment.ts'
-import { PastCluster } from './past-cluster.ts'
+import { PastCluster, type Scopes } from './past-cluster.ts'
 import { type KeyFilter, pastKeys, queueIdOf } from './past-keys.ts'
-import { type Conflict, placed, type Target } from './placement.ts'
+import { type Conflict, type Placed, placed, type Target } from './placement.ts'
 import { type Collection, isCollection } from './rebuild.ts'
 import { Reshaper } from './reshaper.ts'
 import { SeenKeys, separateRoundsOf } from './rounds.ts'
@@ -147,9 +148,10 @@ class Restore {
     const point = open.startsWith(prefix)
       ? Number.parseInt(open.slice(prefix.length), 10)
       : undefined
-    const moment = await momentOf(this.#catalog, { at, before, point })
+    const moment = await momentOf(this.#catalog, { at, before, point, followsDeletions: true })
+    const last = moment.later?.reach ?? moment.end
     // Another store of the cluster has other points under the same numbers.
-    const name = `${prefix}${moment.end.number}-${moment.end.hash.slice(0, NAME_DIGITS)}`
+    const name = `${prefix}${last.number}-${last.hash.slice(0, NAME_DIGITS)}`
     const isResumed = open.startsWith(name)
     this.#checkTarget(isResumed ? open : name)
     const past = new PastCluster(this.#catalog, moment, this.#options.workDir)
@@ -202,11 +204,14 @@ class Restore {
     }
     const late: LateStream[][] = []
     const parts = await past.check(
-      async (machine, replayOn) => {
-        const found = pastKeys(machine, ALL_SLOTS, filter)
-        const all = placed(this.#seen?.newOf(found) ?? found, this.#target, this.#conflict)
-        if (before === undefined) return forecastsOf(all, this.#target, terms)
+      async (machine, replayOn, scopes) => {
         const entries = new LateEntries(machine)
+        const all = this.#placed(
+          machine,
+          scopes(() => entries.noteEntry()),
+          filter,
+        )
+        if (before === undefined) return forecastsOf(all, this.#target, terms)
         const forecasts = await forecastsOf(entries.noting(all), this.#target, terms)
         late.push(await entries.find(replayOn))
         return forecasts
@@ -253,6 +258,17 @@ class Restore {
       isResumed,
       warnings: [...warnings, ...fit.warnings],
       unmatched: unmatched?.map(pattern => spellKey(Buffer.from(pattern, 'latin1'))) ?? [],
+    }
+  }
+
+  async *#placed(
+    machine: Machine,
+    scopes: ReturnType<Scopes>,
+    filter: KeyFilter,
+  ): AsyncGenerator<Placed> {
+    for await (const scope of scopes) {
+      const found = pastKeys(machine, ALL_SLOTS, filter, scope)
+      yield* placed(this.#seen?.newOf(found) ?? found, this.#target, this.#conflict)
     }
   }
 

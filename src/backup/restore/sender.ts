@@ -187,13 +187,14 @@ export class Sender {
     const { conflict, withScripts, seen } = this.#terms
     const scripts = new Set<string>()
     const lists: Placed[] = []
-    await past.each(async ({ machine, ranges }) => {
+    await past.each(async ({ machine, ranges, scope }) => {
       for (const { sha, text } of withScripts ? machine.scripts.loaded : []) {
         if (!scripts.has(sha)) this.#load.script(text)
         scripts.add(sha)
         await this.#load.drain()
       }
-      for await (const key of placed(pastKeys(machine, ranges, filter), this.#target, conflict)) {
+      const keys = pastKeys(machine, ranges, filter, scope)
+      for await (const key of placed(keys, this.#target, conflict)) {
         const id = queueIdOf(key)
         if (this.#selection.wasDeleted(id)) continue
         // Each attempt counts the same keys, whatever becomes of them.

@@ -46,7 +46,106 @@ export function beforeKeysArrive(act: () => Promise<unknown>): void {
   })
 }
 
+/** The entries of each partition, and then its delayed ones. */
+async function contentOf(rig: Rig): Promise<unknown[]> {
+  const streams = KEYS.flatMap(key => [key, `${key}:later`])
+  return Promise.all(streams.map(key => rig.lines(`XRANGE ${key} - +`)))
+}
+
 export const PARTITIONED: Cases = {
+  async 'the jobs that partitions got while their queue was deleted return'(...rigs) {
+    for (const rig of rigs)
+      await withClient(rig, async client => {
+        await rig.backUp()
+        const queue = await filled(client)
+        const run = (line: string) => client.execute(line.split(' '))
+        const add = (key: string, id: string, delay = '') =>
+          run(`XADD ${key} NOMKSTREAM JOB ${DAY_MS} ${delay}* data 1 id ${id}`)
+        await rig.lines('SET {orders}other old', 'XJOB DROP orders BEGIN', 'SET {orders}other new')
+        for (const key of KEYS) await add(key, 'late')
+        await add(KEYS[1], 'delayed', `DELAY ${DAY_MS} `)
+        // The deletion goes on in a later point, and its sweeps share an entry of the log with jobs.
+        await rig.backUp()
+        const before = await contentOf(rig)
+        const sweep = (key: string) => run(`UNLINK ${key} ${key}:later ${key}:id:late`)
+        const replies = await Promise.all(
+          KEYS.flatMap(key => [add(key, 'last'), sweep(key), add(key, 'refused')]),
+        )
+        assert.deepEqual(
+          replies.map(reply => reply === null),
+          KEYS.flatMap(() => [false, false, true]),
+        )
+        await queue.delete()
+        await undo(rig, '--key', 'orders', '--command', 'DEL', '--command', 'UNLINK')
+        const check = async (): Promise<void> => {
+          const now = await contentOf(rig)
+          for (const [i, key] of KEYS.entries()) {
+            assert.match(`${(now[2 * i] as unknown[]).pop()}`, /,id,last$/)
+            for (const id of ['late', 'last']) await add(key, id)
+          }
+          assert.deepEqual(now, before)
+          const { waiting, delayed } = (await queue.describe()).counts
+          assert.deepEqual([waiting, delayed], [JOBS + 2 * PARTITIONS, 1])
+        }
+        await check()
+        const { before: places } = await rig.find('--key', 'orders', '--command', 'XJOB DROP')
+        await rig.refusal(rig, 10, '--keys', 'orders', '--before', ...places)
+        await check()
+        await rig.empty()
+        await rig.restore('--before', ...places)
+        await check()
+        assert.equal(await rig.lines('GET {orders}other'), 'old')
+      })
+  },
+
+  'no acknowledged job is missing or doubled after a deletion beside producers': (_, rig) =>
+    withClient(rig, async client => {
+      for (const partitions of [0, PARTITIONS, 3]) {
+        const name = `busy${partitions}`
+        const queue = client.queue<number>(name)
+        await withClient(rig, other => other.queue(name, { partitions: PARTITIONS }).configure({}))
+        await rig.backUp()
+        let [sent, acknowledged, isOver] = [0, 0, false]
+        const produce = async (): Promise<void> => {
+          while (!isOver) {
+            sent += 1
+            await queue.add(sent, { id: `j${sent}` }).then(
+              () => (acknowledged += 1),
+              () => (isOver = true),
+            )
+          }
+        }
+        await queue.add(0)
+        const producers = upTo(8).map(produce)
+        await until(() => acknowledged > 50, 'jobs are added', WITHIN_MS)
+        await withClient(rig, other => other.queue(name).delete())
+        isOver = true
+        await Promise.all(producers)
+        await withClient(rig, async fresh => {
+          const anew = fresh.queue(name, partitions === 0 ? {} : { partitions })
+          await anew.add(-1)
+          await rig.backUp()
+          const { restore } = await rig.find(...rig.address, '--key', name, '--command', 'DEL')
+          const { code, stdout } = await pasted(`${restore}`)
+          assert.deepEqual([code, (await anew.describe()).counts.waiting], [0, acknowledged + 2])
+          assert.doesNotMatch(stdout, /stay out/)
+        })
+      }
+    }),
+
+  'the restore of a deleted list misses none of the partitions that are left': (_, rig) =>
+    withClient(rig, async client => {
+      await rig.backUp()
+      const queue = await filled(client)
+      await rig.lines('DEL orders')
+      await queue.add(JOBS)
+      await undo(rig, '--key', 'orders', '--command', 'DEL')
+      assert.deepEqual(
+        [await rig.lines('LRANGE orders 0 -1'), (await queue.describe()).counts.waiting],
+        [KEYS, JOBS + 1],
+      )
+    }),
+
   async 'a deleted partitioned queue returns by its name, beside its worker'(...rigs) {
     for (const rig of rigs)
       await withClient(rig, async client => {
