@@ -15,7 +15,7 @@ import type { JobFigures } from './reports.ts'
 import { rounded } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import { isJob } from './unworked-queues.ts'
+import { likenessOf } from './unworked-queues.ts'
 
 /** A worker that has no job and does not wait for one still counts for so long, since it may be between two reads. */
 const WORKER_SILENCE_MS: Ms = 10_000
@@ -33,12 +33,12 @@ export const NO_JOBS: JobFigures = {
 export function jobQueueOf({ key, value }: QueueRecord, tracker: ShardTracker): string | null {
   if (value.type !== 'stream') return null
   const isSetUp = value.queue !== null || (value.groups.get(WORKERS)?.management ?? null) !== null
-  if (isSetUp || tracker.unworked.keys.has(key)) return key
+  if (isSetUp || tracker.unworked.isListed(key)) return key
   const absent = targetKeysOf(key).filter(target => tracker.keyspace.inspect(target) === null)
   if (absent.length === 0 || value.length === 0) return null
   const last = value.orElse(() => value.get(value.topId()), null)
   const noted = last && readNotes(last)
-  if (noted === null || !isJob(noted.own)) return null
+  if (noted === null || likenessOf(noted.own) === 'other') return null
   return absent.find(target => target === noted.notes.get('@key')) ?? null
 }
 

@@ -138,7 +138,7 @@ export class ShardTracker implements KeyCounter {
       this.changes.change(key)
       if (slicer.spend(LOOKUP_UNITS)) yield
     }
-    this.unworked.keys.clear()
+    this.unworked.clear()
     const longest = new Top(Math.max(settings.seriesMax, CHOSEN_EACH), byActivity)
     yield* this.census.walk(slicer, ({ key, value }) => {
       // After SWAPDB it still has the flow of its key in the other database.

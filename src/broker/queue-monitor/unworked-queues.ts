@@ -1,9 +1,10 @@
 // The queues of one shard that no worker has set up. They have no group, so only their entries and their use tell them
 // from other streams.
 
+import { FURTHER_FIELDS_MAX, OWN_FIELDS } from '../../base/job-options.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
-import { type EntryFields, wordAt } from '../../machine/stream/delivery/notes.ts'
+import { type EntryFields, readNotes, wordAt } from '../../machine/stream/delivery/notes.ts'
 import { JOB_FIELDS } from '../../machine/stream/jobs/format.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
@@ -11,26 +12,44 @@ import { queueAt } from './census.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { timeOfId } from './tracked-group.ts'
 
-/** In each of the two sets. */
+/** In each of the three sets. */
 const KEYS_MAX = 10_000
 export const LOOK_UNITS = 10
-const FIELDS: readonly string[] = [
-  ...Object.values(JOB_FIELDS),
-  ...['traceparent', 'tracestate', 'baggage'],
-]
+const TRACE_FIELDS = ['traceparent', 'tracestate', 'baggage']
 /** Longer words are not read. */
 const WORD_BYTES_MAX = 1024
 /** A stream has lost its readers once entries were added for so many thresholds after the last XREAD. */
 const READER_FACTOR = 10
 
-/** Whether it is as the libraries write it. */
-export function isJob(entry: EntryFields): boolean {
+/**
+ * How far an entry is as the libraries write a job: `data` with JSON, the job's own fields, and then further ones.
+ *
+ * @returns `maybe`: all that follows its data are fields that middleware may have added, but an event may have too
+ */
+export function likenessOf(entry: EntryFields): 'job' | 'maybe' | 'other' {
+  const count = entry.bounds.length / 4
+  if (count > OWN_FIELDS.length + FURTHER_FIELDS_MAX) return 'other'
+  if (shortWordAt(entry, 0) !== JOB_FIELDS.data || !hasJson(entry)) return 'other'
+  const names = Array.from({ length: count - 1 }, (_, i) => shortWordAt(entry, 4 * (i + 1)) ?? '')
+  if (names.every(name => isOwn(name) || TRACE_FIELDS.includes(name))) return 'job'
+  const first = names.findIndex(name => !isOwn(name))
+  if (names.length - first > FURTHER_FIELDS_MAX || names.slice(first).some(isOwn)) return 'other'
+  return first > 0 ? 'job' : 'maybe'
+}
+
+function isOwn(name: string): boolean {
+  return OWN_FIELDS.includes(name)
+}
+
+function shortWordAt(entry: EntryFields, at: number): string | null {
   const { bounds } = entry
-  const word = (i: number): string | null =>
-    (bounds[i + 1] as number) - (bounds[i] as number) > WORD_BYTES_MAX ? null : wordAt(entry, i)
-  if (bounds.length > 4 * FIELDS.length || word(0) !== JOB_FIELDS.data) return false
-  for (let i = 4; i < bounds.length; i += 4) if (!FIELDS.includes(word(i) ?? '')) return false
-  const data = word(2)
+  const isLong = (bounds[at + 1] as number) - (bounds[at] as number) > WORD_BYTES_MAX
+  return isLong ? null : wordAt(entry, at)
+}
+
+function hasJson(entry: EntryFields): boolean {
+  const { bounds } = entry
+  const data = shortWordAt(entry, 2)
   if (data === null) return '{["'.includes(String.fromCharCode(entry.bytes[bounds[2] ?? 0] ?? 0))
   try {
     JSON.parse(data)
@@ -43,6 +62,8 @@ export function isJob(entry: EntryFields): boolean {
 export class UnworkedQueues {
   /** The keys of streams whose last entry was a job when they were looked at. */
   readonly keys = new Set<string>()
+  /** The keys of streams whose last entry may have been a job. They are listed, but nobody is warned of them. */
+  readonly #doubtful = new Set<string>()
   readonly #unseen = new Set<string>()
   readonly #keyspace: Keyspace
 
@@ -58,6 +79,16 @@ export class UnworkedQueues {
   forget(key: string): void {
     this.#unseen.delete(key)
     this.keys.delete(key)
+    this.#doubtful.delete(key)
+  }
+
+  clear(): void {
+    this.keys.clear()
+    this.#doubtful.clear()
+  }
+
+  isListed(key: string): boolean {
+    return this.keys.has(key) || this.#doubtful.has(key)
   }
 
   *settle(slicer: ReportSlicer): Sliced {
@@ -73,7 +104,10 @@ export class UnworkedQueues {
     if (stream === null) return
     const last = stream.orElse(() => stream.get(stream.topId()), null)
     if (last === null) this.note(key)
-    else if (this.keys.size < KEYS_MAX && isJob(last)) this.keys.add(key)
+    // Delayed jobs and dead letters have notes, and their streams are no queues.
+    const likeness = last === null || readNotes(last) !== null ? 'other' : likenessOf(last)
+    const keys = likeness === 'job' ? this.keys : this.#doubtful
+    if (likeness !== 'other' && keys.size < KEYS_MAX) keys.add(key)
   }
 
   /** @returns null: no job at `key` has waited for the threshold */

@@ -40,6 +40,25 @@ class JobsRig extends QueueRig {
   }
 }
 
+test('a queue without a worker is listed although its jobs have further fields', () => {
+  const rig = new JobsRig()
+  const further = (count: number) => Array.from({ length: count }, (_, i) => `f${i} x`).join(' ')
+  rig.run('XADD tenant * data 1 tenant a', 'XADD tomorrow DELAY 60000 * data 1 tenant a')
+  rig.run(`XADD full * data 1 id a order b timeout-ms 9 keep-result 1 ${further(64)}`)
+  rig.run('XADD text * data hello tenant a', 'XADD second * type sale data 1')
+  rig.run('XADD mixed * data 1 type sale id 7', `XADD wide * data 1 ${further(65)}`)
+  rig.run('XADD grouped * data 1 type sale', 'XGROUP CREATE grouped readers 0')
+  assert.deepEqual(rig.names(), ['full', 'tenant', 'tomorrow'])
+  // Only a field of its own tells a job from an event well enough for a warning.
+  rig.pass(31)
+  assert.deepEqual(
+    rig.findings().findings.flatMap(({ cause, key }) => (cause === 'no-worker' ? key : [])),
+    ['full'],
+  )
+  rig.run('DEL tenant', 'XADD tenant * line 1')
+  assert.deepEqual(rig.names(), ['full', 'tomorrow'])
+})
+
 test('a queue of jobs is one row, whose counts are those of its description', () => {
   const rig = new JobsRig()
   rig.fill('plain')
