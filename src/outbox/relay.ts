@@ -214,12 +214,16 @@ export class Relay {
       if (lock.isStandingBy) this.#troubles.databaseWorked('read')
       return IDLE_POLL_MS
     }
+    const since = clock.monotonic()
     const hasMore = await mover.step()
     if (mover.movedAt > this.#yieldedAt) this.#troubles.end('lock offer')
     this.#troubles.databaseWorked('read')
     if (hasMore) return 0
     const isBusy = clock.monotonic() - mover.movedAt < BUSY_MS && mover.sidings < MANY_SIDINGS
-    return isBusy && !this.#settler.isFull ? BUSY_POLL_MS : IDLE_POLL_MS
+    if (!isBusy || this.#settler.isFull) return IDLE_POLL_MS
+    // Further rows have been waiting while this step moved some.
+    const movingMs = mover.movedAt > since ? clock.monotonic() - since : 0
+    return BUSY_POLL_MS - Math.min(Math.round(movingMs), BUSY_POLL_MS / 4)
   }
 
   /** @returns the pause before the next attempt */

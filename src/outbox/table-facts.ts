@@ -5,32 +5,30 @@ import type { Values } from './connection.ts'
 import { DatabaseFailure } from './database-failure.ts'
 import type { TableName } from './schema.ts'
 
-const POSTGRES_MIN = 130_000
-
 export type TableFacts = {
   /** Positions and snapshots can be compared only while this text stays the same. */
   readonly server: string
+  readonly snapshot: string
   /** A table of 0.5 has another name for the column with the time of the insert. */
   readonly timeColumn: 'inserted_at' | 'created_at'
   readonly hasOptions: boolean
 }
 
+/** The answer is one value, since the driver's work for each column would add up in a query that runs so often. */
 export function factsQueryOf({ sql }: TableName): string {
-  const has = (column: string): string =>
-    `EXISTS (SELECT FROM pg_attribute WHERE attrelid = t AND attname = '${column}')`
-  return `SELECT current_setting('server_version_num')::int,
-    pg_is_in_recovery() OR current_setting('transaction_read_only')::bool,
+  return `SELECT json_build_array(pg_is_in_recovery() OR current_setting('transaction_read_only')::bool,
     current_database(), current_user, t::oid, has_table_privilege(t, 'SELECT') AND has_table_privilege(t, 'DELETE')
       AND has_any_column_privilege(t, 'UPDATE'),
-    row_security_active(t), date_part('epoch', pg_postmaster_start_time()), ${has('inserted_at')}, ${has('options')}
+    row_security_active(t), date_part('epoch', pg_postmaster_start_time()), pg_current_snapshot()::text,
+    ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = t AND attname IN ('inserted_at', 'options')))
     FROM to_regclass('${sql}') t`
 }
 
 /** @throws DatabaseFailure, which names what is wrong */
-export function factsOf(values: Values, { text, sql }: TableName): TableFacts {
-  const [version, isReadOnly, database, user, oid, mayWork, isHidden, since, isNew, hasOptions] =
-    values
-  if (Number(version) < POSTGRES_MIN) fail('the outbox needs PostgreSQL 13 or later')
+export function factsOf([answer]: Values, { text, sql }: TableName): TableFacts {
+  const [isReadOnly, database, user, oid, mayWork, isHidden, since, snapshot, columns] =
+    answer as Values
+  const has = (column: string): boolean => (columns as readonly string[]).includes(column)
   if (isReadOnly) fail('it is read-only, as a standby is; the relay needs the primary')
   if (oid === null) fail(`${user} finds no table ${text} in ${database}; ${createAdvice(text)}`)
   if (!mayWork)
@@ -38,8 +36,9 @@ export function factsOf(values: Values, { text, sql }: TableName): TableFacts {
   if (isHidden) fail(`row-level security may hide rows of ${text} from ${user}; give it BYPASSRLS`)
   return {
     server: `${since} ${database} ${oid}`,
-    timeColumn: isNew ? 'inserted_at' : 'created_at',
-    hasOptions: hasOptions === true,
+    snapshot: String(snapshot),
+    timeColumn: has('inserted_at') ? 'inserted_at' : 'created_at',
+    hasOptions: has('options'),
   }
 }
 

@@ -20,6 +20,7 @@ import { createAdvice, factsOf, factsQueryOf, type TableFacts } from './table-fa
 
 /** A read ends with the row that reaches this size. */
 export const READ_BYTES = 4 * 1024 * 1024
+const POSTGRES_MIN = 130_000
 const NO_SUCH_COLUMN = '42703'
 /** The class of SQLSTATEs for a missing table, column or permission. */
 const ACCESS_RULE = '42'
@@ -31,12 +32,16 @@ const GRACE_MS: Ms = 2_000
 const TABLE_LOCK_MS: Ms = 2_000
 const ROW_LOCK_MS: Ms = 50
 
-/** The table is mostly empty when it is analysed, so the planner would scan and sort a whole backlog for each read. */
-const BY_INDEX = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
-  .map(name => `SET LOCAL ${name} = off;`)
-  .join(' ')
-/** The planner hashes a list of values only if it fits. Otherwise it compares each row with each value. */
-const HASHING = `SET LOCAL work_mem = '32MB';`
+const SETTINGS = settingsOf({
+  // The table is mostly empty when it is analysed, so the planner would scan and sort a whole backlog for each read.
+  ...{ enable_seqscan: 'off', enable_bitmapscan: 'off', enable_sort: 'off', jit: 'off' },
+  // The planner hashes a list of values only if it fits. Otherwise it compares each row with each value.
+  work_mem: '32MB',
+  // A row is found again by the exact text of its time.
+  extra_float_digits: 3,
+  // A synchronous standby that is down would hold a commit without a limit. A row that comes back adds no job.
+  synchronous_commit: 'local',
+})
 /** This must be the last column, so that the others are computed before it. */
 const COST_MS = `1000 * date_part('epoch', clock_timestamp() - transaction_timestamp())`
 const QUEUE_HASH = 'hashtextextended(queue COLLATE "C", 0)'
@@ -102,6 +107,9 @@ export class OutboxTable {
   async check(): Promise<TableFacts> {
     const { text, sql } = this.#name
     this.#facts = null
+    const [version] = await this.#connection.query('SHOW server_version_num', STATEMENT_MS)
+    if (Number(firstOf(version)[0]) < POSTGRES_MIN)
+      throw new DatabaseFailure('the outbox needs PostgreSQL 13 or later')
     const facts = factsOf(firstOf((await this.#run(this.#factsQuery)).at(-1)), this.#name)
     await this.#run(
       `${this.#selection(facts, 'false', 0, true)}; SELECT transaction_id FROM ${sql} WHERE false`,
@@ -199,11 +207,7 @@ export class OutboxTable {
         `UPDATE ${sql} SET error = (ARRAY[${reasons}])[array_position(${positionsOf(rejected)}, position)]
         WHERE ${target(rejected)}`,
     ].filter(change => change !== false)
-    // A synchronous standby that is down would hold the commit without a limit. A row that comes back adds no job.
-    const results = await this.#run(
-      `SET LOCAL synchronous_commit = local; ${changes.join('; ')}`,
-      ROW_LOCK_MS,
-    )
+    const results = await this.#run(changes.join('; '), ROW_LOCK_MS)
     const changed = results.slice(-changes.length).reduce((sum, it) => sum + (it.rowCount ?? 0), 0)
     if (changed === verdicts.length) return new Set()
     const left = await this.#run(
@@ -221,7 +225,7 @@ export class OutboxTable {
     if (notes.length === 0 || !facts?.hasOptions) return
     const count = `(ARRAY[${notes.map(note => note.partitions)}])[array_position(${positionsOf(notes)}, position)]`
     await this.#run(
-      `SET LOCAL synchronous_commit = local; UPDATE ${this.#name.sql}
+      `UPDATE ${this.#name.sql}
       SET options = coalesce(nullif(options::jsonb, 'null'), '{}') || jsonb_build_object('hadPartitions', ${count})
       WHERE ${this.#unlocked(notes, facts)}`,
       ROW_LOCK_MS,
@@ -275,13 +279,12 @@ export class OutboxTable {
     const assumed = this.#facts ?? (await this.check())
     try {
       const all = await this.#run(
-        `${this.#factsQuery}; SELECT pg_current_snapshot()::text; ${queryOf(assumed)}`,
+        `${this.#factsQuery}; ${queryOf(assumed)}`,
         TABLE_LOCK_MS,
         'REPEATABLE READ',
       )
-      const { server, hasOptions } = factsOf(firstOf(all.at(-3)), this.#name)
-      if (hasOptions === assumed.hasOptions)
-        return { server, snapshot: String(firstOf(all.at(-2))[0]), results: all.at(-1) }
+      const { server, snapshot, hasOptions } = factsOf(firstOf(all.at(-2)), this.#name)
+      if (hasOptions === assumed.hasOptions) return { server, snapshot, results: all.at(-1) }
     } catch (error) {
       // The check finds the new form of the table, or explains the error better.
       if (!mayRepeat || !(error instanceof DatabaseFailure) || !isOfClass(error, ACCESS_RULE))
@@ -299,10 +302,10 @@ export class OutboxTable {
   ): Promise<readonly Result[]> {
     const since = this.#clock.monotonic()
     if (since - this.#slowAt > SLOW_MS) this.#statementMs = STATEMENT_MS
+    const timeouts = settingsOf({ statement_timeout: this.#statementMs, lock_timeout: lockMs })
     try {
       const results = await this.#connection.query(
-        `SET TRANSACTION ISOLATION LEVEL ${isolation}; SET LOCAL statement_timeout = ${this.#statementMs};
-        SET LOCAL lock_timeout = ${lockMs}; SET LOCAL extra_float_digits = 3; ${BY_INDEX} ${HASHING} ${statements}`,
+        `SET TRANSACTION ISOLATION LEVEL ${isolation}; SELECT concat(${SETTINGS}, ${timeouts}); ${statements}`,
         this.#statementMs + GRACE_MS,
       )
       if (this.#clock.monotonic() - since > STATEMENT_MS / 2) this.#slowAt = this.#clock.monotonic()
@@ -318,6 +321,13 @@ export class OutboxTable {
       throw error
     }
   }
+}
+
+/** Expressions that change settings until the end of the transaction. Each SET LOCAL would cost a result of its own. */
+function settingsOf(values: Readonly<Record<string, string | number>>): string {
+  return Object.entries(values)
+    .map(([name, value]) => `set_config('${name}', '${value}', true)`)
+    .join()
 }
 
 function isOfClass({ state }: DatabaseFailure, stateClass: string): boolean {
