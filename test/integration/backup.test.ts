@@ -38,11 +38,8 @@ const PLAIN = {
   noSlots: true,
   settings: { backup: { age_ms_max: DAY_MS }, storage: SMALL_EXTENTS },
 }
-/** Its backup is always too old, and its memory is small. */
-const SLOTTED = {
-  nodes: 1,
-  settings: { backup: { age_ms_max: 1 }, limits: { memory_bytes_max: '64MiB' } },
-}
+/** Its backup is always too old. */
+const SLOTTED = { nodes: 1, settings: { backup: { age_ms_max: 1 } } }
 
 test('backups of a node', t =>
   LocalCluster.run(PLAIN, plain =>

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { slotOfKey } from '../../../src/base/slot.ts'
+import { LocalCluster } from '../../chaos/cluster.ts'
 import { askAt, fieldOf, listOf, Refused } from '../../chaos/connection.ts'
 import { play, samplesFor } from '../../compat/migrate/every-type.ts'
 import { WITHIN_MS } from '../../support/backup/asking.ts'
@@ -10,11 +11,17 @@ import { jsonOf } from '../../support/backup/command-line.ts'
 import { contentsOf, LIBRARY, SAMPLE_KEYS, SAMPLES } from '../../support/backup/samples.ts'
 import { REDIS_8 } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
-import type { Cases } from './rig.ts'
+import { type Cases, Rig } from './rig.ts'
 
 const MIB = 1024 * 1024
 /** As latin1. The bytes of `à` end with a space of Latin-1, and the last name is not UTF-8. */
 const USERS = ['shop', '#1', '(a)', '"q"', Buffer.from('voilà\u2003x').latin1Slice(), 'x\xff']
+
+/** The target is a new node, since the code that a shared one has compiled would take its little memory. */
+function withSmallTarget(story: (rig: Rig, small: Rig) => Promise<void>) {
+  const options = { nodes: 1, settings: { limits: { memory_bytes_max: '64MiB' } } }
+  return (rig: Rig) => LocalCluster.run(options, cluster => story(rig, Rig.of(cluster)))
+}
 
 export const WHOLE: Cases = {
   async 'every type, functions and scripts come back, with slots and without'(rig, slotted) {
@@ -132,27 +139,28 @@ export const WHOLE: Cases = {
     assert.equal(fieldOf(await rig.lines('SELECT 0', 'XINFO SETTINGS s'), 'deadletter'), 'graves')
   },
 
-  async 'a target with too little memory gets all but the largest keys, also in a later attempt'(
-    rig,
-    slotted,
-  ) {
-    for (let i = 0; i < 8; i += 1) await rig.lines(`SETRANGE large:${i} ${8 * MIB} x`)
-    await rig.lines('SET small v')
-    await rig.backUp()
-    const omitted = await rig.incomplete(slotted, '--read-only')
-    const names = Object.keys(omitted).sort()
-    assert.match(`${omitted[names[0] ?? '']}`, /n1 needs [\d.]+ MiB of memory, and has .* free/)
-    assert.deepEqual(Object.keys(await rig.incomplete(slotted)).sort(), names)
-    const restored = (await slotted.lines('KEYS *')) as string[]
-    assert.ok(restored.includes('small') && restored.length > 1, `${restored}`)
-    assert.equal(new Set([...restored, ...names]).size, 9)
-  },
+  'a target with too little memory gets all but the largest keys, also in a later attempt':
+    withSmallTarget(async (rig, small) => {
+      // One of these fits and two do not, both by a margin, since the room varies after the dry run.
+      for (let i = 0; i < 3; i += 1) await rig.lines(`SETRANGE large:${i} ${13 * MIB} x`)
+      await rig.lines('SET small v')
+      await rig.backUp()
+      const omitted = await rig.incomplete(small, '--read-only')
+      const names = Object.keys(omitted).sort()
+      assert.match(`${omitted[names[0] ?? '']}`, /n1 needs [\d.]+ MiB of memory, and has .* free/)
+      assert.deepEqual(Object.keys(await rig.incomplete(small)).sort(), names)
+      const restored = (await small.lines('KEYS *')) as string[]
+      assert.ok(restored.includes('small') && restored.length === 2, `${restored}`)
+      assert.equal(new Set([...restored, ...names]).size, 4)
+    }),
 
-  async 'a target that is too small for the bulk of the keys is refused'(rig, slotted) {
-    for (let i = 0; i < 120; i += 1) await rig.lines(`SETRANGE key:${i} ${0.75 * MIB} x`)
-    await rig.backUp()
-    assert.match(await rig.refusal(slotted, 10), /n1 needs [\d.]+ MiB of memory, and has .* free/)
-  },
+  'a target that is too small for the bulk of the keys is refused': withSmallTarget(
+    async (rig, small) => {
+      for (let i = 0; i < 120; i += 1) await rig.lines(`SETRANGE key:${i} ${0.75 * MIB} x`)
+      await rig.backUp()
+      assert.match(await rig.refusal(small, 10), /n1 needs [\d.]+ MiB of memory, and has .* free/)
+    },
+  ),
 
   async 'export --from writes a moment as a file that can be imported'(rig) {
     await rig.backUp()
