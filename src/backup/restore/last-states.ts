@@ -4,7 +4,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { type Database, qualifiedKey } from '../../base/database.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
-import { partitionOfKey } from '../../base/partitions.ts'
+import { partitionKeyOf, partitionOfKey } from '../../base/partitions.ts'
 import { payloadCount, payloadNow } from '../../base/payload.ts'
 import { visitCommands } from '../../base/payload-commands.ts'
 import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
@@ -21,8 +21,10 @@ import { recordsIn, type Scope } from './past-keys.ts'
 
 /** After these, a partition that is swept is no longer the one that the deletion has found. */
 const FLUSHES = ['FLUSHALL', 'FLUSHDB', 'SWAPDB']
+/** A deletion first tries its rights on this key of each partition, which never exists. */
+const REHEARSED = ':id:'
 
-/** The command that deletes the stream of a partition. `partition` is the key of that stream. */
+/** The first command that deletes a key of a partition. `partition` is the key of its stream. */
 export type Sweep = CommandId & { readonly database: Database; readonly partition: string }
 
 export type Sweeps = {
@@ -82,10 +84,10 @@ class SweepSearch {
     if (FLUSHES.some(name => argv.is(0, name))) this.#flushed.add(command.shard)
     else if (argv.is(0, 'UNLINK') || argv.is(0, 'DEL'))
       for (let word = 1; word < argv.count; word += 1) {
-        const partition = argv.latin1(word)
-        const own = partitionOfKey(partition)
-        const queue = own?.rest === '' ? qualifiedKey(database, own.queue) : null
-        if (queue === null || !this.#ends.has(queue)) continue
+        const own = partitionOfKey(argv.latin1(word))
+        if (own === null || own.rest === REHEARSED) continue
+        const [partition, queue] = [partitionKeyOf(own), qualifiedKey(database, own.queue)]
+        if (!this.#ends.has(queue)) continue
         const sweep = { ...command, database, partition, queue }
         getOrMake(this.#found, qualifiedKey(database, partition), () => sweep)
       }
@@ -140,9 +142,13 @@ function partitionIdOf(database: Database, key: string): string | null {
  */
 export async function* scopesOf(
   machine: Machine,
-  sweeps: readonly Sweep[],
+  found: readonly Sweep[],
   replayTo: (sweep: Sweep) => Promise<void>,
 ): AsyncGenerator<Scope> {
+  // A partition that does not exist yet belongs to a later queue of the same name.
+  const sweeps = found.filter(
+    ({ database, partition }) => machine.keyspace.database(database).recordOf(partition) !== null,
+  )
   const idOf = ({ database, partition }: Sweep): string => qualifiedKey(database, partition)
   const names = new Map(sweeps.map(sweep => [idOf(sweep), new Set<string>()]))
   const namesAt = (database: Database, key: string): Set<string> | undefined => {

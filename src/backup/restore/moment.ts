@@ -112,9 +112,12 @@ async function momentBefore(
   const stopOf = (shard: ShardId): Stop => stops.get(shard) ?? { time }
   const begins = named.flatMap(({ step }) => (step?.kind === 'begin' ? step : []))
   const range = { first, newest: Math.min(point, extent.newest) }
+  // A shard does not go past another named command, which may have harmed its partitions.
+  const halted = new Set(named.flatMap(({ shard, step }) => (step === null ? shard : [])))
+  const starts = { end, stopOf: (shard: ShardId) => (halted.has(shard) ? null : stopOf(shard)) }
   const moment =
     followsDeletions && begins.length > 0
-      ? { time, end, stopOf, later: await findSweeps(catalog, begins, { end, stopOf }, range) }
+      ? { time, end, stopOf, later: await findSweeps(catalog, begins, starts, range) }
       : { time, end, stopOf }
   const earlier = await catalog.completeAt(time, { first: extent.first, newest: first - 1 })
   if (earlier !== null && (await gapBetween(catalog, earlier, end)) === null)

@@ -189,6 +189,46 @@ export const PARTITIONED: Cases = {
       })
   },
 
+  'an interrupted deletion that was finished by hand gives back ids and delayed jobs': (_, rig) =>
+    withClient(rig, async client => {
+      await rig.backUp()
+      const queue = await filled(client)
+      await queue.add(-1, { delayMs: DAY_MS })
+      const before = await keysIn(rig)
+      await rig.lines('XJOB DROP orders BEGIN')
+      for (const key of before.toReversed()) await rig.lines(`UNLINK ${key}`)
+      await rig.backUp()
+      const { before: places } = await rig.find('--command', 'XJOB DROP')
+      await rig.restore('--keys', 'orders', '--before', ...places)
+      assert.deepEqual(await keysIn(rig), before)
+    }),
+
+  'the restore of a deleted queue brings no partition of its successor': (_, rig) =>
+    withClient(rig, async client => {
+      await rig.backUp()
+      const queue = await filled(client)
+      const before = await keysIn(rig)
+      await queue.delete()
+      const [other] = partitionKeysOf('orders', 3)
+      await rig.lines(`XADD ${other} * data 1`, `UNLINK ${other}`)
+      await rig.backUp()
+      const { before: places } = await rig.find('--command', 'XJOB DROP')
+      await rig.restore('--keys', 'orders', '--before', ...places)
+      assert.deepEqual(await keysIn(rig), before)
+    }),
+
+  'a partition is not restored from after a command that is named beside its deletion': (_, rig) =>
+    withClient(rig, async client => {
+      await rig.backUp()
+      const queue = await filled(client)
+      await rig.lines(`XTRIM ${KEYS[2]} MAXLEN 0`)
+      await queue.delete()
+      await rig.backUp()
+      const { before: places } = await rig.find('--command', 'XTRIM', '--command', 'XJOB DROP')
+      await rig.restore('--keys', 'orders', '--before', ...places)
+      assert.equal((await queue.describe()).counts.waiting, JOBS)
+    }),
+
   'each deletion of a partitioned queue is undone, and its settings return': (_, rig) =>
     withClient(rig, async client => {
       await rig.backUp()
