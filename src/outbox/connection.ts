@@ -46,6 +46,11 @@ export class Connection {
     return this.#askedAt === null ? 0 : this.#clock.monotonic() - this.#askedAt
   }
 
+  /** Ends the wait that a failed query has begun. No query may be under way. */
+  forgetWait(): void {
+    this.#askedAt = null
+  }
+
   /**
    * Runs one or more statements, which share a transaction. The connection must not be in one already.
    *

@@ -9,6 +9,7 @@ export const LOCK_NOT_AVAILABLE = '55P03'
 export const QUERY_CANCELED = '57014'
 /** The last two are the classes of violated constraints and of errors that a trigger raises. */
 const STATEMENT_STATES = [DATA_EXCEPTION, LOCK_NOT_AVAILABLE, QUERY_CANCELED, '23', 'P0']
+const OUTAGE_STATES = ['08', '57P']
 
 export class DatabaseFailure extends OperationalError {
   /** The SQLSTATE, or '' if the server has sent none. */
@@ -22,6 +23,11 @@ export class DatabaseFailure extends OperationalError {
   /** Whether the server has refused only a statement, so that the connection is as good as before. */
   get concernsStatement(): boolean {
     return STATEMENT_STATES.some(state => this.state.startsWith(state))
+  }
+
+  /** Whether the server cannot be reached, or is stopping or starting. */
+  get isOutage(): boolean {
+    return this.state === '' || OUTAGE_STATES.some(state => this.state.startsWith(state))
   }
 }
 

@@ -60,6 +60,11 @@ export class RelayLock {
     this.#takenAt = null
   }
 
+  /** No attempt follows for some time. */
+  rest(): void {
+    this.#connection.forgetWait()
+  }
+
   async #renew(): Promise<boolean> {
     if (await this.#hold()) return true
     await this.#clock.sleep(LOOK_MS)

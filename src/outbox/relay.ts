@@ -153,6 +153,9 @@ export class Relay {
     const failure = lock.isStandingBy ? await sender.ping() : null
     if (failure !== null) {
       this.#cutOffAt = clock.monotonic()
+      // The lock is not tried for now, so only the surveys can tell whether the database is up.
+      lock.rest()
+      for (const source of ['lock', 'renewal'] as const) troubles.databaseWorked(source)
       throw new OperationalError('PEER', `the cluster: ${failure.message}`)
     }
     troubles.end('connect', 'the cluster answers again')

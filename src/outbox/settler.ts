@@ -78,8 +78,14 @@ export class Settler {
     const isMoving = isNarrowing || (!isFailure && outcome < verdicts.length)
     this.#retryAt = clock.monotonic() + (isMoving ? 0 : RETRY_MS)
     if (this.#left.size === 0) troubles.end('settling', 'the rows that had to stay have gone')
-    // The other queries tell of a database that is down.
-    if (outcome === 0 || isMoving || (isFailure && !outcome.concernsStatement)) return
+    if (outcome === 0 || isMoving) return
+    // The other queries tell of a database that is down, but not of an error that only these statements get.
+    if (
+      isFailure &&
+      !outcome.concernsStatement &&
+      (outcome.isOutage || troubles.lastingMs() !== null)
+    )
+      return
     const first = verdicts[0] as Verdict
     const locker = isFailure ? null : await table.lockerOf(first).catch(() => null)
     const why = isFailure

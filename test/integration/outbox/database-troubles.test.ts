@@ -177,6 +177,24 @@ describe('the relay waits for its database, and says so', { concurrency: true },
     await arrive('barred', [0, 1])
   })
 
+  fullTest('a standby sees the database return while its cluster is away', async t => {
+    const url = await userFor('apart')
+    using _ = await working('apart')
+    const own = await startCluster({ nodes: 1, timeoutMs: WAIT_MS })
+    t.after(() => own.stop())
+    using standby = await startRelay(url, own.seeds, 'apart')
+    await standby.prints(['stands by'])
+    await database.sql('ALTER USER apart NOLOGIN')
+    await database.sql(
+      `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'apart'`,
+    )
+    await standby.shows(STUCK)
+    await own.stop()
+    await standby.prints(['no node answers'])
+    await database.sql('ALTER USER apart LOGIN')
+    await standby.shows({ ...WELL, active: 0 })
+  })
+
   fullTest('a relay that cannot read leaves the work to one that can', async () => {
     using first = await working('handed', await userFor('handed'))
     using second = await startRelay(database.url, cluster.seeds, 'handed')
@@ -223,6 +241,17 @@ describe('the relay goes on', { concurrency: true }, () => {
     await relay.shows({ undeleted_rows: 1, jobs_total: 99 })
     await database.sql('DROP TABLE keeper')
     await relay.shows({ ...WELL, undeleted_rows: 0 })
+  })
+
+  test('it tells of any error that only its deletions get', async () => {
+    using relay = await working('audited')
+    await database.sql(`CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql
+      AS 'BEGIN INSERT INTO audit DEFAULT VALUES; RETURN NULL; END';
+      CREATE TRIGGER audit AFTER DELETE ON audited FOR EACH ROW EXECUTE FUNCTION audit()`)
+    await insert('audited', 1)
+    await relay.prints(['stay in the table: the database: relation "audit" does not exist'])
+    await database.sql('CREATE TABLE audit ()')
+    await relay.shows({ ...WELL, undeleted_rows: 0, jobs_total: 2 })
   })
 
   test('the schema of the URL decides the table', async () => {
