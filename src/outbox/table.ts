@@ -218,7 +218,7 @@ export class OutboxTable {
 
   /**
    * Writes into rows that wait how many partitions their queues have. Should such a queue be lost, a later relay then
-   * waits for its restore too, and does not make a plain queue in its place. A failure only leaves the rows as they are.
+   * waits for its restore too, and does not make a plain queue in its place. A failure leaves the rows as they are.
    */
   async notePartitions(notes: readonly PartitionNote[]): Promise<void> {
     const facts = this.#facts
