@@ -71,9 +71,9 @@ export class JobSender {
     return null
   }
 
-  /** How many streams take the jobs of a queue, as far as is known. */
-  streamsOf(queue: string): number {
-    return partsOf(this.#client).locator.keysOf(queue).length || 1
+  /** How many partitions a queue is known to have. 0: none. */
+  partitionsOf(queue: string): number {
+    return partsOf(this.#client).locator.keysOf(queue).length
   }
 
   /** @throws UsageError */

@@ -68,7 +68,7 @@ export class Mover {
 
   constructor(ports: Ports) {
     this.#ports = ports
-    this.#sidings = new Sidings(queue => ports.sender.streamsOf(queue))
+    this.#sidings = new Sidings(queue => ports.sender.partitionsOf(queue) || 1)
     this.movedAt = ports.clock.monotonic()
   }
 
@@ -290,7 +290,7 @@ export class Mover {
 
   /** Takes the results of the slow shipments that have ended, and gives up those that do not move. */
   async #collect(): Promise<void> {
-    const { table, settler, troubles, clock } = this.#ports
+    const { table, sender, settler, troubles, clock } = this.#ports
     const now = clock.monotonic()
     const verdicts: (readonly Verdict[])[] = []
     const notes: PartitionNote[] = []
@@ -310,8 +310,8 @@ export class Mover {
         continue
       }
       const { job, cause } = sent.stop
-      if (stream.count > 1 && job.hadPartitions === undefined)
-        notes.push({ ...job.row, partitions: stream.count })
+      const partitions = sender.partitionsOf(stream.queue)
+      if (partitions > 0 && job.hadPartitions === undefined) notes.push({ ...job.row, partitions })
       this.#hold(stream, job.row, trip.isCutShort ? null : cause)
     }
     if (this.#held().length === 0) troubles.end('streams', 'the cluster works again')

@@ -111,7 +111,7 @@ class PlayedSender {
     this.world = world
   }
 
-  streamsOf = queue => (this.#known.has(queue) ? STREAMS[queue] : 1)
+  partitionsOf = queue => (this.#known.has(queue) ? STREAMS[queue] : 0)
   jobOf = row => ({ row, job: { to: { name: row.queue }, partitionBy: row.key } })
 
   ship(jobs) {
