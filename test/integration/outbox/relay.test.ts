@@ -230,26 +230,29 @@ test('behind PgBouncer, one of two relays works, and the other takes over', asyn
   assert.equal(await second.metric('active'), 1)
 })
 
-fullTest('relays name a login that the cluster no longer takes, and find the new password', async () => {
-  await create('refused')
-  const file = join(database.directory, 'relay-password')
-  const allow = (password: string) => {
-    writeFileSync(file, password)
-    return client.command('ACL', 'SETUSER', 'relay', 'on', `>${password}`, '~*', '+@all')
-  }
-  await allow('first-secret')
-  const login = ['SLOTCAST_USER=relay', `SLOTCAST_PASSWORD_FILE=${file}`]
-  using first = await startRelay(database.url, cluster.seeds, 'refused', login)
-  await first.prints(['this relay works'])
-  using second = await startRelay(database.url, cluster.seeds, 'refused', login)
-  await client.command('ACL', 'DELUSER', 'relay')
-  await second.prints(['WRONGPASS'])
-  await database.sql(`INSERT INTO refused (queue, data) VALUES ('refused', '1')`)
-  await first.prints(['WRONGPASS'])
-  await allow('second-secret')
-  await drained(database, 'refused')
-  assert.deepEqual(await dataIn('refused'), ['1'])
-})
+fullTest(
+  'relays name a login that the cluster no longer takes, and find the new password',
+  async () => {
+    await create('refused')
+    const file = join(database.directory, 'relay-password')
+    const allow = (password: string) => {
+      writeFileSync(file, password)
+      return client.command('ACL', 'SETUSER', 'relay', 'on', `>${password}`, '~*', '+@all')
+    }
+    await allow('first-secret')
+    const login = ['SLOTCAST_USER=relay', `SLOTCAST_PASSWORD_FILE=${file}`]
+    using first = await startRelay(database.url, cluster.seeds, 'refused', login)
+    await first.prints(['this relay works'])
+    using second = await startRelay(database.url, cluster.seeds, 'refused', login)
+    await client.command('ACL', 'DELUSER', 'relay')
+    await second.prints(['WRONGPASS'])
+    await database.sql(`INSERT INTO refused (queue, data) VALUES ('refused', '1')`)
+    await first.prints(['WRONGPASS'])
+    await allow('second-secret')
+    await drained(database, 'refused')
+    assert.deepEqual(await dataIn('refused'), ['1'])
+  },
+)
 
 fullTest('another relay takes over from one that hangs', async () => {
   await create('hanging')
