@@ -142,7 +142,7 @@ export const WHOLE: Cases = {
   'a target with too little memory gets all but the largest keys, also in a later attempt':
     withSmallTarget(async (rig, small) => {
       // One of these fits and two do not, both by a margin, since the room varies after the dry run.
-      for (let i = 0; i < 3; i += 1) await rig.lines(`SETRANGE large:${i} ${13 * MIB} x`)
+      for (let i = 0; i < 3; i += 1) await rig.lines(`SETRANGE large:${i} ${15.5 * MIB} x`)
       await rig.lines('SET small v')
       await rig.backUp()
       const omitted = await rig.incomplete(small, '--read-only')
