@@ -14,7 +14,7 @@ const RENEW_MS: Ms = 5_000
 /** A pooler may have no server for the new connection until the old one is closed. */
 const POOLER_MS: Ms = 250
 const TOO_MANY_CONNECTIONS = '53300'
-/** With these settings, a server ends the backend of a relay that it can no longer hear. Each release knows some. */
+/** With these settings, a server ends the backend of a relay that it cannot hear. PostgreSQL 13 lacks the first. */
 const ABANDONED = `('idle_session_timeout', '90s'), ('tcp_user_timeout', '30s'), ('tcp_keepalives_idle', '15s')`
 
 /** The values of a row, by the position of their columns. */
