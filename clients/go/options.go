@@ -17,7 +17,7 @@ const (
 	partitionsMax = 64
 )
 
-var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result"}
+var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace"}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
 type AddOptions struct {
@@ -37,6 +37,10 @@ type AddOptions struct {
 	Timeout time.Duration
 	// Stores the handler's result, so that you can get it or wait for it later.
 	KeepResult bool
+	// With the value Unfinished, the ID is taken only while its job is delayed, waiting or running.
+	Unique string
+	// Replaces a delayed job with this ID that has not arrived yet, and otherwise adds a new job. The ID is then the default Order.
+	Replace bool
 }
 
 func (o *AddOptions) checkFields() error {
@@ -45,6 +49,12 @@ func (o *AddOptions) checkFields() error {
 	}
 	if o.KeepResult && !(o.ID != "") {
 		return invalid("KeepResult needs an ID")
+	}
+	if o.Unique != "" && !(o.ID != "") {
+		return invalid("Unique needs an ID")
+	}
+	if o.Replace && !(o.ID != "") {
+		return invalid("Replace needs an ID")
 	}
 	return nil
 }
@@ -63,6 +73,12 @@ func (o *AddOptions) appendFields(args []any) []any {
 	if o.KeepResult {
 		args = append(args, "keep-result", 1)
 	}
+	if o.Unique != "" {
+		args = append(args, "id-unique", o.Unique)
+	}
+	if o.Replace {
+		args = append(args, "id-replace", 1)
+	}
 	return args
 }
 
@@ -73,6 +89,8 @@ func (o *AddOptions) wireFields() *pb.NewJob {
 		Order:      o.Order,
 		Timeout:    wholeMilliseconds(o.Timeout),
 		KeepResult: o.KeepResult,
+		Unique:     o.Unique,
+		Replace:    o.Replace,
 	}
 }
 
@@ -85,10 +103,22 @@ func (o *AddOptions) outboxOptions() map[string]any {
 	if o.KeepResult {
 		options["keepResult"] = true
 	}
+	if o.Unique != "" {
+		options["unique"] = o.Unique
+	}
+	if o.Replace {
+		options["replace"] = true
+	}
 	return options
 }
 
 // newest returns the option that needs the highest cluster version, or 0 if version 14 has them all.
 func (o *AddOptions) newest() (name string, version int64) {
+	if o.Unique != "" {
+		return "Unique", 16
+	}
+	if o.Replace {
+		return "Replace", 16
+	}
 	return "", 0
 }

@@ -12,6 +12,10 @@ export type EntryOptions = {
   readonly timeoutMs?: number
   /** Stores the handler's result, so that you can get it or wait for it later. */
   readonly keepResult?: boolean
+  /** With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running. */
+  readonly unique?: string
+  /** Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`. */
+  readonly replace?: boolean
 }
 
 export type JobOption = {
@@ -35,10 +39,12 @@ export const JOB_OPTIONS: readonly JobOption[] = [
   {"name":"order","key":"order","field":"order","kind":"text","needs":null,"since":11,"comment":"Jobs with the same value run one at a time, in the order of their arrival."},
   {"name":"timeout","key":"timeoutMs","field":"timeout-ms","kind":"duration","needs":null,"since":11,"comment":"An attempt fails after this time. If unset, the time limit of its group or queue applies."},
   {"name":"keep_result","key":"keepResult","field":"keep-result","kind":"flag","needs":"id","since":11,"comment":"Stores the handler's result, so that you can get it or wait for it later."},
+  {"name":"unique","key":"unique","field":"id-unique","kind":"text","needs":"id","since":16,"comment":"With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running."},
+  {"name":"replace","key":"replace","field":"id-replace","kind":"flag","needs":"id","since":16,"comment":"Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`."},
 ]
 
 /** Middleware cannot set fields with these names. */
-export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result"]
+export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace"]
 
 /** A job has at most so many further fields. Its own do not count, not even `order`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

@@ -652,7 +652,12 @@ type NewJob struct {
 	// Stores the handler's result, so that you can get it or wait for it later.
 	KeepResult bool `protobuf:"varint,9,opt,name=keep_result,json=keepResult,proto3" json:"keep_result,omitempty"` // Entry field: keep-result. Since: 11. Needs: id.
 	// At most 64 further fields of its entry, such as a trace context.
-	Fields        []*Field `protobuf:"bytes,10,rep,name=fields,proto3" json:"fields,omitempty"`
+	Fields []*Field `protobuf:"bytes,10,rep,name=fields,proto3" json:"fields,omitempty"`
+	// With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.
+	Unique string `protobuf:"bytes,11,opt,name=unique,proto3" json:"unique,omitempty"` // Entry field: id-unique. Since: 16. Needs: id.
+	// Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
+	// default `order`.
+	Replace       bool `protobuf:"varint,12,opt,name=replace,proto3" json:"replace,omitempty"` // Entry field: id-replace. Since: 16. Needs: id.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -768,6 +773,20 @@ func (x *NewJob) GetFields() []*Field {
 		return x.Fields
 	}
 	return nil
+}
+
+func (x *NewJob) GetUnique() string {
+	if x != nil {
+		return x.Unique
+	}
+	return ""
+}
+
+func (x *NewJob) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 type isNewJob_When interface {
@@ -1007,6 +1026,79 @@ func (x *JobCounts) GetSchedules() uint64 {
 	return 0
 }
 
+// The ids that a queue remembers, and what they cost on each replica.
+type JobIds struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many there are, including those that are strings.
+	Count uint64 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// Their memory.
+	MemoryBytes uint64 `protobuf:"varint,2,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	// Their disk space.
+	DiskBytes uint64 `protobuf:"varint,3,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	// How many of them are strings, which take far more memory than ids in the table. It may be an estimate.
+	Strings       uint64 `protobuf:"varint,4,opt,name=strings,proto3" json:"strings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobIds) Reset() {
+	*x = JobIds{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobIds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobIds) ProtoMessage() {}
+
+func (x *JobIds) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobIds.ProtoReflect.Descriptor instead.
+func (*JobIds) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *JobIds) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobIds) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *JobIds) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
+func (x *JobIds) GetStrings() uint64 {
+	if x != nil {
+		return x.Strings
+	}
+	return 0
+}
+
 var File_slotcast_v1_job_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_proto_rawDesc = "" +
@@ -1059,7 +1151,7 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tH\x00R\x02id\x12\x16\n" +
 	"\x05entry\x18\x02 \x01(\tH\x00R\x05entry\x12\x1c\n" +
 	"\bschedule\x18\x03 \x01(\tH\x00R\bscheduleB\x04\n" +
-	"\x02by\"\x86\x03\n" +
+	"\x02by\"\xb8\x03\n" +
 	"\x06NewJob\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -1072,7 +1164,9 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\vkeep_result\x18\t \x01(\bR\n" +
 	"keepResult\x12*\n" +
 	"\x06fields\x18\n" +
-	" \x03(\v2\x12.slotcast.v1.FieldR\x06fieldsB\x06\n" +
+	" \x03(\v2\x12.slotcast.v1.FieldR\x06fields\x12\x16\n" +
+	"\x06unique\x18\v \x01(\tR\x06unique\x12\x18\n" +
+	"\areplace\x18\f \x01(\bR\areplaceB\x06\n" +
 	"\x04when\"\xc0\x03\n" +
 	"\rQueueSettings\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12*\n" +
@@ -1093,7 +1187,13 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\arunning\x18\x03 \x01(\x04R\arunning\x12\x12\n" +
 	"\x04done\x18\x04 \x01(\x04R\x04done\x12\x12\n" +
 	"\x04dead\x18\x05 \x01(\x04R\x04dead\x12\x1c\n" +
-	"\tschedules\x18\x06 \x01(\x04R\tschedules*\x92\x01\n" +
+	"\tschedules\x18\x06 \x01(\x04R\tschedules\"z\n" +
+	"\x06JobIds\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12!\n" +
+	"\fmemory_bytes\x18\x02 \x01(\x04R\vmemoryBytes\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes\x12\x18\n" +
+	"\astrings\x18\x04 \x01(\x04R\astrings*\x92\x01\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_DELAYED\x10\x01\x12\x15\n" +
@@ -1115,7 +1215,7 @@ func file_slotcast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_slotcast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_slotcast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: slotcast.v1.JobState
 	(*Job)(nil),                   // 1: slotcast.v1.Job
@@ -1126,34 +1226,35 @@ var file_slotcast_v1_job_proto_goTypes = []any{
 	(*NewJob)(nil),                // 6: slotcast.v1.NewJob
 	(*QueueSettings)(nil),         // 7: slotcast.v1.QueueSettings
 	(*JobCounts)(nil),             // 8: slotcast.v1.JobCounts
-	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 10: google.protobuf.Duration
-	(*Recurrence)(nil),            // 11: slotcast.v1.Recurrence
-	(*Field)(nil),                 // 12: slotcast.v1.Field
-	(*Backoff)(nil),               // 13: slotcast.v1.Backoff
-	(*Rate)(nil),                  // 14: slotcast.v1.Rate
+	(*JobIds)(nil),                // 9: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
+	(*Recurrence)(nil),            // 12: slotcast.v1.Recurrence
+	(*Field)(nil),                 // 13: slotcast.v1.Field
+	(*Backoff)(nil),               // 14: slotcast.v1.Backoff
+	(*Rate)(nil),                  // 15: slotcast.v1.Rate
 }
 var file_slotcast_v1_job_proto_depIdxs = []int32{
 	0,  // 0: slotcast.v1.Job.state:type_name -> slotcast.v1.JobState
-	9,  // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
-	9,  // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
-	9,  // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	9,  // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
+	10, // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
+	10, // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
+	10, // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	10, // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
 	2,  // 5: slotcast.v1.Job.failure:type_name -> slotcast.v1.JobFailure
 	4,  // 6: slotcast.v1.Job.attempts:type_name -> slotcast.v1.JobAttempt
 	3,  // 7: slotcast.v1.JobFailure.causes:type_name -> slotcast.v1.JobFailureCause
-	9,  // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
-	9,  // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
-	10, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
-	9,  // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
-	11, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
-	10, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
-	12, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
-	10, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
-	13, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
-	14, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
-	10, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
-	10, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
+	10, // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
+	10, // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
+	11, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
+	10, // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
+	12, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
+	11, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
+	13, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
+	11, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
+	14, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
+	15, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
+	11, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
+	11, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
 	20, // [20:20] is the sub-list for method output_type
 	20, // [20:20] is the sub-list for method input_type
 	20, // [20:20] is the sub-list for extension type_name
@@ -1188,7 +1289,7 @@ func file_slotcast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_proto_rawDesc), len(file_slotcast_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -43,8 +43,11 @@ type JobServiceAddRequest struct {
 	Partitions *uint32 `protobuf:"varint,5,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
 	// The queue has had partitions, as its entries tell. If it was deleted, the jobs fail and make no plain queue.
 	WasPartitioned bool `protobuf:"varint,6,opt,name=was_partitioned,json=wasPartitioned,proto3" json:"was_partitioned,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Keeps the ids in the queue's table on disk, and not as two strings each in memory. Always set it, unless a program
+	// scans or watches those strings. Below cluster version 16 it has no effect. `unique` and `replace` imply it.
+	UseTable      bool `protobuf:"varint,7,opt,name=use_table,json=useTable,proto3" json:"use_table,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobServiceAddRequest) Reset() {
@@ -119,6 +122,13 @@ func (x *JobServiceAddRequest) GetWasPartitioned() bool {
 	return false
 }
 
+func (x *JobServiceAddRequest) GetUseTable() bool {
+	if x != nil {
+		return x.UseTable
+	}
+	return false
+}
+
 // Response message for JobService.Add and AddBatch.
 type JobServiceAddResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -173,7 +183,9 @@ type AddedJob struct {
 	// It was not added, because the queue remembers its `id`.
 	Duplicate bool `protobuf:"varint,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
 	// Set if it has failed.
-	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// It has taken the place of a delayed job with its `id`.
+	Replaced      bool `protobuf:"varint,4,opt,name=replaced,proto3" json:"replaced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -227,6 +239,13 @@ func (x *AddedJob) GetError() *Error {
 		return x.Error
 	}
 	return nil
+}
+
+func (x *AddedJob) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
 }
 
 // Request message for JobService.Get.
@@ -1106,7 +1125,9 @@ type JobServiceDescribeResponse struct {
 	// By their numbers; empty if the queue has none.
 	Partitions []*QueuePartition `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"`
 	// How many dead jobs each further group has.
-	DeadOfGroups  map[string]uint64 `protobuf:"bytes,4,rep,name=dead_of_groups,json=deadOfGroups,proto3" json:"dead_of_groups,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	DeadOfGroups map[string]uint64 `protobuf:"bytes,4,rep,name=dead_of_groups,json=deadOfGroups,proto3" json:"dead_of_groups,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Unset below cluster version 16.
+	Ids           *JobIds `protobuf:"bytes,5,opt,name=ids,proto3" json:"ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1165,6 +1186,13 @@ func (x *JobServiceDescribeResponse) GetPartitions() []*QueuePartition {
 func (x *JobServiceDescribeResponse) GetDeadOfGroups() map[string]uint64 {
 	if x != nil {
 		return x.DeadOfGroups
+	}
+	return nil
+}
+
+func (x *JobServiceDescribeResponse) GetIds() *JobIds {
+	if x != nil {
+		return x.Ids
 	}
 	return nil
 }
@@ -1574,6 +1602,98 @@ func (*JobServiceSeekResponse) Descriptor() ([]byte, []int) {
 	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
 }
 
+// Request message for JobService.Shorten.
+type JobServiceShortenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The jobs are treated as if they had been added with this `remember`, unless theirs was shorter; required.
+	Remember      *durationpb.Duration `protobuf:"bytes,2,opt,name=remember,proto3" json:"remember,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceShortenRequest) Reset() {
+	*x = JobServiceShortenRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceShortenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceShortenRequest) ProtoMessage() {}
+
+func (x *JobServiceShortenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceShortenRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceShortenRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *JobServiceShortenRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceShortenRequest) GetRemember() *durationpb.Duration {
+	if x != nil {
+		return x.Remember
+	}
+	return nil
+}
+
+// Response message for JobService.Shorten.
+type JobServiceShortenResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceShortenResponse) Reset() {
+	*x = JobServiceShortenResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceShortenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceShortenResponse) ProtoMessage() {}
+
+func (x *JobServiceShortenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceShortenResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceShortenResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
+}
+
 // Request message for JobService.Delete.
 type JobServiceDeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1589,7 +1709,7 @@ type JobServiceDeleteRequest struct {
 
 func (x *JobServiceDeleteRequest) Reset() {
 	*x = JobServiceDeleteRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1721,7 @@ func (x *JobServiceDeleteRequest) String() string {
 func (*JobServiceDeleteRequest) ProtoMessage() {}
 
 func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1734,7 @@ func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobServiceDeleteRequest) GetQueue() string {
@@ -1649,7 +1769,7 @@ type JobServiceDeleteResponse struct {
 
 func (x *JobServiceDeleteResponse) Reset() {
 	*x = JobServiceDeleteResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1781,7 @@ func (x *JobServiceDeleteResponse) String() string {
 func (*JobServiceDeleteResponse) ProtoMessage() {}
 
 func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1794,7 @@ func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JobServiceDeleteResponse) GetDeleted() bool {
@@ -1688,7 +1808,7 @@ var File_slotcast_v1_job_service_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\x9c\x02\n" +
+	"\x1dslotcast/v1/job_service.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15slotcast/v1/job.proto\x1a\x1aslotcast/v1/producer.proto\x1a\x17slotcast/v1/reply.proto\x1a\x16slotcast/v1/work.proto\"\xb9\x02\n" +
 	"\x14JobServiceAddRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x13.slotcast.v1.NewJobR\x04jobs\x125\n" +
@@ -1697,14 +1817,16 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\x05 \x01(\rH\x00R\n" +
 	"partitions\x88\x01\x01\x12'\n" +
-	"\x0fwas_partitioned\x18\x06 \x01(\bR\x0ewasPartitionedB\r\n" +
+	"\x0fwas_partitioned\x18\x06 \x01(\bR\x0ewasPartitioned\x12\x1b\n" +
+	"\tuse_table\x18\a \x01(\bR\buseTableB\r\n" +
 	"\v_partitions\"B\n" +
 	"\x15JobServiceAddResponse\x12)\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x15.slotcast.v1.AddedJobR\x04jobs\"h\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x15.slotcast.v1.AddedJobR\x04jobs\"\x84\x01\n" +
 	"\bAddedJob\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\bR\tduplicate\x12(\n" +
-	"\x05error\x18\x03 \x01(\v2\x12.slotcast.v1.ErrorR\x05error\"}\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.slotcast.v1.ErrorR\x05error\x12\x1a\n" +
+	"\breplaced\x18\x04 \x01(\bR\breplaced\"}\n" +
 	"\x14JobServiceGetRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12\x19\n" +
@@ -1764,14 +1886,15 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x1bJobServiceConfigureResponse\"V\n" +
 	"\x19JobServiceDescribeRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12#\n" +
-	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\xe3\x02\n" +
+	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\x8a\x03\n" +
 	"\x1aJobServiceDescribeResponse\x126\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12.\n" +
 	"\x06counts\x18\x02 \x01(\v2\x16.slotcast.v1.JobCountsR\x06counts\x12;\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2\x1b.slotcast.v1.QueuePartitionR\n" +
 	"partitions\x12_\n" +
-	"\x0edead_of_groups\x18\x04 \x03(\v29.slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntryR\fdeadOfGroups\x1a?\n" +
+	"\x0edead_of_groups\x18\x04 \x03(\v29.slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntryR\fdeadOfGroups\x12%\n" +
+	"\x03ids\x18\x05 \x01(\v2\x13.slotcast.v1.JobIdsR\x03ids\x1a?\n" +
 	"\x11DeadOfGroupsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"h\n" +
@@ -1802,7 +1925,11 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12.\n" +
 	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x18\n" +
-	"\x16JobServiceSeekResponse\"\x88\x01\n" +
+	"\x16JobServiceSeekResponse\"g\n" +
+	"\x18JobServiceShortenRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x125\n" +
+	"\bremember\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bremember\"\x1b\n" +
+	"\x19JobServiceShortenResponse\"\x88\x01\n" +
 	"\x17JobServiceDeleteRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x19\n" +
 	"\x05group\x18\x02 \x01(\tH\x00R\x05group\x88\x01\x01\x12#\n" +
@@ -1812,7 +1939,8 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06_groupB\r\n" +
 	"\v_partitions\"4\n" +
 	"\x18JobServiceDeleteResponse\x12\x18\n" +
-	"\adeleted\x18\x01 \x01(\bR\adeleted2\xb3\t\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted2\x8d\n" +
+	"\n" +
 	"\n" +
 	"JobService\x12L\n" +
 	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12Q\n" +
@@ -1827,7 +1955,8 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\bDescribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a'.slotcast.v1.JobServiceDescribeResponse\x12U\n" +
 	"\x06Locate\x12$.slotcast.v1.JobServiceLocateRequest\x1a%.slotcast.v1.JobServiceLocateResponse\x12X\n" +
 	"\aRedrive\x12%.slotcast.v1.JobServiceRedriveRequest\x1a&.slotcast.v1.JobServiceRedriveResponse\x12O\n" +
-	"\x04Seek\x12\".slotcast.v1.JobServiceSeekRequest\x1a#.slotcast.v1.JobServiceSeekResponse\x12U\n" +
+	"\x04Seek\x12\".slotcast.v1.JobServiceSeekRequest\x1a#.slotcast.v1.JobServiceSeekResponse\x12X\n" +
+	"\aShorten\x12%.slotcast.v1.JobServiceShortenRequest\x1a&.slotcast.v1.JobServiceShortenResponse\x12U\n" +
 	"\x06Delete\x12$.slotcast.v1.JobServiceDeleteRequest\x1a%.slotcast.v1.JobServiceDeleteResponseb\x06proto3"
 
 var (
@@ -1842,7 +1971,7 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceAddRequest)(nil),        // 0: slotcast.v1.JobServiceAddRequest
 	(*JobServiceAddResponse)(nil),       // 1: slotcast.v1.JobServiceAddResponse
@@ -1869,77 +1998,84 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceRedriveResponse)(nil),   // 22: slotcast.v1.JobServiceRedriveResponse
 	(*JobServiceSeekRequest)(nil),       // 23: slotcast.v1.JobServiceSeekRequest
 	(*JobServiceSeekResponse)(nil),      // 24: slotcast.v1.JobServiceSeekResponse
-	(*JobServiceDeleteRequest)(nil),     // 25: slotcast.v1.JobServiceDeleteRequest
-	(*JobServiceDeleteResponse)(nil),    // 26: slotcast.v1.JobServiceDeleteResponse
-	nil,                                 // 27: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	(*NewJob)(nil),                      // 28: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),         // 29: google.protobuf.Duration
-	(*Producer)(nil),                    // 30: slotcast.v1.Producer
-	(*Error)(nil),                       // 31: slotcast.v1.Error
-	(*JobSelector)(nil),                 // 32: slotcast.v1.JobSelector
-	(*Job)(nil),                         // 33: slotcast.v1.Job
-	(JobState)(0),                       // 34: slotcast.v1.JobState
-	(*QueueSettings)(nil),               // 35: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),                   // 36: slotcast.v1.JobCounts
-	(*timestamppb.Timestamp)(nil),       // 37: google.protobuf.Timestamp
-	(*JobServiceWorkRequest)(nil),       // 38: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),      // 39: slotcast.v1.JobServiceWorkResponse
+	(*JobServiceShortenRequest)(nil),    // 25: slotcast.v1.JobServiceShortenRequest
+	(*JobServiceShortenResponse)(nil),   // 26: slotcast.v1.JobServiceShortenResponse
+	(*JobServiceDeleteRequest)(nil),     // 27: slotcast.v1.JobServiceDeleteRequest
+	(*JobServiceDeleteResponse)(nil),    // 28: slotcast.v1.JobServiceDeleteResponse
+	nil,                                 // 29: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	(*NewJob)(nil),                      // 30: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),         // 31: google.protobuf.Duration
+	(*Producer)(nil),                    // 32: slotcast.v1.Producer
+	(*Error)(nil),                       // 33: slotcast.v1.Error
+	(*JobSelector)(nil),                 // 34: slotcast.v1.JobSelector
+	(*Job)(nil),                         // 35: slotcast.v1.Job
+	(JobState)(0),                       // 36: slotcast.v1.JobState
+	(*QueueSettings)(nil),               // 37: slotcast.v1.QueueSettings
+	(*JobCounts)(nil),                   // 38: slotcast.v1.JobCounts
+	(*JobIds)(nil),                      // 39: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil),       // 40: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),       // 41: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),      // 42: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	28, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	29, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	30, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	30, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	31, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	32, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	31, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	32, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	33, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	29, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	33, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	34, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	33, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	33, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	34, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	35, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	31, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	35, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	36, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	35, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
 	9,  // 11: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
-	32, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	32, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	35, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	35, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	36, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	34, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	34, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	37, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	37, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	38, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
 	18, // 17: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	27, // 18: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	36, // 19: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	37, // 20: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 21: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 22: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	38, // 23: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 24: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 25: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 26: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 27: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 28: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 29: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	16, // 30: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	19, // 31: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	21, // 32: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	23, // 33: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	25, // 34: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 35: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 36: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	39, // 37: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 38: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 39: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 40: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 41: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 42: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 43: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	17, // 44: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	20, // 45: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	22, // 46: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	24, // 47: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	26, // 48: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	35, // [35:49] is the sub-list for method output_type
-	21, // [21:35] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	29, // 18: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	39, // 19: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
+	38, // 20: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	40, // 21: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	31, // 22: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
+	0,  // 23: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 24: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	41, // 25: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 26: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 27: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 28: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 29: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 30: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 31: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	16, // 32: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	19, // 33: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	21, // 34: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	23, // 35: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	25, // 36: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
+	27, // 37: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 38: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 39: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	42, // 40: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 41: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 42: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 43: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 44: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 45: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 46: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	17, // 47: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	20, // 48: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	22, // 49: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	24, // 50: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	26, // 51: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
+	28, // 52: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	38, // [38:53] is the sub-list for method output_type
+	23, // [23:38] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -1962,7 +2098,7 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[19].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[21].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[25].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: new(protoregistry.Types),
@@ -1971,7 +2107,7 @@ func file_slotcast_v1_job_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

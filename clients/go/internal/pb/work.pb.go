@@ -157,9 +157,11 @@ type WorkOpen struct {
 	// delivery, so a job that waits in the worker loses no time.
 	ReportsStarts bool `protobuf:"varint,11,opt,name=reports_starts,json=reportsStarts,proto3" json:"reports_starts,omitempty"`
 	// The worker can read `LeasedJob.series` and `confirmed_series`, which are much cheaper for a backlog.
-	TakesSeries   bool `protobuf:"varint,12,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TakesSeries bool `protobuf:"varint,12,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
+	// With `takes_series`: a series may also have jobs with an `id` or a time limit.
+	TakesFullSeries bool `protobuf:"varint,13,opt,name=takes_full_series,json=takesFullSeries,proto3" json:"takes_full_series,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WorkOpen) Reset() {
@@ -272,6 +274,13 @@ func (x *WorkOpen) GetReportsStarts() bool {
 func (x *WorkOpen) GetTakesSeries() bool {
 	if x != nil {
 		return x.TakesSeries
+	}
+	return false
+}
+
+func (x *WorkOpen) GetTakesFullSeries() bool {
+	if x != nil {
+		return x.TakesFullSeries
 	}
 	return false
 }
@@ -740,6 +749,10 @@ type LeasedJob struct {
 	Timeout *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// If set, this message stands for several jobs. Their `data` is the field of that name, and the others are their
 	// `fields`. In `token` and `entry`, replace the `*` with `first` for the first job, and count up from there.
+	//
+	// With `takes_full_series`, the field `id` is the job's `id`, and is valid UTF-8. Neither it nor `timeout-ms`,
+	// `id-unique`, `id-replace` and `id-request` count as `fields`. `timeout` applies to each job. A job that is done
+	// within that time before its start was reported needs no `started`, and can go into `done`.
 	Series *PackedFields `protobuf:"bytes,10,opt,name=series,proto3" json:"series,omitempty"`
 	// See `series`.
 	First         uint32 `protobuf:"varint,11,opt,name=first,proto3" json:"first,omitempty"`
@@ -921,7 +934,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
 	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
 	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\x12,\n" +
-	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\"\xf4\x02\n" +
+	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\"\xa0\x03\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -937,7 +950,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\trelocates\x18\n" +
 	" \x01(\bR\trelocates\x12%\n" +
 	"\x0ereports_starts\x18\v \x01(\bR\rreportsStarts\x12!\n" +
-	"\ftakes_series\x18\f \x01(\bR\vtakesSeries\"S\n" +
+	"\ftakes_series\x18\f \x01(\bR\vtakesSeries\x12*\n" +
+	"\x11takes_full_series\x18\r \x01(\bR\x0ftakesFullSeries\"S\n" +
 	"\vTokenSeries\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\rR\x05first\x12\x14\n" +

@@ -245,6 +245,13 @@ export interface NewJob {
   keepResult: boolean;
   /** At most 64 further fields of its entry, such as a trace context. */
   fields: Field[];
+  /** With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running. */
+  unique: string;
+  /**
+   * Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
+   * default `order`.
+   */
+  replace: boolean;
 }
 
 /** The settings of a queue. In a request, each may be unset. */
@@ -308,6 +315,18 @@ export interface JobCounts {
   dead: bigint;
   /** The number of schedules. */
   schedules: bigint;
+}
+
+/** The ids that a queue remembers, and what they cost on each replica. */
+export interface JobIds {
+  /** How many there are, including those that are strings. */
+  count: bigint;
+  /** Their memory. */
+  memoryBytes: bigint;
+  /** Their disk space. */
+  diskBytes: bigint;
+  /** How many of them are strings, which take far more memory than ids in the table. It may be an estimate. */
+  strings: bigint;
 }
 
 function createBaseJob(): Job {
@@ -1212,6 +1231,8 @@ function createBaseNewJob(): NewJob {
     timeout: undefined,
     keepResult: false,
     fields: [],
+    unique: "",
+    replace: false,
   };
 }
 
@@ -1248,6 +1269,12 @@ export const NewJob: MessageFns<NewJob> = {
     }
     for (const v of message.fields) {
       Field.encode(v!, writer.uint32(82).fork()).join();
+    }
+    if (message.unique !== "") {
+      writer.uint32(90).string(message.unique);
+    }
+    if (message.replace !== false) {
+      writer.uint32(96).bool(message.replace);
     }
     return writer;
   },
@@ -1345,6 +1372,22 @@ export const NewJob: MessageFns<NewJob> = {
             message.fields.push(Field.decode(reader, reader.uint32()));
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.unique = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.replace = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1383,6 +1426,8 @@ export const NewJob: MessageFns<NewJob> = {
       fields: globalThis.Array.isArray(object?.fields)
         ? object.fields.map((e: any) => Field.fromJSON(e))
         : [],
+      unique: isSet(object.unique) ? globalThis.String(object.unique) : "",
+      replace: isSet(object.replace) ? globalThis.Boolean(object.replace) : false,
     };
   },
 
@@ -1415,6 +1460,12 @@ export const NewJob: MessageFns<NewJob> = {
     }
     if (message.fields?.length) {
       obj.fields = message.fields.map((e) => Field.toJSON(e));
+    }
+    if (message.unique !== "") {
+      obj.unique = message.unique;
+    }
+    if (message.replace !== false) {
+      obj.replace = message.replace;
     }
     return obj;
   },
@@ -1453,6 +1504,8 @@ export const NewJob: MessageFns<NewJob> = {
       : undefined;
     message.keepResult = object.keepResult ?? false;
     message.fields = object.fields?.map((e) => Field.fromPartial(e)) || [];
+    message.unique = object.unique ?? "";
+    message.replace = object.replace ?? false;
     return message;
   },
 };
@@ -1848,6 +1901,145 @@ export const JobCounts: MessageFns<JobCounts> = {
     message.done = (object.done !== undefined && object.done !== null) ? BigInt(object.done) : 0n;
     message.dead = (object.dead !== undefined && object.dead !== null) ? BigInt(object.dead) : 0n;
     message.schedules = (object.schedules !== undefined && object.schedules !== null) ? BigInt(object.schedules) : 0n;
+    return message;
+  },
+};
+
+function createBaseJobIds(): JobIds {
+  return { count: 0n, memoryBytes: 0n, diskBytes: 0n, strings: 0n };
+}
+
+export const JobIds: MessageFns<JobIds> = {
+  encode(message: JobIds, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0n) {
+      if (BigInt.asUintN(64, message.count) !== message.count) {
+        throw new globalThis.Error("value provided for field message.count of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.count);
+    }
+    if (message.memoryBytes !== 0n) {
+      if (BigInt.asUintN(64, message.memoryBytes) !== message.memoryBytes) {
+        throw new globalThis.Error("value provided for field message.memoryBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.memoryBytes);
+    }
+    if (message.diskBytes !== 0n) {
+      if (BigInt.asUintN(64, message.diskBytes) !== message.diskBytes) {
+        throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.diskBytes);
+    }
+    if (message.strings !== 0n) {
+      if (BigInt.asUintN(64, message.strings) !== message.strings) {
+        throw new globalThis.Error("value provided for field message.strings of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.strings);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobIds {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobIds();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.memoryBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.diskBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.strings = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobIds {
+    return {
+      count: isSet(object.count) ? BigInt(object.count) : 0n,
+      memoryBytes: isSet(object.memoryBytes)
+        ? BigInt(object.memoryBytes)
+        : isSet(object.memory_bytes)
+        ? BigInt(object.memory_bytes)
+        : 0n,
+      diskBytes: isSet(object.diskBytes)
+        ? BigInt(object.diskBytes)
+        : isSet(object.disk_bytes)
+        ? BigInt(object.disk_bytes)
+        : 0n,
+      strings: isSet(object.strings) ? BigInt(object.strings) : 0n,
+    };
+  },
+
+  toJSON(message: JobIds): unknown {
+    const obj: any = {};
+    if (message.count !== 0n) {
+      obj.count = message.count.toString();
+    }
+    if (message.memoryBytes !== 0n) {
+      obj.memoryBytes = message.memoryBytes.toString();
+    }
+    if (message.diskBytes !== 0n) {
+      obj.diskBytes = message.diskBytes.toString();
+    }
+    if (message.strings !== 0n) {
+      obj.strings = message.strings.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobIds>): JobIds {
+    return JobIds.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobIds>): JobIds {
+    const message = createBaseJobIds();
+    message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
+    message.memoryBytes = (object.memoryBytes !== undefined && object.memoryBytes !== null)
+      ? BigInt(object.memoryBytes)
+      : 0n;
+    message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
+    message.strings = (object.strings !== undefined && object.strings !== null) ? BigInt(object.strings) : 0n;
     return message;
   },
 };

@@ -25,6 +25,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import {
   Job,
   JobCounts,
+  JobIds,
   JobSelector,
   JobState,
   jobStateFromJSON,
@@ -66,6 +67,11 @@ export interface JobServiceAddRequest {
     | undefined;
   /** The queue has had partitions, as its entries tell. If it was deleted, the jobs fail and make no plain queue. */
   wasPartitioned: boolean;
+  /**
+   * Keeps the ids in the queue's table on disk, and not as two strings each in memory. Always set it, unless a program
+   * scans or watches those strings. Below cluster version 16 it has no effect. `unique` and `replace` imply it.
+   */
+  useTable: boolean;
 }
 
 /** Response message for JobService.Add and AddBatch. */
@@ -81,7 +87,11 @@ export interface AddedJob {
   /** It was not added, because the queue remembers its `id`. */
   duplicate: boolean;
   /** Set if it has failed. */
-  error: Error | undefined;
+  error:
+    | Error
+    | undefined;
+  /** It has taken the place of a delayed job with its `id`. */
+  replaced: boolean;
 }
 
 /** Request message for JobService.Get. */
@@ -247,6 +257,8 @@ export interface JobServiceDescribeResponse {
   partitions: QueuePartition[];
   /** How many dead jobs each further group has. */
   deadOfGroups: { [key: string]: bigint };
+  /** Unset below cluster version 16. */
+  ids: JobIds | undefined;
 }
 
 export interface JobServiceDescribeResponse_DeadOfGroupsEntry {
@@ -324,6 +336,18 @@ export interface JobServiceSeekRequest {
 export interface JobServiceSeekResponse {
 }
 
+/** Request message for JobService.Shorten. */
+export interface JobServiceShortenRequest {
+  /** The queue's name. */
+  queue: string;
+  /** The jobs are treated as if they had been added with this `remember`, unless theirs was shorter; required. */
+  remember: Duration | undefined;
+}
+
+/** Response message for JobService.Shorten. */
+export interface JobServiceShortenResponse {
+}
+
 /** Request message for JobService.Delete. */
 export interface JobServiceDeleteRequest {
   /** The queue's name. */
@@ -350,6 +374,7 @@ function createBaseJobServiceAddRequest(): JobServiceAddRequest {
     producer: undefined,
     partitions: undefined,
     wasPartitioned: false,
+    useTable: false,
   };
 }
 
@@ -372,6 +397,9 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
     }
     if (message.wasPartitioned !== false) {
       writer.uint32(48).bool(message.wasPartitioned);
+    }
+    if (message.useTable !== false) {
+      writer.uint32(56).bool(message.useTable);
     }
     return writer;
   },
@@ -437,6 +465,14 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
             message.wasPartitioned = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.useTable = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -461,6 +497,11 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
         : isSet(object.was_partitioned)
         ? globalThis.Boolean(object.was_partitioned)
         : false,
+      useTable: isSet(object.useTable)
+        ? globalThis.Boolean(object.useTable)
+        : isSet(object.use_table)
+        ? globalThis.Boolean(object.use_table)
+        : false,
     };
   },
 
@@ -484,6 +525,9 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
     if (message.wasPartitioned !== false) {
       obj.wasPartitioned = message.wasPartitioned;
     }
+    if (message.useTable !== false) {
+      obj.useTable = message.useTable;
+    }
     return obj;
   },
 
@@ -502,6 +546,7 @@ export const JobServiceAddRequest: MessageFns<JobServiceAddRequest> = {
       : undefined;
     message.partitions = object.partitions ?? undefined;
     message.wasPartitioned = object.wasPartitioned ?? false;
+    message.useTable = object.useTable ?? false;
     return message;
   },
 };
@@ -574,7 +619,7 @@ export const JobServiceAddResponse: MessageFns<JobServiceAddResponse> = {
 };
 
 function createBaseAddedJob(): AddedJob {
-  return { entry: "", duplicate: false, error: undefined };
+  return { entry: "", duplicate: false, error: undefined, replaced: false };
 }
 
 export const AddedJob: MessageFns<AddedJob> = {
@@ -587,6 +632,9 @@ export const AddedJob: MessageFns<AddedJob> = {
     }
     if (message.error !== undefined) {
       Error.encode(message.error, writer.uint32(26).fork()).join();
+    }
+    if (message.replaced !== false) {
+      writer.uint32(32).bool(message.replaced);
     }
     return writer;
   },
@@ -628,6 +676,14 @@ export const AddedJob: MessageFns<AddedJob> = {
             message.error = Error.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.replaced = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -645,6 +701,7 @@ export const AddedJob: MessageFns<AddedJob> = {
       entry: isSet(object.entry) ? globalThis.String(object.entry) : "",
       duplicate: isSet(object.duplicate) ? globalThis.Boolean(object.duplicate) : false,
       error: isSet(object.error) ? Error.fromJSON(object.error) : undefined,
+      replaced: isSet(object.replaced) ? globalThis.Boolean(object.replaced) : false,
     };
   },
 
@@ -659,6 +716,9 @@ export const AddedJob: MessageFns<AddedJob> = {
     if (message.error !== undefined) {
       obj.error = Error.toJSON(message.error);
     }
+    if (message.replaced !== false) {
+      obj.replaced = message.replaced;
+    }
     return obj;
   },
 
@@ -670,6 +730,7 @@ export const AddedJob: MessageFns<AddedJob> = {
     message.entry = object.entry ?? "";
     message.duplicate = object.duplicate ?? false;
     message.error = (object.error !== undefined && object.error !== null) ? Error.fromPartial(object.error) : undefined;
+    message.replaced = object.replaced ?? false;
     return message;
   },
 };
@@ -2026,7 +2087,7 @@ export const JobServiceDescribeRequest: MessageFns<JobServiceDescribeRequest> = 
 };
 
 function createBaseJobServiceDescribeResponse(): JobServiceDescribeResponse {
-  return { settings: undefined, counts: undefined, partitions: [], deadOfGroups: {} };
+  return { settings: undefined, counts: undefined, partitions: [], deadOfGroups: {}, ids: undefined };
 }
 
 export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> = {
@@ -2043,6 +2104,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
     globalThis.Object.entries(message.deadOfGroups).forEach(([key, value]: [string, bigint]) => {
       JobServiceDescribeResponse_DeadOfGroupsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
+    if (message.ids !== undefined) {
+      JobIds.encode(message.ids, writer.uint32(42).fork()).join();
+    }
     return writer;
   },
 
@@ -2094,6 +2158,14 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
             }
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.ids = JobIds.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2140,6 +2212,7 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
           {},
         )
         : {},
+      ids: isSet(object.ids) ? JobIds.fromJSON(object.ids) : undefined,
     };
   },
 
@@ -2162,6 +2235,9 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
           obj.deadOfGroups[k] = v.toString();
         });
       }
+    }
+    if (message.ids !== undefined) {
+      obj.ids = JobIds.toJSON(message.ids);
     }
     return obj;
   },
@@ -2187,6 +2263,7 @@ export const JobServiceDescribeResponse: MessageFns<JobServiceDescribeResponse> 
       },
       {},
     );
+    message.ids = (object.ids !== undefined && object.ids !== null) ? JobIds.fromPartial(object.ids) : undefined;
     return message;
   },
 };
@@ -2920,6 +2997,145 @@ export const JobServiceSeekResponse: MessageFns<JobServiceSeekResponse> = {
   },
 };
 
+function createBaseJobServiceShortenRequest(): JobServiceShortenRequest {
+  return { queue: "", remember: undefined };
+}
+
+export const JobServiceShortenRequest: MessageFns<JobServiceShortenRequest> = {
+  encode(message: JobServiceShortenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.remember !== undefined) {
+      Duration.encode(message.remember, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceShortenRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceShortenRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.remember = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceShortenRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      remember: isSet(object.remember) ? Duration.fromJSON(object.remember) : undefined,
+    };
+  },
+
+  toJSON(message: JobServiceShortenRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.remember !== undefined) {
+      obj.remember = Duration.toJSON(message.remember);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceShortenRequest>): JobServiceShortenRequest {
+    return JobServiceShortenRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceShortenRequest>): JobServiceShortenRequest {
+    const message = createBaseJobServiceShortenRequest();
+    message.queue = object.queue ?? "";
+    message.remember = (object.remember !== undefined && object.remember !== null)
+      ? Duration.fromPartial(object.remember)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseJobServiceShortenResponse(): JobServiceShortenResponse {
+  return {};
+}
+
+export const JobServiceShortenResponse: MessageFns<JobServiceShortenResponse> = {
+  encode(_: JobServiceShortenResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceShortenResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceShortenResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): JobServiceShortenResponse {
+    return {};
+  },
+
+  toJSON(_: JobServiceShortenResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceShortenResponse>): JobServiceShortenResponse {
+    return JobServiceShortenResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<JobServiceShortenResponse>): JobServiceShortenResponse {
+    const message = createBaseJobServiceShortenResponse();
+    return message;
+  },
+};
+
 function createBaseJobServiceDeleteRequest(): JobServiceDeleteRequest {
   return { queue: "", group: undefined, partitions: undefined };
 }
@@ -3262,6 +3478,21 @@ export const JobServiceService = {
       Buffer.from(JobServiceSeekResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceSeekResponse => JobServiceSeekResponse.decode(value),
   },
+  /**
+   * Shortens the time of the ids and results that a queue has now (XJOB SHORTEN). It needs cluster version 16, and is
+   * safe to repeat.
+   */
+  shorten: {
+    path: "/slotcast.v1.JobService/Shorten" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceShortenRequest): Buffer =>
+      Buffer.from(JobServiceShortenRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceShortenRequest => JobServiceShortenRequest.decode(value),
+    responseSerialize: (value: JobServiceShortenResponse): Buffer =>
+      Buffer.from(JobServiceShortenResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceShortenResponse => JobServiceShortenResponse.decode(value),
+  },
   /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
   delete: {
     path: "/slotcast.v1.JobService/Delete" as const,
@@ -3313,6 +3544,11 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   redrive: handleUnaryCall<JobServiceRedriveRequest, JobServiceRedriveResponse>;
   /** Lets a group go on from a time, and creates it if it is missing (XGROUP SETID). */
   seek: handleUnaryCall<JobServiceSeekRequest, JobServiceSeekResponse>;
+  /**
+   * Shortens the time of the ids and results that a queue has now (XJOB SHORTEN). It needs cluster version 16, and is
+   * safe to repeat.
+   */
+  shorten: handleUnaryCall<JobServiceShortenRequest, JobServiceShortenResponse>;
   /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
   delete: handleUnaryCall<JobServiceDeleteRequest, JobServiceDeleteResponse>;
 }
@@ -3526,6 +3762,25 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceSeekResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Shortens the time of the ids and results that a queue has now (XJOB SHORTEN). It needs cluster version 16, and is
+   * safe to repeat.
+   */
+  shorten(
+    request: JobServiceShortenRequest,
+    callback: (error: ServiceError | null, response: JobServiceShortenResponse) => void,
+  ): ClientUnaryCall;
+  shorten(
+    request: JobServiceShortenRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceShortenResponse) => void,
+  ): ClientUnaryCall;
+  shorten(
+    request: JobServiceShortenRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceShortenResponse) => void,
   ): ClientUnaryCall;
   /** Deletes a queue with all its jobs, records and ids, or one of its groups. Repeat it after an error. */
   delete(

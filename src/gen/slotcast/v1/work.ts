@@ -78,6 +78,8 @@ export interface WorkOpen {
   reportsStarts: boolean;
   /** The worker can read `LeasedJob.series` and `confirmed_series`, which are much cheaper for a backlog. */
   takesSeries: boolean;
+  /** With `takes_series`: a series may also have jobs with an `id` or a time limit. */
+  takesFullSeries: boolean;
 }
 
 /** The tokens of consecutive jobs of one series. */
@@ -185,6 +187,10 @@ export interface LeasedJob {
   /**
    * If set, this message stands for several jobs. Their `data` is the field of that name, and the others are their
    * `fields`. In `token` and `entry`, replace the `*` with `first` for the first job, and count up from there.
+   *
+   * With `takes_full_series`, the field `id` is the job's `id`, and is valid UTF-8. Neither it nor `timeout-ms`,
+   * `id-unique`, `id-replace` and `id-request` count as `fields`. `timeout` applies to each job. A job that is done
+   * within that time before its start was reported needs no `started`, and can go into `done`.
    */
   series:
     | PackedFields
@@ -384,6 +390,7 @@ function createBaseWorkOpen(): WorkOpen {
     relocates: false,
     reportsStarts: false,
     takesSeries: false,
+    takesFullSeries: false,
   };
 }
 
@@ -428,6 +435,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.takesSeries !== false) {
       writer.uint32(96).bool(message.takesSeries);
+    }
+    if (message.takesFullSeries !== false) {
+      writer.uint32(104).bool(message.takesFullSeries);
     }
     return writer;
   },
@@ -551,6 +561,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.takesSeries = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.takesFullSeries = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -586,6 +604,11 @@ export const WorkOpen: MessageFns<WorkOpen> = {
         ? globalThis.Boolean(object.takesSeries)
         : isSet(object.takes_series)
         ? globalThis.Boolean(object.takes_series)
+        : false,
+      takesFullSeries: isSet(object.takesFullSeries)
+        ? globalThis.Boolean(object.takesFullSeries)
+        : isSet(object.takes_full_series)
+        ? globalThis.Boolean(object.takes_full_series)
         : false,
     };
   },
@@ -628,6 +651,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.takesSeries !== false) {
       obj.takesSeries = message.takesSeries;
     }
+    if (message.takesFullSeries !== false) {
+      obj.takesFullSeries = message.takesFullSeries;
+    }
     return obj;
   },
 
@@ -650,6 +676,7 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.relocates = object.relocates ?? false;
     message.reportsStarts = object.reportsStarts ?? false;
     message.takesSeries = object.takesSeries ?? false;
+    message.takesFullSeries = object.takesFullSeries ?? false;
     return message;
   },
 };

@@ -5,7 +5,7 @@ from typing import TypedDict
 
 from .._arguments import Duration, flag, milliseconds, name_of
 
-OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result"])
+OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace"])
 FURTHER_FIELDS_MAX = 64
 # For each field: the key and the type of its option in JSON.
 OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
@@ -13,6 +13,8 @@ OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
     'order': ('order', str),
     'timeout-ms': ('timeoutMs', int),
     'keep-result': ('keepResult', bool),
+    'id-unique': ('unique', str),
+    'id-replace': ('replace', bool),
 }
 
 
@@ -26,12 +28,18 @@ class EntryOptions:
     'An attempt fails after this time. If unset, the time limit of its group or queue applies.'
     keep_result: bool = False
     "Stores the handler's result, so that you can get it or wait for it later."
+    unique: str | None = None
+    'With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.'
+    replace: bool = False
+    'Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`.'
 
 
 class RunKeywords(TypedDict, total=False):
     id: str | None
     order: str | None
     timeout: Duration | None
+    unique: str | None
+    replace: bool
 
 
 class EntryKeywords(RunKeywords, total=False):
@@ -49,7 +57,19 @@ def write_options(job: EntryOptions, fields: list[bytes]) -> None:
         if not job.id:
             raise ValueError('keep_result needs an id')
         fields += b'keep-result', b"1"
+    if job.unique is not None:
+        if not job.id:
+            raise ValueError('unique needs an id')
+        fields += b'id-unique', name_of(job.unique, "unique")
+    if flag(job.replace, "replace"):
+        if not job.id:
+            raise ValueError('replace needs an id')
+        fields += b'id-replace', b"1"
 
 
 def version_needed(job: EntryOptions) -> tuple[int, str] | None:
+    if job.unique:
+        return 16, 'unique'
+    if job.replace:
+        return 16, 'replace'
     return None

@@ -114,7 +114,7 @@ class JobSelector(_message.Message):
     def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., schedule: _Optional[str] = ...) -> None: ...
 
 class NewJob(_message.Message):
-    __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields")
+    __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields", "unique", "replace")
     DATA_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     ORDER_FIELD_NUMBER: _ClassVar[int]
@@ -125,6 +125,8 @@ class NewJob(_message.Message):
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     KEEP_RESULT_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
+    UNIQUE_FIELD_NUMBER: _ClassVar[int]
+    REPLACE_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     id: str
     order: str
@@ -135,7 +137,9 @@ class NewJob(_message.Message):
     timeout: _duration_pb2.Duration
     keep_result: bool
     fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
-    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ...) -> None: ...
+    unique: str
+    replace: bool
+    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., unique: _Optional[str] = ..., replace: bool = ...) -> None: ...
 
 class QueueSettings(_message.Message):
     __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused", "retention", "groups")
@@ -174,3 +178,15 @@ class JobCounts(_message.Message):
     dead: int
     schedules: int
     def __init__(self, delayed: _Optional[int] = ..., waiting: _Optional[int] = ..., running: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., schedules: _Optional[int] = ...) -> None: ...
+
+class JobIds(_message.Message):
+    __slots__ = ("count", "memory_bytes", "disk_bytes", "strings")
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
+    STRINGS_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    memory_bytes: int
+    disk_bytes: int
+    strings: int
+    def __init__(self, count: _Optional[int] = ..., memory_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., strings: _Optional[int] = ...) -> None: ...

@@ -12,20 +12,22 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceAddRequest(_message.Message):
-    __slots__ = ("queue", "jobs", "remember", "producer", "partitions", "was_partitioned")
+    __slots__ = ("queue", "jobs", "remember", "producer", "partitions", "was_partitioned", "use_table")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     REMEMBER_FIELD_NUMBER: _ClassVar[int]
     PRODUCER_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     WAS_PARTITIONED_FIELD_NUMBER: _ClassVar[int]
+    USE_TABLE_FIELD_NUMBER: _ClassVar[int]
     queue: str
     jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
     remember: _duration_pb2.Duration
     producer: _producer_pb2.Producer
     partitions: int
     was_partitioned: bool
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ..., partitions: _Optional[int] = ..., was_partitioned: bool = ...) -> None: ...
+    use_table: bool
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ..., partitions: _Optional[int] = ..., was_partitioned: bool = ..., use_table: bool = ...) -> None: ...
 
 class JobServiceAddResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -34,14 +36,16 @@ class JobServiceAddResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[AddedJob, _Mapping]]] = ...) -> None: ...
 
 class AddedJob(_message.Message):
-    __slots__ = ("entry", "duplicate", "error")
+    __slots__ = ("entry", "duplicate", "error", "replaced")
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
+    REPLACED_FIELD_NUMBER: _ClassVar[int]
     entry: str
     duplicate: bool
     error: _reply_pb2.Error
-    def __init__(self, entry: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ...) -> None: ...
+    replaced: bool
+    def __init__(self, entry: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., replaced: bool = ...) -> None: ...
 
 class JobServiceGetRequest(_message.Message):
     __slots__ = ("queue", "job", "group")
@@ -170,7 +174,7 @@ class JobServiceDescribeRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., allow_partial: bool = ...) -> None: ...
 
 class JobServiceDescribeResponse(_message.Message):
-    __slots__ = ("settings", "counts", "partitions", "dead_of_groups")
+    __slots__ = ("settings", "counts", "partitions", "dead_of_groups", "ids")
     class DeadOfGroupsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -182,11 +186,13 @@ class JobServiceDescribeResponse(_message.Message):
     COUNTS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     DEAD_OF_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    IDS_FIELD_NUMBER: _ClassVar[int]
     settings: _job_pb2.QueueSettings
     counts: _job_pb2.JobCounts
     partitions: _containers.RepeatedCompositeFieldContainer[QueuePartition]
     dead_of_groups: _containers.ScalarMap[str, int]
-    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., partitions: _Optional[_Iterable[_Union[QueuePartition, _Mapping]]] = ..., dead_of_groups: _Optional[_Mapping[str, int]] = ...) -> None: ...
+    ids: _job_pb2.JobIds
+    def __init__(self, settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., counts: _Optional[_Union[_job_pb2.JobCounts, _Mapping]] = ..., partitions: _Optional[_Iterable[_Union[QueuePartition, _Mapping]]] = ..., dead_of_groups: _Optional[_Mapping[str, int]] = ..., ids: _Optional[_Union[_job_pb2.JobIds, _Mapping]] = ...) -> None: ...
 
 class QueuePartition(_message.Message):
     __slots__ = ("key", "counts", "error")
@@ -245,6 +251,18 @@ class JobServiceSeekRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceSeekResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class JobServiceShortenRequest(_message.Message):
+    __slots__ = ("queue", "remember")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    REMEMBER_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    remember: _duration_pb2.Duration
+    def __init__(self, queue: _Optional[str] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class JobServiceShortenResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 

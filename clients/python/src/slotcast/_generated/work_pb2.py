@@ -17,7 +17,7 @@ from . import job_pb2 as slotcast_dot_v1_dot_job__pb2
 from . import stream_pb2 as slotcast_dot_v1_dot_stream__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16slotcast/v1/work.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\x83\x02\n\x15JobServiceWorkRequest\x12#\n\x04open\x18\x01 \x01(\x0b\x32\x15.slotcast.v1.WorkOpen\x12\x0f\n\x07running\x18\x02 \x03(\t\x12*\n\x08progress\x18\x03 \x03(\x0b\x32\x18.slotcast.v1.JobProgress\x12)\n\x08outcomes\x18\x04 \x03(\x0b\x32\x17.slotcast.v1.JobOutcome\x12\r\n\x05\x64rain\x18\x05 \x01(\x08\x12&\n\x07started\x18\x06 \x03(\x0b\x32\x15.slotcast.v1.JobStart\x12&\n\x04\x64one\x18\x07 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\xfe\x01\n\x08WorkOpen\x12\x0e\n\x06queues\x18\x01 \x03(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x13\n\x0b\x63oncurrency\x18\x04 \x01(\r\x12,\n\x08settings\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12\x0c\n\x04held\x18\x06 \x03(\t\x12\x0f\n\x07resumes\x18\x07 \x01(\x08\x12\x0c\n\x04keys\x18\x08 \x03(\x0c\x12\x12\n\npartitions\x18\t \x03(\r\x12\x11\n\trelocates\x18\n \x01(\x08\x12\x16\n\x0ereports_starts\x18\x0b \x01(\x08\x12\x14\n\x0ctakes_series\x18\x0c \x01(\x08\"<\n\x0bTokenSeries\x12\x0f\n\x07pattern\x18\x01 \x01(\t\x12\r\n\x05\x66irst\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\"E\n\x08JobStart\x12\r\n\x05token\x18\x01 \x01(\t\x12*\n\x07\x65lapsed\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"+\n\x0bJobProgress\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x0c\"\xe5\x01\n\nJobOutcome\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x04\x64one\x18\x02 \x01(\x0cH\x00\x12\x1d\n\x13\x64one_without_result\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x66\x61iled\x18\x04 \x01(\tH\x00\x12\x12\n\x08rejected\x18\x05 \x01(\tH\x00\x12-\n\x08released\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12-\n\x07\x66\x61ilure\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.JobFailureH\x01\x88\x01\x01\x42\t\n\x07outcomeB\n\n\x08_failure\"\x94\x02\n\x16JobServiceWorkResponse\x12\x11\n\tconfirmed\x18\x01 \x03(\t\x12/\n\tcancelled\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.JobCancellation\x12$\n\x04jobs\x18\x03 \x03(\x0b\x32\x16.slotcast.v1.LeasedJob\x12\'\n\x04ping\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x10\n\x08warnings\x18\x06 \x03(\t\x12\x12\n\npartitions\x18\x07 \x03(\r\x12\x32\n\x10\x63onfirmed_series\x18\x08 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\x83\x02\n\tLeasedJob\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\r\n\x05\x65ntry\x18\x03 \x01(\t\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x05 \x01(\x0c\x12\x10\n\x08\x64\x65livery\x18\x06 \x01(\r\x12\x13\n\x0bkeep_result\x18\x07 \x01(\x08\x12\"\n\x06\x66ields\x18\x08 \x03(\x0b\x32\x12.slotcast.v1.Field\x12*\n\x07timeout\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x06series\x18\n \x01(\x0b\x32\x19.slotcast.v1.PackedFields\x12\r\n\x05\x66irst\x18\x0b \x01(\r\"0\n\x0fJobCancellation\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x06reason\x18\x02 \x01(\tb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16slotcast/v1/work.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\x83\x02\n\x15JobServiceWorkRequest\x12#\n\x04open\x18\x01 \x01(\x0b\x32\x15.slotcast.v1.WorkOpen\x12\x0f\n\x07running\x18\x02 \x03(\t\x12*\n\x08progress\x18\x03 \x03(\x0b\x32\x18.slotcast.v1.JobProgress\x12)\n\x08outcomes\x18\x04 \x03(\x0b\x32\x17.slotcast.v1.JobOutcome\x12\r\n\x05\x64rain\x18\x05 \x01(\x08\x12&\n\x07started\x18\x06 \x03(\x0b\x32\x15.slotcast.v1.JobStart\x12&\n\x04\x64one\x18\x07 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\x99\x02\n\x08WorkOpen\x12\x0e\n\x06queues\x18\x01 \x03(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x13\n\x0b\x63oncurrency\x18\x04 \x01(\r\x12,\n\x08settings\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12\x0c\n\x04held\x18\x06 \x03(\t\x12\x0f\n\x07resumes\x18\x07 \x01(\x08\x12\x0c\n\x04keys\x18\x08 \x03(\x0c\x12\x12\n\npartitions\x18\t \x03(\r\x12\x11\n\trelocates\x18\n \x01(\x08\x12\x16\n\x0ereports_starts\x18\x0b \x01(\x08\x12\x14\n\x0ctakes_series\x18\x0c \x01(\x08\x12\x19\n\x11takes_full_series\x18\r \x01(\x08\"<\n\x0bTokenSeries\x12\x0f\n\x07pattern\x18\x01 \x01(\t\x12\r\n\x05\x66irst\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\"E\n\x08JobStart\x12\r\n\x05token\x18\x01 \x01(\t\x12*\n\x07\x65lapsed\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"+\n\x0bJobProgress\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x0c\"\xe5\x01\n\nJobOutcome\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x04\x64one\x18\x02 \x01(\x0cH\x00\x12\x1d\n\x13\x64one_without_result\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x66\x61iled\x18\x04 \x01(\tH\x00\x12\x12\n\x08rejected\x18\x05 \x01(\tH\x00\x12-\n\x08released\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12-\n\x07\x66\x61ilure\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.JobFailureH\x01\x88\x01\x01\x42\t\n\x07outcomeB\n\n\x08_failure\"\x94\x02\n\x16JobServiceWorkResponse\x12\x11\n\tconfirmed\x18\x01 \x03(\t\x12/\n\tcancelled\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.JobCancellation\x12$\n\x04jobs\x18\x03 \x03(\x0b\x32\x16.slotcast.v1.LeasedJob\x12\'\n\x04ping\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x10\n\x08warnings\x18\x06 \x03(\t\x12\x12\n\npartitions\x18\x07 \x03(\r\x12\x32\n\x10\x63onfirmed_series\x18\x08 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\x83\x02\n\tLeasedJob\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\r\n\x05\x65ntry\x18\x03 \x01(\t\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x05 \x01(\x0c\x12\x10\n\x08\x64\x65livery\x18\x06 \x01(\r\x12\x13\n\x0bkeep_result\x18\x07 \x01(\x08\x12\"\n\x06\x66ields\x18\x08 \x03(\x0b\x32\x12.slotcast.v1.Field\x12*\n\x07timeout\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x06series\x18\n \x01(\x0b\x32\x19.slotcast.v1.PackedFields\x12\r\n\x05\x66irst\x18\x0b \x01(\r\"0\n\x0fJobCancellation\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x06reason\x18\x02 \x01(\tb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -27,19 +27,19 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_JOBSERVICEWORKREQUEST']._serialized_start=121
   _globals['_JOBSERVICEWORKREQUEST']._serialized_end=380
   _globals['_WORKOPEN']._serialized_start=383
-  _globals['_WORKOPEN']._serialized_end=637
-  _globals['_TOKENSERIES']._serialized_start=639
-  _globals['_TOKENSERIES']._serialized_end=699
-  _globals['_JOBSTART']._serialized_start=701
-  _globals['_JOBSTART']._serialized_end=770
-  _globals['_JOBPROGRESS']._serialized_start=772
-  _globals['_JOBPROGRESS']._serialized_end=815
-  _globals['_JOBOUTCOME']._serialized_start=818
-  _globals['_JOBOUTCOME']._serialized_end=1047
-  _globals['_JOBSERVICEWORKRESPONSE']._serialized_start=1050
-  _globals['_JOBSERVICEWORKRESPONSE']._serialized_end=1326
-  _globals['_LEASEDJOB']._serialized_start=1329
-  _globals['_LEASEDJOB']._serialized_end=1588
-  _globals['_JOBCANCELLATION']._serialized_start=1590
-  _globals['_JOBCANCELLATION']._serialized_end=1638
+  _globals['_WORKOPEN']._serialized_end=664
+  _globals['_TOKENSERIES']._serialized_start=666
+  _globals['_TOKENSERIES']._serialized_end=726
+  _globals['_JOBSTART']._serialized_start=728
+  _globals['_JOBSTART']._serialized_end=797
+  _globals['_JOBPROGRESS']._serialized_start=799
+  _globals['_JOBPROGRESS']._serialized_end=842
+  _globals['_JOBOUTCOME']._serialized_start=845
+  _globals['_JOBOUTCOME']._serialized_end=1074
+  _globals['_JOBSERVICEWORKRESPONSE']._serialized_start=1077
+  _globals['_JOBSERVICEWORKRESPONSE']._serialized_end=1353
+  _globals['_LEASEDJOB']._serialized_start=1356
+  _globals['_LEASEDJOB']._serialized_end=1615
+  _globals['_JOBCANCELLATION']._serialized_start=1617
+  _globals['_JOBCANCELLATION']._serialized_end=1665
 # @@protoc_insertion_point(module_scope)

@@ -19,7 +19,9 @@ public abstract class EntryOptions {
       "id",
       "order",
       "timeout-ms",
-      "keep-result");
+      "keep-result",
+      "id-unique",
+      "id-replace");
 
   final JobOuterClass.NewJob job;
 
@@ -55,10 +57,27 @@ public abstract class EntryOptions {
     return job.getKeepResult();
   }
 
+  /**
+   * With the value {@code unfinished}, the {@code id} is taken only while its job is delayed, waiting or running.
+   */
+  public Optional<String> unique() {
+    return Values.text(job.getUnique());
+  }
+
+  /**
+   * Replaces a delayed job with this {@code id} that has not arrived yet, and otherwise adds a new job. The {@code
+   * id} is then the default {@code order}.
+   */
+  public boolean replace() {
+    return job.getReplace();
+  }
+
   /** Whether a node may refuse one of these options. */
   static boolean mayHaveInvalidOption(JobOuterClass.NewJob job) {
     if (job.hasTimeout() && !Values.isUsual(job.getTimeout(), 1)) return true;
     if (job.getKeepResult() && !(!job.getId().isEmpty())) return true;
+    if (!job.getUnique().isEmpty() && !(!job.getId().isEmpty())) return true;
+    if (job.getReplace() && !(!job.getId().isEmpty())) return true;
     return false;
   }
 
@@ -70,11 +89,21 @@ public abstract class EntryOptions {
       throw new IllegalArgumentException("the option keepResult needs the option id");
     }
     if (job.getKeepResult()) options.put("keepResult", job.getKeepResult());
+    if (!job.getUnique().isEmpty() && !(!job.getId().isEmpty())) {
+      throw new IllegalArgumentException("the option unique needs the option id");
+    }
+    if (!job.getUnique().isEmpty()) options.put("unique", job.getUnique());
+    if (job.getReplace() && !(!job.getId().isEmpty())) {
+      throw new IllegalArgumentException("the option replace needs the option id");
+    }
+    if (job.getReplace()) options.put("replace", job.getReplace());
     return options;
   }
 
   /** Throws if the cluster is so old that it would ignore one of the options. */
   void requireVersions(Jobs jobs) {
+    if (!job.getUnique().isEmpty()) jobs.requireVersion(16, "the option unique");
+    if (job.getReplace()) jobs.requireVersion(16, "the option replace");
   }
 
   /** The methods of {@link AddOptions.Builder} for these options. */
@@ -112,6 +141,23 @@ public abstract class EntryOptions {
      */
     public AddOptions.Builder keepResult(boolean keepResult) {
       job.setKeepResult(keepResult);
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * With the value {@code unfinished}, the {@code id} is taken only while its job is delayed, waiting or running.
+     */
+    public AddOptions.Builder unique(String unique) {
+      job.setUnique(Values.name("the unique", unique));
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * Replaces a delayed job with this {@code id} that has not arrived yet, and otherwise adds a new job. The {@code
+     * id} is then the default {@code order}.
+     */
+    public AddOptions.Builder replace(boolean replace) {
+      job.setReplace(replace);
       return (AddOptions.Builder) this;
     }
   }
