@@ -13,8 +13,13 @@ import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 type Figures = ReadonlyMap<string, Reply>
 export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
 
+/** See `JobIds` in job.proto. */
+export type JobIds = Readonly<Record<'count' | 'memoryBytes' | 'diskBytes' | 'strings', number>>
+
 export type QueueDescription = {
   readonly counts: JobCounts
+  /** Null: the cluster's version is below 16. */
+  readonly ids: JobIds | null
   /** How many dead jobs each further group has. */
   readonly deadOfGroups: ReadonlyMap<string, number>
   /** Null: nobody has set the queue up. */
@@ -49,15 +54,34 @@ export function describe(
     const failure = isPartial && !replies.every(isError) ? null : failureAmong(layout, replies)
     const settings = managed === undefined ? null : settingsIn(managed)
     done(
-      failure ?? { counts: countsIn(all), deadOfGroups: deadOfGroupsIn(all), settings, partitions },
+      failure ?? {
+        counts: countsIn(all),
+        ids: idsIn(all),
+        deadOfGroups: deadOfGroupsIn(all),
+        settings,
+        partitions,
+      },
     )
   })
 }
 
+function sumIn(all: readonly Figures[], name: string): number {
+  return all.reduce((n, each) => n + numberIn(each.get(name)), 0)
+}
+
 function countsIn(all: readonly Figures[]): JobCounts {
-  const sum = (name: string): number => all.reduce((n, each) => n + numberIn(each.get(name)), 0)
-  const byState = Object.fromEntries(JOB_STATES.map(state => [state, sum(state)]))
-  return { ...(byState as Record<JobState, number>), schedules: sum('recurring') }
+  const byState = Object.fromEntries(JOB_STATES.map(state => [state, sumIn(all, state)]))
+  return { ...(byState as Record<JobState, number>), schedules: sumIn(all, 'recurring') }
+}
+
+function idsIn(all: readonly Figures[]): JobIds | null {
+  if (!all.some(each => each.has('ids'))) return null
+  return {
+    count: sumIn(all, 'ids'),
+    memoryBytes: sumIn(all, 'ids-memory'),
+    diskBytes: sumIn(all, 'ids-disk'),
+    strings: 0,
+  }
 }
 
 /** Below cluster version 15 no stream tells. */

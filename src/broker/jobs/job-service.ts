@@ -1,7 +1,13 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { BATCH_LEVEL, JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import {
+  BATCH_LEVEL,
+  FENCE_LEVEL,
+  JOBS_LEVEL,
+  PARTITIONS_LEVEL,
+  SHARED_QUEUES_LEVEL,
+} from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
@@ -24,6 +30,7 @@ import { type JobList, type JobName, Lookups, type PageRequest } from './lookups
 import { Outage } from './outage.ts'
 import type { JobInfo } from './replies.ts'
 import { countFault, levelFault, nameFault } from './settings.ts'
+import { shortenIds } from './shortening.ts'
 import { Announcers } from './work/announcer.ts'
 import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
@@ -230,6 +237,20 @@ export class JobService {
       levelFault(this.#level, PARTITIONS_LEVEL)
     return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
       seek(commands, layout, group, time, end),
+    )
+  }
+
+  shorten(
+    caller: JobCaller,
+    request: OfQueue & { readonly rememberMs: Ms },
+    done: Done<null>,
+  ): Cancel {
+    const { rememberMs } = request
+    const fault =
+      rangeFault('the time to remember in ms', rememberMs, 1) ??
+      levelFault(this.#level, FENCE_LEVEL)
+    return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
+      shortenIds(commands, layout, rememberMs, end),
     )
   }
 

@@ -76,21 +76,25 @@ export function jobMessageOf(job: JobInfo): wire.Job {
   }
 }
 
-function countsMessageOf(counts: QueueDescription['counts']): wire.JobCounts {
-  const wide = Object.fromEntries(Object.entries(counts).map(([name, n]) => [name, BigInt(n)]))
-  return wide as Record<keyof typeof counts, bigint>
+function widened<N extends string>(counts: Readonly<Record<N, number>>): Record<N, bigint> {
+  const wide = Object.fromEntries(
+    Object.entries<number>(counts).map(([name, n]) => [name, BigInt(n)]),
+  )
+  return wide as Record<N, bigint>
 }
 
 export function descriptionMessageOf({
   partitions,
   counts,
+  ids,
   deadOfGroups,
   settings,
 }: QueueDescription): JobServiceDescribeResponse {
   return {
-    counts: countsMessageOf(counts),
+    counts: widened(counts),
+    ids: ids === null ? undefined : widened(ids),
     deadOfGroups: Object.fromEntries([...deadOfGroups].map(([name, n]) => [name, BigInt(n)])),
-    partitions: partitions.map(each => ({ ...each, counts: countsMessageOf(each.counts) })),
+    partitions: partitions.map(each => ({ ...each, counts: widened(each.counts) })),
     settings:
       settings === null
         ? undefined

@@ -112,6 +112,13 @@ function queueHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
           : jobs.seek(caller, { ...request, time: msOf(time) ?? 0 }, done),
       () => ({}),
     ),
+    shorten: unary(
+      (caller, { queue, remember }: wire.JobServiceShortenRequest, done: Done<null>) =>
+        remember === undefined
+          ? 'remember is required'
+          : jobs.shorten(caller, { queue, rememberMs: msOf(remember) ?? 0 }, done),
+      () => ({}),
+    ),
     delete: unary(
       (caller, request: wire.JobServiceDeleteRequest, done) => jobs.delete(caller, request, done),
       (deleted: boolean) => ({ deleted }),
