@@ -89,6 +89,8 @@ export const RECLAIM_LEVEL: Level = 16
 export const FENCE_LEVEL: Level = 16
 /** From this level on a restore fills a queue that a running application has made anew (machine/load). */
 export const LIVE_RESTORE_LEVEL: Level = 16
+/** From this level on a queue can keep the ids of its jobs in a table (machine/stream/jobs/table). */
+export const TABLE_LEVEL: Level = 16
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

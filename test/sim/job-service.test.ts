@@ -11,7 +11,7 @@ import { cut, kill, pause, replicaOn } from './pop-faults.ts'
 test('a job shows its progress and running time, and a wait ends with its result', () => {
   const site = new Site('result')
   const [first, again, bad] = site.put([{ id: 'a', keepResult: true }, { id: 'a' }, { data: '' }])
-  assert.deepEqual(again, { entry: first.entry, duplicate: true })
+  assert.deepEqual(again, { entry: first.entry, duplicate: true, replaced: false })
   assert.match(bad.text, /must be JSON/)
   assert.equal(site.call('wait', { id: 'a', timeoutMs: 50 }).state, 'waiting')
   const waited = site.begin('wait', { id: 'a' })

@@ -29,8 +29,9 @@ export type Pipeline = {
 
 /** Whether a command has had no effect, and may succeed when it is repeated. */
 export function isRefusal(reply: Reply): reply is ErrorReply {
-  const retry = reply.kind === 'error' && clientErrorOf(reply.text).retry
-  return retry === 'later' || retry === 'elsewhere'
+  if (reply.kind !== 'error') return false
+  const { retry, reason } = clientErrorOf(reply.text)
+  return retry === 'later' || retry === 'elsewhere' || reason === 'NOT_UPGRADED'
 }
 
 export type PipelineOutcome = {

@@ -7,7 +7,7 @@ import {
   JOB_OPTIONS,
   OWN_FIELDS,
 } from '../../base/job-options.ts'
-import type { Level } from '../../base/level.ts'
+import { type Level, TABLE_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
 import type { Ms } from '../../base/types.ts'
@@ -59,11 +59,15 @@ export type AddRequest = {
   readonly producer?: ProducerMark | undefined
   readonly partitions?: number | undefined
   readonly wasPartitioned?: boolean | undefined
+  /** Keeps the ids in the queue's table, if the cluster's version has one. */
+  readonly useTable?: boolean | undefined
   /** Jobs with the same options share a command, and the sequence of the first of them. */
   readonly isBatch?: boolean
 }
 
-export type AddedJob = { readonly entry: string; readonly duplicate: boolean } | ErrorReply
+export type AddedJob =
+  | { readonly entry: string; readonly duplicate: boolean; readonly replaced: boolean }
+  | ErrorReply
 
 /** `index` is the job's position in the request. */
 type Valid = Appended & { readonly job: NewJob; readonly index: number }
@@ -116,15 +120,22 @@ function isGiven(value: string | number | boolean | undefined): boolean {
   return value !== undefined && value !== '' && value !== false
 }
 
+/** Whether the outcome depends on the state of the job that has the id. */
+function dependsOnState({ unique, replace }: NewJob): boolean {
+  return isGiven(unique) || isGiven(replace)
+}
+
 function wordsOf(
-  { rememberMs = REMEMBER_DEFAULT }: AddRequest,
+  { rememberMs = REMEMBER_DEFAULT, useTable }: AddRequest,
   job: NewJob,
+  level: Level,
 ): Appended | ErrorReply {
   const words: Word[] = []
   const add = (name: string, value: string | number | undefined): void => {
     if (value !== undefined && value !== '') words.push(name, String(value))
   }
   if (job.id) add('JOB', rememberMs)
+  if (job.id && level >= TABLE_LEVEL && (useTable || dependsOnState(job))) words.push('TABLE')
   add('DELAY', job.delayMs)
   add('AT', job.at)
   if (job.every) words.push('EVERY', job.every.name, job.every.rule)
@@ -144,11 +155,15 @@ function wordsOf(
 function addedBy(reply: Reply, { delayMs, at, every }: NewJob): AddedJob {
   if (reply.kind === 'error') return reply
   if (reply.kind === 'null') return missingPartition
-  const [entry, isDuplicate] = itemsOf(reply)
-  if (entry !== undefined) return { entry: textIn(entry), duplicate: numberIn(isDuplicate) === 1 }
+  const [entry, outcome] = itemsOf(reply)
+  if (entry !== undefined) {
+    const code = numberIn(outcome)
+    return { entry: textIn(entry), duplicate: code === 1, replaced: code === 2 }
+  }
   return {
     entry: `${(delayMs ?? at ?? every) === undefined ? '' : 'later:'}${textIn(reply)}`,
     duplicate: false,
+    replaced: false,
   }
 }
 
@@ -160,15 +175,17 @@ export function addJobs(
 ): ErrorReply | null {
   const { queue, jobs, producer, rememberMs, partitions, wasPartitioned } = request
   if (jobs.length > BATCH_JOBS_MAX) return tooLarge
+  const { level } = commands.ports.directory.map()
   const fault =
+    // All jobs are refused. Otherwise a repetition after the upgrade would give them other sequences.
+    (jobs.some(dependsOnState) ? levelFault(level, TABLE_LEVEL) : null) ??
     rangeFault('the time to remember in ms', rememberMs, 1) ??
     rangeFault('the sequence', producer?.sequence, 1, Number.MAX_SAFE_INTEGER - jobs.length)
   if (fault !== null) return fault
   const added: AddedJob[] = []
   const valid: Valid[] = []
-  const { level } = commands.ports.directory.map()
   for (const [index, job] of jobs.entries()) {
-    const words = faultOf(job, level) ?? wordsOf(request, job)
+    const words = faultOf(job, level) ?? wordsOf(request, job, level)
     if (isError(words)) added[index] = words
     else valid.push({ ...words, job, index })
   }
@@ -329,11 +346,13 @@ class Adding {
     const isPlain = this.#layout.partitions === 0
     const options = isPlain ? [] : ['NOMKSTREAM']
     if (!this.#isBatch) {
+      // Such a job must keep its place among those of its id and those of its order, so then all jobs share one order.
+      const isInLine = jobs.some(({ job }) => dependsOnState(job))
       // Builds without partitions know only consecutive sequences.
       const all = jobs.map(({ job, words, index }, i) => ({
         words: ['XADD', key, ...options, ...words],
         offset: isPlain ? i : index,
-        order: job.order ?? '',
+        order: isInLine ? key : (job.order ?? ''),
       }))
       new Batch(this.#commands, all, this.#producer, done).send()
       return

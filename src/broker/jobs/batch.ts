@@ -4,9 +4,12 @@
 // A command must not overtake a refused one of its order. So if an order occurs twice, the batch ends at the first
 // refusal, and the commands behind it get that error too. A leader that cannot stop there gets each order only once in
 // a pipeline.
+//
+// A leader may hear of an upgrade later than this node. What it refuses until then is sent again too.
 
 import type { Argv } from '../../base/argv.ts'
 import { DATABASE_MARK } from '../../base/database.ts'
+import { TABLE_LEVEL } from '../../base/level.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
 import { writeTransaction } from '../../base/transaction.ts'
 import { type Ms, NO_NODE } from '../../base/types.ts'
@@ -15,7 +18,7 @@ import type { Reply } from '../../machine/replies/reply.ts'
 import { isRefusal, outcomeOf } from '../forwarding/pipeline.ts'
 import { noLeader } from '../forwarding/refusals.ts'
 import { inDoubt } from '../refusals.ts'
-import { isFailover, type JobCommands, RETRY_MS, type Word } from './commands.ts'
+import { isFailover, type JobCommands, RETRY_MS, reasonOf, type Word } from './commands.ts'
 
 type Numbered = {
   readonly words: readonly Word[]
@@ -34,6 +37,7 @@ function distinctCount(orders: readonly string[]): number {
 
 export class Batch {
   readonly #commands: JobCommands
+  readonly #given: readonly Numbered[]
   readonly #all: readonly Argv[]
   readonly #offsets: readonly number[]
   readonly #orders: readonly string[]
@@ -50,15 +54,17 @@ export class Batch {
     all: readonly Numbered[],
     producer: ProducerMark | undefined,
     done: (replies: Reply[]) => void,
+    since: Ms = commands.ports.clock.monotonic(),
   ) {
     this.#commands = commands
+    this.#given = all
     this.#all = all.map(({ words }) => commands.argvOf(words))
     this.#offsets = all.map(({ offset }) => offset)
     this.#orders = all.map(({ order }) => order)
     this.#stopsAtRefusal = distinctCount(this.#orders) < all.length
     this.#producer = producer
     this.#done = done
-    this.#since = commands.ports.clock.monotonic()
+    this.#since = since
   }
 
   send(): void {
@@ -118,7 +124,22 @@ export class Batch {
     const hasTime = this.#commands.mayRetry(this.#since)
     if (this.#replies.length < this.#all.length && mayRepeat && hasTime)
       this.#commands.after(RETRY_MS, () => this.send())
-    else
-      this.#done(this.#all.map((_, i) => this.#replies[i] ?? (this.#isInDoubt ? inDoubt : error)))
+    else this.#end(this.#all.map((_, i) => this.#replies[i] ?? (this.#isInDoubt ? inDoubt : error)))
+  }
+
+  #end(replies: Reply[]): void {
+    const commands = this.#commands
+    const isEarly = (reply: Reply | undefined): boolean =>
+      isError(reply) && reasonOf(reply) === 'NOT_UPGRADED'
+    const early = this.#given.filter((_, i) => isEarly(replies[i]))
+    const isUpgraded = commands.ports.directory.map().level >= TABLE_LEVEL
+    if (early.length === 0 || !isUpgraded || !commands.mayRetry(this.#since)) {
+      this.#done(replies)
+      return
+    }
+    const merge = (later: Reply[]): void =>
+      this.#done(replies.map(reply => (isEarly(reply) ? (later.shift() as Reply) : reply)))
+    const again = new Batch(commands, early, this.#producer, merge, this.#since)
+    commands.after(RETRY_MS, () => again.send())
   }
 }

@@ -38,7 +38,7 @@ function onJob<T>(begin: Begin<OfJob, T>): Begin<wire.JobServiceGetRequest, T> {
 
 function addedMessageOf(added: AddedJob): wire.AddedJob {
   if (!isError(added)) return { ...added, error: undefined }
-  return { entry: '', duplicate: false, error: errorMessageOf(added) }
+  return { entry: '', duplicate: false, replaced: false, error: errorMessageOf(added) }
 }
 
 function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {
