@@ -42,19 +42,23 @@ export function callJobs(cluster: Cluster, node: number, method: string, request
 export const done = (result = ''): Outcome => ({ kind: 'done', result: Buffer.from(result) })
 export const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
 
-function jobsOf({ token: pattern, queue, entry, slice }) {
+function jobsOf({ token: pattern, queue, entry, slice, timeoutMs }) {
   return boundsIn(slice).map((bounds, i) => {
-    const { data, others: fields } = fieldsIn({ kind: 'bulks', bytes: slice.bytes, bounds })
+    const {
+      data,
+      id = '',
+      others: fields,
+    } = fieldsIn({ kind: 'bulks', bytes: slice.bytes, bounds })
     const number = slice.seq + i
     const names = { token: fillPattern(pattern, number), queue, entry: fillPattern(entry, number) }
     return {
       ...names,
-      id: '',
+      id: String(id),
       data,
       fields,
       delivery: 1,
       keepResult: false,
-      timeoutMs: 0,
+      timeoutMs: timeoutMs ?? 0,
       pattern,
       number,
     }

@@ -35,7 +35,7 @@ test('a series is delivered and confirmed in one piece', () => {
   assert.deepEqual([counts(), confirmed.flat()], [{ done: 20, running: 0, dead: 0 }, [20]])
 })
 
-test('jobs with an id or a time limit come singly, as do those of a worker that has not asked', () => {
+test('jobs with an id or a time limit come singly to a worker that has not asked for them', () => {
   for (const [open, optionsOf] of [
     [{ takesSeries: false }, () => ({})],
     [{ settings: { timeoutMs: 9_000 } }, () => ({})],
@@ -44,6 +44,121 @@ test('jobs with an id or a time limit come singly, as do those of a worker that 
   ]) {
     const jobs = numbered(20).map((job, i) => ({ ...job, ...optionsOf(i) }))
     assert.equal(withSeries('single', open, jobs).worker.jobs.some(isInSeries), false)
+  }
+})
+
+const FULL = { takesFullSeries: true, reportsStarts: true }
+const withIds = (count, options = {}) =>
+  numbered(count).map((job, i) => ({ ...job, id: `é${i}`, ...options }))
+
+test('jobs with ids and time limits come in series, and each gets its record', () => {
+  for (const [settings, options, limit] of [
+    [{}, {}, 0],
+    [{ timeoutMs: 9_000 }, {}, 9_000],
+    [{ timeoutMs: 9_000 }, { timeoutMs: 7_000 }, 7_000],
+  ]) {
+    const { site, worker, counts } = withSeries('ids', { ...FULL, settings }, withIds(20, options))
+    assert.deepEqual(
+      worker.jobs.map(job => [isInSeries(job), job.id, job.timeoutMs]),
+      withIds(20).map(({ id }) => [true, id, limit]),
+    )
+    worker.send({ progress: [{ token: worker.jobs[3].token, value: Buffer.from('50') }] })
+    site.pass(100)
+    assert.equal(`${site.on('get', 'é3').progress}`, '50')
+    site.on('remove', 'é5')
+    site.until('the removal is noticed', () => worker.jobs[5].cancelled === 'removed')
+    worker.finishAll(worker.jobs)
+    assert.deepEqual(counts(), { done: 19, running: 0, dead: 0 })
+    assert.deepEqual(
+      ['é0', 'é3', 'é19'].map(id => site.on('get', id).state),
+      ['done', 'done', 'done'],
+    )
+  }
+})
+
+test('jobs come singly if one of them needs more than a series can say', () => {
+  for (const [fieldsOf, inSeries] of [
+    [i => `id j${i} timeout-ms 9000 traceparent t${i}`, true],
+    [i => `id j${i} timeout-ms ${i === 7 ? 9001 : 9000}`, false],
+    [i => `id j${i} timeout-ms ${i === 7 ? 900 : 9000}`, false],
+    [i => `id j${i}${i === 7 ? '\xff' : ''}`, false],
+    [i => `id j${i} id k${i}`, false],
+    [i => `id j${i} keep-result 1`, false],
+    [i => `id j${i} order o${i}`, false],
+  ]) {
+    const site = new Site('odd fields')
+    site.at = site.leader()
+    for (let i = 0; i < 8; i += 1) {
+      const words = `XADD q 5-${i} data 1 ${fieldsOf(i)}`.split(' ')
+      site.redis(words.map(word => Buffer.from(word, 'latin1')))
+    }
+    const worker = site.worker({ concurrency: 50, takesSeries: true, ...FULL })
+    site.nth(worker, 8)
+    assert.deepEqual(worker.jobs.map(isInSeries), Array(8).fill(inSeries), fieldsOf(7))
+  }
+})
+
+test('time limits end in a series when they do for single jobs', () => {
+  const cancellationsOf = (open, takesSeries) => {
+    const settings = { timeoutMs: 300, maxDeliveries: 1 }
+    const all = { ...FULL, ...open, settings, takesSeries }
+    const { site, worker, counts } = withSeries('limits', all, withIds(8))
+    assert.equal(worker.jobs.every(isInSeries), takesSeries)
+    const { jobs } = worker
+    const steps = [
+      () => [0, 1, 2].map(i => worker.start(jobs[i])),
+      // The later start has the earlier end, and another job has run too long by the time that it is reported.
+      () => [
+        worker.start(jobs[3], 250),
+        worker.start(jobs[4], 301),
+        worker.finish(jobs[4], done()),
+      ],
+      () => [worker.finish(jobs[0], done()), worker.start(jobs[1]), worker.start(jobs[5])],
+      () => worker.finish(jobs[6], done()),
+    ]
+    const seen = Array.from({ length: 9 }, (_, i) => {
+      steps[i]?.()
+      site.pass(i === 1 ? 90 : 80)
+      return jobs.map(({ cancelled }) => (cancelled === 'timeout' ? 'T' : '.')).join('')
+    })
+    worker.finishAll([...worker.running.values()])
+    return [seen, counts()]
+  }
+  for (const open of [{}, { reportsStarts: false }]) {
+    const single = cancellationsOf(open, false)
+    assert.deepEqual(cancellationsOf(open, true), single)
+    assert.deepEqual(single.at(-1), { done: 3, running: 0, dead: 5 })
+  }
+})
+
+test('a job that starts and ends in time stays in its series, beside one that leaves', () => {
+  const { site, worker, counts } = withSeries('stays', FULL, withIds(20, { timeoutMs: 300 }))
+  const confirmed = []
+  worker.onFrame = frame => confirmed.push(...frame.confirmedSeries.map(({ count }) => count))
+  for (const job of worker.jobs) worker.start(job)
+  worker.send({ progress: [{ token: worker.jobs[7].token, value: Buffer.from('1') }] })
+  site.pass(100)
+  worker.finishAll(worker.jobs)
+  site.pass(500)
+  assert.deepEqual([counts().done, confirmed], [20, [7, 12]])
+})
+
+test('a later call keeps the time limit of a job from a series', () => {
+  for (const reportsStarts of [true, false]) {
+    const jobs = withIds(8, { timeoutMs: 1_500 })
+    const { site, worker } = withSeries('adopted', { ...FULL, reportsStarts }, jobs)
+    worker.reopen()
+    worker.start(worker.jobs[2], 100)
+    site.pass(1_300)
+    assert.equal(worker.jobs[2].cancelled, undefined)
+    site.pass(300)
+    assert.deepEqual(
+      worker.jobs.slice(1, 3).map(job => [isInSeries(job), job.cancelled]),
+      [
+        [true, reportsStarts ? undefined : 'timeout'],
+        [true, 'timeout'],
+      ],
+    )
   }
 })
 
@@ -149,7 +264,8 @@ test('each job is done once through releases, broken calls and a failover', () =
   const JOBS = 500
   for (const seed of [1, 2, 3, 4]) {
     const prng = new Prng(`series ${seed}`)
-    const { site, worker, counts } = withSeries(`faults ${seed}`, {}, numbered(JOBS))
+    const jobs = seed % 2 === 0 ? withIds(JOBS, { timeoutMs: 60_000 }) : numbered(JOBS)
+    const { site, worker, counts } = withSeries(`faults ${seed}`, FULL, jobs)
     const finished = []
     for (let step = 0; finished.length < JOBS; step += 1) {
       site.until('a job runs', () => worker.running.size > 0)

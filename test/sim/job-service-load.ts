@@ -84,6 +84,7 @@ export class JobServiceLoad {
       worker: `w${++this.#names}`,
       concurrency: this.#hasBatches ? 12 : 3,
       takesSeries: true,
+      takesFullSeries: true,
       settings: isFurther ? FURTHER_SETTINGS : SETTINGS,
     }
     const worker = new SimWorker(this.#cluster, open, this.#anyNode)

@@ -73,6 +73,9 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
     order: undefined,
     timeout: undefined,
     keepResult: undefined,
+    unique: undefined,
+    replace: undefined,
+    request: undefined,
     others: [],
   }
   if (reply?.kind !== 'bulks') return found

@@ -1,7 +1,7 @@
 // One delivery of a job, from its arrival until a node has confirmed its outcome.
 
 import type { JobOutcome } from '../../gen/slotcast/v1/work.ts'
-import { durationOf } from '../consume/duration.ts'
+import { durationOf, msOf } from '../consume/duration.ts'
 import { AbortedError } from '../errors.ts'
 import type { JobFailure } from './failure.ts'
 import type { Leased } from './leased-job.ts'
@@ -57,6 +57,11 @@ export class Attempt {
   get elapsedMs(): number | null {
     if (this.#startedAt === null) return null
     return Math.floor((this.#endedAt ?? performance.now()) - this.#startedAt)
+  }
+
+  get isOverdue(): boolean {
+    const { timeout } = this.leased
+    return timeout !== undefined && (this.elapsedMs ?? 0) > msOf(timeout)
   }
 
   /** The handler begins, and so does the job's time limit. */

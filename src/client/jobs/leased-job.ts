@@ -5,6 +5,9 @@ import type { Field } from '../../gen/slotcast/v1/stream.ts'
 import type { LeasedJob } from '../../gen/slotcast/v1/work.ts'
 import type { PackedEntries } from '../consume/packed-reader.ts'
 
+/** These do not count among a job's `fields`. */
+const HIDDEN = new Set(['data', 'id', 'timeout-ms', 'id-unique', 'id-replace', 'id-request'])
+
 export type Leased = Readonly<Omit<LeasedJob, 'series' | 'first'>>
 
 export class LeasedSeries {
@@ -13,12 +16,16 @@ export class LeasedSeries {
   readonly first: number
   readonly packed: PackedEntries
   readonly dataField: number
+  /** -1: its jobs have no `id`. */
+  readonly idField: number
 
   constructor(common: Leased, first: number, packed: PackedEntries) {
     this.common = common
     this.first = first
     this.packed = packed
-    this.dataField = packed.names.findIndex(name => name.toString() === 'data')
+    const names = packed.names.map(String)
+    this.dataField = names.indexOf('data')
+    this.idField = names.indexOf('id')
   }
 
   jobs(): SeriesJob[] {
@@ -37,9 +44,9 @@ export class SeriesJob implements Leased {
   readonly entry: string
   readonly queue: string
   readonly delivery: number
-  readonly id = ''
+  readonly id: string
   readonly keepResult = false
-  readonly timeout = undefined
+  readonly timeout: Leased['timeout']
 
   constructor(series: LeasedSeries, index: number, entry: string) {
     this.series = series
@@ -47,6 +54,8 @@ export class SeriesJob implements Leased {
     this.entry = entry
     this.queue = series.common.queue
     this.delivery = series.common.delivery
+    this.id = series.idField < 0 ? '' : series.packed.text(index, series.idField)
+    this.timeout = series.common.timeout
   }
 
   get token(): string {
@@ -58,9 +67,9 @@ export class SeriesJob implements Leased {
   }
 
   get fields(): Field[] {
-    const { packed, dataField } = this.series
+    const { packed } = this.series
     return packed.names.flatMap((name, i) =>
-      i === dataField ? [] : { name, value: packed.value(this.index, i) },
+      HIDDEN.has(String(name)) ? [] : { name, value: packed.value(this.index, i) },
     )
   }
 }

@@ -61,11 +61,13 @@ function addDone({ done }: JobServiceWorkRequest, { series, index }: SeriesJob):
 /** Adds what the present call does not know of `attempt`. @returns about how many bytes that is */
 function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
   const { leased, progress, outcome, failure } = attempt
-  if (leased instanceof SeriesJob && outcome?.$case === 'done' && progress === null)
-    return addDone(frame, leased)
-  const { token } = leased
-  if (attempt.owesStart) frame.started.push({ token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
+  const isShort = leased instanceof SeriesJob && outcome?.$case === 'done' && progress === null
+  // The node has nothing to time if the job was done within its limit.
+  if (attempt.owesStart && (!isShort || attempt.isOverdue))
+    frame.started.push({ token: leased.token, elapsed: durationOf(attempt.elapsedMs ?? 0) })
   attempt.owesStart = false
+  if (isShort) return addDone(frame, leased)
+  const { token } = leased
   if (progress !== null) frame.progress.push({ token, value: progress })
   if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
   let bytes = token.length + (progress?.length ?? 0)

@@ -64,6 +64,7 @@ export function openOf(
     relocates: true,
     reportsStarts: true,
     takesSeries: true,
+    takesFullSeries: true,
     group: group ?? '',
     worker,
     concurrency,

@@ -72,7 +72,7 @@ export class WorkerProcess {
     queue.tell(`${name} starts in ${group} with ${JSON.stringify({ ...settings, partitions })}`)
     this.#worker = new SimWorker(
       cluster,
-      { ...open, takesSeries: reportsStarts, partitions: [partitions ?? 0] },
+      { ...open, takesSeries: reportsStarts, takesFullSeries: true, partitions: [partitions ?? 0] },
       () => {
         this.#node = caller.anyNode()
         this.record.openedAt.push(this.#now)

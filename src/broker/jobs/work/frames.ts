@@ -35,6 +35,7 @@ export type WorkOpen = {
   readonly relocates?: boolean
   readonly reportsStarts?: boolean
   readonly takesSeries?: boolean
+  readonly takesFullSeries?: boolean
 }
 
 export type Outcome =
@@ -70,8 +71,8 @@ export type LeasedJob = {
   readonly timeoutMs: Ms
 }
 
-/** First attempts that have no `id`, no time limit and no result. `token` and `entry` are patterns. */
-export type LeasedSeries = Pick<LeasedJob, 'token' | 'queue' | 'entry'> & {
+/** First attempts that have no `order` and no result. `token` and `entry` are patterns. */
+export type LeasedSeries = Pick<LeasedJob, 'token' | 'queue' | 'entry' | 'timeoutMs'> & {
   readonly slice: BlockSlice
 }
 

@@ -1,7 +1,6 @@
 // The jobs that a worker runs: their time limits, their cancellations, and what their outcomes mean.
 
 import { fillPattern, idIn, seriesOfOne, type TokenSeries } from '../../../base/id-series.ts'
-import { limits } from '../../../base/limits.ts'
 import { entryIn } from '../../../base/partitions.ts'
 import { TurnoverMap } from '../../../base/turnover-map.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -16,9 +15,10 @@ import { fieldsIn, NO_BYTES } from '../replies.ts'
 import { Attempt, type CancelReason, markOf, oldestFirst } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
 import type { ReadEntry, ReadSlice } from './job-reader.ts'
-import { hasPlainJobs, JobSeries, splitToken } from './job-series.ts'
+import { JobSeries, splitToken } from './job-series.ts'
 import type { LinkHost } from './link.ts'
 import { isAck } from './outcome-sender.ts'
+import { sharedLimitOf, timeoutIn } from './series-fit.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 const TIMER_MS_MAX: Ms = 2 ** 31 - 1
@@ -45,6 +45,7 @@ export class HeldJobs {
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
   readonly #takesSeries: boolean
+  readonly #takesFullSeries: boolean
   /** The key of a series is the pattern of its tokens. */
   readonly #series = new TurnoverMap<string, JobSeries>()
   #inSeries = 0
@@ -55,6 +56,7 @@ export class HeldJobs {
   constructor({ commands, open }: LinkHost, queues: readonly WorkedQueue[], out: () => NodeFrame) {
     this.#reportsStarts = open.reportsStarts === true
     this.#takesSeries = open.takesSeries === true
+    this.#takesFullSeries = open.takesFullSeries === true
     this.#commands = commands
     this.#queues = queues
     this.#out = out
@@ -99,7 +101,7 @@ export class HeldJobs {
     const known = fieldsIn(read.fields)
     const { data, others: fields } = known
     const timeoutMs = timeoutIn(known.timeout) ?? read.timeoutMs
-    const deadline = timeoutMs === 0 ? 0 : Math.floor(clock.now()) + timeoutMs
+    const deadline = this.#deadlineOf(timeoutMs)
     const keepResult = known.keepResult !== undefined
     const limitMs = this.#reportsStarts ? timeoutMs : 0
     this.#marks += 1
@@ -142,49 +144,75 @@ export class HeldJobs {
     const { slice } = read
     if (!this.#takesSeries || !this.#commands.knowsSeries || this.#series.size >= SERIES_MAX)
       return false
-    if (read.timeoutMs > 0 || read.runsAlone || !hasPlainJobs(slice)) return false
+    const timeoutMs = sharedLimitOf(read, this.#takesFullSeries)
+    if (timeoutMs === null) return false
     if (this.count + sender.count === 0) link.newestHeld = MIN_ID
     // After a seek, the worker may still have earlier attempts of these jobs.
     if (compareIds(idIn(slice, 0), link.newestHeld) <= 0) return false
     link.newestHeld = idIn(slice, slice.count - 1)
-    const series = new JobSeries(
-      location,
-      slice,
-      this.#marks + 1,
-      this.#commands.ports.clock.monotonic(),
-    )
+    const { clock } = this.#commands.ports
+    const deliveredAt = clock.monotonic()
+    const deadline = this.#deadlineOf(timeoutMs)
+    const limitMs = this.#reportsStarts ? timeoutMs : 0
+    const serial = this.#marks + 1
+    const series = new JobSeries(location, slice, { serial, deliveredAt, deadline, limitMs })
+    if (timeoutMs > 0 && !this.#reportsStarts)
+      for (let i = 0; i < slice.count; i += 1) this.#limitIn(series, i, deliveredAt + timeoutMs)
     this.#marks += slice.count
     this.#series.set(series.pattern, series)
     this.#inSeries += slice.count
     const entry = entryIn(link.partition, `${slice.ms}-*`)
-    this.#out().jobs.push({ token: series.pattern, queue: link.name, entry, slice })
+    this.#out().jobs.push({
+      token: series.pattern,
+      queue: link.name,
+      entry,
+      slice,
+      timeoutMs: limitMs,
+    })
     return true
   }
 
+  #deadlineOf(timeoutMs: Ms): Ms {
+    return timeoutMs === 0 ? 0 : Math.floor(this.#commands.ports.clock.now()) + timeoutMs
+  }
+
   dissolveSeries(): void {
-    for (const series of this.#series.values())
-      for (let i = 0; i < series.count; i += 1) this.#detach(series, series.seq + i)
+    for (const series of this.#series.values()) this.#dissolve(series)
+  }
+
+  #dissolve(series: JobSeries): void {
+    for (let i = 0; i < series.count; i += 1) this.#detach(series, series.seq + i)
   }
 
   /** See `JobSeries.take`. */
-  #take(series: JobSeries | undefined, seq: number, count: number): Attempt | null {
-    const first = series?.take(seq, count) ?? null
-    if (first !== null) this.#inSeries -= count
-    if (series?.left === 0) this.#series.delete(series.pattern)
+  #take(series: JobSeries, seq: number, count: number): Attempt {
+    const first = series.take(seq, count)
+    this.#inSeries -= count
+    if (series.left > 0) return first
+    this.#series.delete(series.pattern)
+    series.timer?.cancel()
     return first
   }
 
   /** Makes an ordinary attempt of a job, if `series` has it. */
-  #detach(series: JobSeries | undefined, seq: number): void {
+  #detach(series: JobSeries, seq: number): void {
+    if (series.countFrom(seq, 1) === 0) return
     const attempt = this.#take(series, seq, 1)
-    if (attempt === null) return
     this.#streamOf(attempt).link.attempts.set(attempt.entry, attempt)
     this.byToken.set(attempt.token, attempt)
+    const endsAt = series.endsAt[seq - series.seq]
+    if (endsAt !== undefined) this.#limit(attempt, endsAt - this.#commands.ports.clock.monotonic())
   }
 
-  #find(token: string): Attempt | undefined {
-    const place = this.#inSeries === 0 || this.byToken.has(token) ? null : splitToken(token)
-    if (place !== null) this.#detach(this.#series.get(place.pattern), place.seq)
+  /** Null: no series has the job. */
+  #placeOf(token: string): { series: JobSeries; seq: number } | null {
+    const split = this.#inSeries === 0 || this.byToken.has(token) ? null : splitToken(token)
+    const series = split && this.#series.get(split.pattern)
+    return split && series?.countFrom(split.seq, 1) ? { series, seq: split.seq } : null
+  }
+
+  #find(token: string, place = this.#placeOf(token)): Attempt | undefined {
+    if (place !== null) this.#detach(place.series, place.seq)
     return this.byToken.get(token)
   }
 
@@ -212,11 +240,30 @@ export class HeldJobs {
 
   /** The handler began `elapsedMs` ago. A repeated start gives the job no more time. */
   noteStart(token: string, elapsedMs: Ms): void {
-    const attempt = this.byToken.get(token)
+    const place = this.#placeOf(token)
+    if (place !== null && elapsedMs <= place.series.delivery.limitMs) {
+      const { series, seq } = place
+      const { limitMs } = series.delivery
+      const now = this.#commands.ports.clock.monotonic()
+      if (limitMs > 0) this.#limitIn(series, seq - series.seq, now + limitMs - elapsedMs)
+      return
+    }
+    const attempt = this.#find(token, place)
     if (attempt === undefined || attempt.limitMs === 0) return
     const leftMs = attempt.limitMs - elapsedMs
     if (leftMs < 0 && !attempt.isAdopted) this.#timeOut(attempt)
     else if (attempt.stopTimer === null) this.#limit(attempt, leftMs)
+  }
+
+  /** Starts the time limit of job number `i`. Once the series' timer fires, each job that is left has its own. */
+  #limitIn(series: JobSeries, i: number, endsAt: Ms): void {
+    if (series.endsAt[i] !== undefined) return
+    series.endsAt[i] = endsAt
+    if (series.timer !== null && series.timer.at <= endsAt) return
+    series.timer?.cancel()
+    const ms = Math.min(endsAt - this.#commands.ports.clock.monotonic(), TIMER_MS_MAX)
+    const cancel = this.#commands.after(Math.max(ms, 0), () => this.#dissolve(series))
+    series.timer = { at: endsAt, cancel }
   }
 
   #limit(attempt: Attempt, leftMs: Ms): void {
@@ -249,8 +296,10 @@ export class HeldJobs {
 
   /** @param freshMs a younger lease is left alone */
   renew(token: string, freshMs: Ms): void {
-    const attempt = this.#find(token)
     const now = this.#commands.ports.clock.monotonic()
+    const place = this.#placeOf(token)
+    if (place !== null && now - place.series.delivery.deliveredAt < freshMs) return
+    const attempt = this.#find(token, place)
     if (attempt === undefined || now - attempt.renewedAt < freshMs) return
     attempt.renewedAt = now
     this.#streamOf(attempt).renewals.add(attempt)
@@ -287,16 +336,18 @@ export class HeldJobs {
   }
 
   /** Like `finish` for each of the tokens, whose jobs are done. */
-  finishSeries(tokens: TokenSeries): boolean {
-    const { pattern, first, count } = tokens
-    const attempt = this.#take(this.#series.get(pattern), first, count)
-    if (attempt !== null) {
+  finishSeries({ pattern, first, count }: TokenSeries): boolean {
+    const series = this.#series.get(pattern)
+    for (let seq = first; seq < first + count; ) {
+      const taken = series?.countFrom(seq, first + count - seq) ?? 0
+      const tokens = { pattern, first: seq, count: taken || 1 }
       const confirm = (): void => void this.#out().confirmedSeries.push(tokens)
-      this.#streamOf(attempt).sender.add(attempt, DONE, confirm, count)
-      return true
+      if (series !== undefined && taken > 0) {
+        const attempt = this.#take(series, seq, taken)
+        this.#streamOf(attempt).sender.add(attempt, DONE, confirm, taken)
+      } else if (!this.finish(fillPattern(pattern, seq), DONE)) return false
+      seq += tokens.count
     }
-    for (let i = 0; i < count; i += 1)
-      if (!this.finish(fillPattern(pattern, first + i), DONE)) return false
     return count > 0
   }
 
@@ -311,11 +362,4 @@ export class HeldJobs {
     )
     return { kind: 'doneWithoutResult', reason }
   }
-}
-
-/** Any client can write the field. */
-function timeoutIn(field: Buffer | undefined): Ms | null {
-  if (field === undefined) return null
-  const text = field.toString('latin1', 0, 32)
-  return /^[1-9]\d*$/.test(text) ? Math.min(Number(text), limits.durationMsMax) : null
 }

@@ -1,31 +1,31 @@
 // Consecutive jobs that a worker has got in one piece. The node keeps a flag for each, and no Attempt.
 //
-// That lasts only while nothing happens to a job but that it is done. For anything else, such as a renewal, a failure
-// or another delivery, the job leaves its series and becomes the Attempt that it would have been.
+// That lasts only while nothing happens to a job but that it starts and is done. For anything else, such as a renewal,
+// a failure or another delivery, the job leaves its series and becomes the Attempt that it would have been.
 
 import type { IdSeries } from '../../../base/id-series.ts'
-import { FURTHER_FIELDS_MAX } from '../../../base/job-options.ts'
 import type { Ms } from '../../../base/types.ts'
-import type { BlockSlice } from '../../../machine/stream/block.ts'
-import { countNamed } from '../../../machine/stream/delivery/notes.ts'
-import { JOB_FIELDS } from '../../../machine/stream/jobs/format.ts'
+import type { Cancel } from '../../forwarding/port.ts'
 import { Attempt, markOf, type StreamLocation, tokenOf } from './attempt.ts'
 
 const FIRST_DELIVERY = '1'
-const OWN_FIELDS = Object.values(JOB_FIELDS)
 /** The sequence of the entry in a token. */
 const SEQUENCE = /(?<=^[\d.]{1,9}\/\d{1,20}-)(?:0|[1-9]\d{0,9})(?=\/)/
-
-/** Whether the entries are jobs with data, and with no field that the node has to act on. */
-export function hasPlainJobs(slice: BlockSlice): boolean {
-  if (slice.names.length / 2 > FURTHER_FIELDS_MAX) return false
-  return OWN_FIELDS.every(name => countNamed(slice, name) === Number(name === JOB_FIELDS.data))
-}
 
 /** The reverse of `fillPattern`. Null: no series has such a token. */
 export function splitToken(token: string): { pattern: string; seq: number } | null {
   const found = SEQUENCE.exec(token)
   return found && { pattern: token.replace(SEQUENCE, '*'), seq: Number(found[0]) }
+}
+
+/** The last two are those of `Attempt`. */
+type Delivery = {
+  /** That of the first job. */
+  readonly serial: number
+  /** In monotonic time. */
+  readonly deliveredAt: Ms
+  readonly deadline: Ms
+  readonly limitMs: Ms
 }
 
 export class JobSeries implements IdSeries {
@@ -34,46 +34,45 @@ export class JobSeries implements IdSeries {
   readonly seq: number
   readonly count: number
   readonly pattern: string
+  readonly delivery: Delivery
   /** How many of its jobs it still has. */
   left: number
-  readonly #serial: number
+  /** It fires no later than the first time limit of its jobs ends. `at` is monotonic. */
+  timer: { readonly at: Ms; readonly cancel: Cancel } | null = null
+  /** When the time limit of each job ends, in monotonic time, by the job's place. It has only limits that run. */
+  readonly endsAt: (Ms | undefined)[] = []
   readonly #mark: string
-  readonly #deliveredAt: Ms
   readonly #hasLeft: boolean[]
 
-  /** @param serial that of the first job @param deliveredAt in monotonic time */
-  constructor(
-    location: StreamLocation,
-    { ms, seq, count }: IdSeries,
-    serial: number,
-    deliveredAt: Ms,
-  ) {
+  constructor(location: StreamLocation, { ms, seq, count }: IdSeries, delivery: Delivery) {
     this.location = location
     this.ms = ms
     this.seq = seq
     this.count = count
     this.left = count
-    this.#serial = serial
-    this.#mark = markOf(serial, false, 0, false)
-    this.#deliveredAt = deliveredAt
+    this.delivery = delivery
+    this.#mark = markOf(delivery.serial, false, delivery.limitMs, false)
     this.#hasLeft = new Array<boolean>(count).fill(false)
-    this.pattern = tokenOf(location, `${ms}-*`, FIRST_DELIVERY, 0, this.#mark)
+    this.pattern = tokenOf(location, `${ms}-*`, FIRST_DELIVERY, delivery.deadline, this.#mark)
   }
 
-  /**
-   * Takes out `count` jobs from the sequence `seq` on.
-   *
-   * @returns the attempt of the first; null: it does not have all of them, and nothing changes
-   */
-  take(seq: number, count: number): Attempt | null {
+  /** How many jobs it has without a gap from the sequence `seq` on, up to `most`. */
+  countFrom(seq: number, most: number): number {
+    let count = 0
+    while (count < most && this.#hasLeft[seq - this.seq + count] === false) count += 1
+    return count
+  }
+
+  /** Takes out `count` jobs that it has, from the sequence `seq` on. @returns the attempt of the first */
+  take(seq: number, count: number): Attempt {
+    const { serial, deliveredAt, deadline } = this.delivery
     const from = seq - this.seq
-    if (from < 0 || count < 1 || from + count > this.count) return null
-    for (let i = from; i < from + count; i += 1) if (this.#hasLeft[i]) return null
     this.#hasLeft.fill(true, from, from + count)
     this.left -= count
-    const attempt = new Attempt(this.location, `${this.ms}-${seq}`, FIRST_DELIVERY, 0, this.#mark)
-    attempt.serial = this.#serial + from
-    attempt.renewedAt = this.#deliveredAt
+    const entry = `${this.ms}-${seq}`
+    const attempt = new Attempt(this.location, entry, FIRST_DELIVERY, deadline, this.#mark)
+    attempt.serial = serial + from
+    attempt.renewedAt = deliveredAt
     return attempt
   }
 }

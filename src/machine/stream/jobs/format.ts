@@ -15,6 +15,9 @@ export const JOB_FIELDS = {
   order: 'order',
   timeout: 'timeout-ms',
   keepResult: 'keep-result',
+  unique: 'id-unique',
+  replace: 'id-replace',
+  request: 'id-request',
 } as const
 
 /**

@@ -1,6 +1,7 @@
 // Writes `JobServiceWorkResponse`. What it has for each job is written by hand, since the generated code is slow.
 
 import type { ProtobufWriter } from '../../../base/protobuf-writer.ts'
+import type { Ms } from '../../../base/types.ts'
 import type { LeasedJob, LeasedSeries, NodeFrame } from '../../../broker/jobs/work/frames.ts'
 import { JobServiceWorkResponse } from '../../../gen/slotcast/v1/work.ts'
 import { packedBytesMax, writePackedFields } from '../packed-fields.ts'
@@ -46,7 +47,8 @@ export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
   return writer.take()
 }
 
-function writeSeries(writer: ProtobufWriter, { token, queue, entry, slice }: LeasedSeries): void {
+function writeSeries(writer: ProtobufWriter, series: LeasedSeries): void {
+  const { token, queue, entry, slice } = series
   writer.reserve(
     TAGS_BYTES + 3 * (token.length + queue.length + entry.length) + packedBytesMax(slice),
   )
@@ -57,6 +59,7 @@ function writeSeries(writer: ProtobufWriter, { token, queue, entry, slice }: Lea
   writer.uint(6, 1)
   writePackedFields(writer, 10, slice)
   writer.uint(11, slice.seq)
+  writeTimeout(writer, series.timeoutMs)
   writer.close(at)
 }
 
@@ -79,12 +82,15 @@ function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
     writer.bytes(2, value)
     writer.close(fieldAt)
   }
-  if (job.timeoutMs > 0) {
-    writer.reserve(TAGS_BYTES)
-    const timeoutAt = writer.open(9, 0)
-    writer.uint(1, Math.floor(job.timeoutMs / 1_000))
-    writer.uint(2, (job.timeoutMs % 1_000) * 1_000_000)
-    writer.close(timeoutAt)
-  }
+  writeTimeout(writer, job.timeoutMs)
+  writer.close(at)
+}
+
+function writeTimeout(writer: ProtobufWriter, ms: Ms): void {
+  if (ms === 0) return
+  writer.reserve(TAGS_BYTES)
+  const at = writer.open(9, 0)
+  writer.uint(1, Math.floor(ms / 1_000))
+  writer.uint(2, (ms % 1_000) * 1_000_000)
   writer.close(at)
 }
