@@ -16,11 +16,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The Java side of phase-java.ts: {@code Workers ADDRESS QUEUE CONCURRENCY}. It answers each line {@code work COUNT} or
- * {@code weigh COUNT} with a line of JSON.
+ * The Java side of phase-java.ts: {@code Workers ADDRESS QUEUE CONCURRENCY}. It answers each line {@code work COUNT},
+ * {@code work COUNT ids} or {@code weigh COUNT} with a line of JSON.
  */
 public final class Workers {
   private static final int SAMPLES = 5;
@@ -42,19 +43,27 @@ public final class Workers {
       var queue = client.queue(args[1], Data.class);
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         int count = Integer.parseInt(line.split(" ")[1]);
-        Object answer = line.startsWith("work") ? work(queue, options, count) : weigh(queue, options, count);
+        Object answer = line.startsWith("work")
+            ? work(queue, options, count, line.endsWith(" ids"))
+            : weigh(queue, options, count);
         System.out.println(json.writeValueAsString(answer));
       }
     }
   }
 
   /** Runs jobs that wait already. The time includes the worker's start, and its last acks. */
-  private static Driven work(JobQueue<Data> queue, WorkOptions options, int count) throws InterruptedException {
+  private static Driven work(JobQueue<Data> queue, WorkOptions options, int count, boolean withIds)
+      throws InterruptedException {
     var left = new CountDownLatch(count);
+    var lacksId = new AtomicBoolean();
     long since = System.nanoTime();
-    Worker worker = queue.work(job -> left.countDown(), options);
+    Worker worker = queue.work(job -> {
+      if (withIds && job.id().equals(job.entryId())) lacksId.set(true);
+      left.countDown();
+    }, options);
     await(left);
     worker.close();
+    if (lacksId.get()) throw new IllegalStateException("a job has no id");
     return new Driven(count, (System.nanoTime() - since) / 1e9);
   }
 

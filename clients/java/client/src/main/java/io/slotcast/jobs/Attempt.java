@@ -23,6 +23,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.Work.JobOutcome;
@@ -31,6 +32,8 @@ import slotcast.v1.Work.LeasedJob;
 
 /** One delivery of a job to a worker: runs the handler, and turns its end into an outcome. */
 final class Attempt<T> implements Job<T>, Handover.Attempt {
+  /** Like all outcomes here, it gets its token only when it is sent. */
+  static final JobOutcome DONE = JobOutcome.newBuilder().setDone(ByteString.EMPTY).build();
   private static final Log LOG = new Log(Worker.class);
   private static final int RESULT_BYTES_MAX = 1 << 20;
   private static final int PROGRESS_BYTES_MAX = 1 << 10;
@@ -41,17 +44,30 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   /** What an attempt needs from its worker. Any thread may call it. */
   interface Host {
-    void started(String token);
+    void started(Attempt<?> attempt);
 
-    void progressed(String token, ByteString value);
+    /** It has progress to take, and had none before. */
+    void progressed(Attempt<?> attempt);
 
     /** Runs the user's code, which must not hold up the worker's thread. */
     void spawn(Runnable task);
   }
 
+  final @Nullable LeasedSeries series;
+  /** Its place in the series, from 0. */
+  final int index;
+
+  // These belong to HeldJobs.
+  @Nullable JobOutcome outcome;
+  /** Its latest progress. */
+  @Nullable ByteString reported;
+  boolean hasToldStart;
+
+  /** In a series, this is what all its jobs share. */
   private final LeasedJob job;
   private final Task<T> task;
   private final Host host;
+  private final AtomicReference<@Nullable ByteString> untaken = new AtomicReference<>();
   private @Nullable T data;
   private volatile @Nullable String cancellation;
   /** The {@link System#nanoTime} at which the handler began. Only jobs with a time limit have it. */
@@ -62,18 +78,40 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   /** The MDC in which the handler has failed. Middleware has removed its values by the time of the report. */
   private volatile @Nullable LogContext failedIn;
 
-  // These fields are guarded by `job`, which no user can lock.
+  // These fields are guarded by `threads`, which no user can lock.
   /** The threads that run the handler now. A cancellation interrupts them. */
-  private final List<Thread> threads = new ArrayList<>();
+  private final List<Thread> threads = new ArrayList<>(1);
   private final List<Runnable> cancelActions = new ArrayList<>();
   /** The future that the handler has returned. */
   private @Nullable Future<?> awaited;
   private boolean isAbandoned;
 
   Attempt(LeasedJob job, Task<T> task, Host host) {
+    this(job, null, 0, task, host);
+  }
+
+  Attempt(LeasedSeries series, int index, Task<T> task, Host host) {
+    this(series.common, series, index, task, host);
+  }
+
+  private Attempt(LeasedJob job, @Nullable LeasedSeries series, int index, Task<T> task, Host host) {
     this.job = job;
+    this.series = series;
+    this.index = index;
     this.task = task;
     this.host = host;
+  }
+
+  String token() {
+    return filled(job.getToken());
+  }
+
+  private String filled(String text) {
+    return series == null ? text : LeasedSeries.fill(text, job.getFirst() + index);
+  }
+
+  private String givenId() {
+    return series == null ? job.getId() : series.id(index);
   }
 
   @Override
@@ -83,12 +121,13 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   @Override
   public String id() {
-    return job.getId().isEmpty() ? job.getEntry() : job.getId();
+    String id = givenId();
+    return id.isEmpty() ? entryId() : id;
   }
 
   @Override
   public String entryId() {
-    return job.getEntry();
+    return filled(job.getEntry());
   }
 
   @Override
@@ -113,15 +152,18 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   @Override
   public Map<String, String> fields() {
-    return Collections.unmodifiableMap(Values.fields(job.getFieldsList()));
+    return Collections.unmodifiableMap(series == null ? Values.fields(job.getFieldsList()) : series.fields(index));
   }
 
   @Override
   public void progress(@Nullable Object value) {
     ByteString text = task.json().write("the progress", value, PROGRESS_BYTES_MAX);
-    if (!job.getId().isEmpty()) {
-      host.progressed(job.getToken(), text);
-    }
+    if (!givenId().isEmpty() && untaken.getAndSet(text) == null) host.progressed(this);
+  }
+
+  /** Returns the latest progress, unless it has been taken already. */
+  @Nullable ByteString takeProgress() {
+    return untaken.get() == null ? null : untaken.getAndSet(null);
   }
 
   @Override
@@ -137,7 +179,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   @Override
   public void onCancel(Runnable action) {
     Objects.requireNonNull(action, "action");
-    synchronized (job) {
+    synchronized (threads) {
       if (!isCancelled()) {
         cancelActions.add(action);
         return;
@@ -152,7 +194,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   void cancel(String reason) {
-    synchronized (job) {
+    synchronized (threads) {
       if (isCancelled()) return;
       cancellation = reason;
       if (awaited != null && !awaited.isDone() && !isAbandoned) {
@@ -181,7 +223,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
    */
   void abandon(String reason) {
     Future<?> future;
-    synchronized (job) {
+    synchronized (threads) {
       isAbandoned = true;
       future = awaited;
     }
@@ -193,15 +235,20 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   Optional<JobStart> start() {
     long until = Objects.requireNonNullElseGet(endedAt, System::nanoTime);
     return Optional.ofNullable(startedAt).map(at -> JobStart.newBuilder()
-        .setToken(job.getToken()).setElapsed(Values.wire(Duration.ofNanos(Math.max(0, until - at)))).build());
+        .setToken(token()).setElapsed(Values.wire(Duration.ofNanos(Math.max(0, until - at)))).build());
   }
 
-  JobOutcome released(Duration delay) {
-    return outcome().setReleased(Values.wire(delay)).build();
+  /** Whether its handler, which has ended, has taken longer than its time limit. */
+  boolean isOverdue() {
+    return startedAt != null && Duration.ofNanos(endedAt - startedAt).compareTo(Values.duration(job.getTimeout())) > 0;
   }
 
-  JobOutcome failed(Throwable error) {
-    return outcome().setFailed(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
+  static JobOutcome released(Duration delay) {
+    return JobOutcome.newBuilder().setReleased(Values.wire(delay)).build();
+  }
+
+  static JobOutcome failed(Throwable error) {
+    return JobOutcome.newBuilder().setFailed(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
   }
 
   boolean keepsResult() {
@@ -210,7 +257,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   JobOutcome run() {
     try {
-      data = task.json().readData(job.getData(), task.type());
+      data = task.json().readData(series == null ? job.getData() : series.data(index), task.type());
     } catch (DataException e) {
       // The error may quote the data, so only the dead letter has it.
       LOG.error("The {} becomes a dead letter: its data does not fit {}", this, task.type().toCanonical());
@@ -222,7 +269,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     } catch (Throwable e) {
       return isCancelled() ? released(Duration.ZERO) : outcomeOf(Thrown.unwrap(e));
     } finally {
-      endedAt = System.nanoTime();
+      if (job.hasTimeout()) endedAt = System.nanoTime();
     }
     // A cancelled handler may have returned with its work undone.
     return isCancelled() ? released(Duration.ZERO) : done(result);
@@ -290,18 +337,18 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   private @Nullable Object runHere(Callable<@Nullable Object> work) throws Exception {
     Thread thread = Thread.currentThread();
-    synchronized (job) {
+    synchronized (threads) {
       if (isCancelled()) throw new CancellationException(whyCancelled());
       threads.add(thread);
     }
     try {
       if (job.hasTimeout() && startedAt == null) {
         startedAt = System.nanoTime();
-        host.started(job.getToken());
+        host.started(this);
       }
       return work.call();
     } finally {
-      synchronized (job) {
+      synchronized (threads) {
         threads.remove(thread);
         // The thread's next task must not be interrupted.
         if (isCancelled()) Thread.interrupted();
@@ -312,7 +359,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   /** Outlasts interrupts, because the job runs for as long as its future does. */
   private @Nullable Object await(Future<?> future) throws ExecutionException {
     boolean isTooLate;
-    synchronized (job) {
+    synchronized (threads) {
       awaited = future;
       isTooLate = isAbandoned;
     }
@@ -332,14 +379,12 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   private JobOutcome done(@Nullable Object result) {
-    if (!job.getKeepResult()) {
-      return outcome().setDone(ByteString.EMPTY).build();
-    }
+    if (!job.getKeepResult()) return DONE;
     try {
-      return outcome().setDone(task.json().write("the result", result, RESULT_BYTES_MAX)).build();
+      return JobOutcome.newBuilder().setDone(task.json().write("the result", result, RESULT_BYTES_MAX)).build();
     } catch (RuntimeException | StackOverflowError e) {
       LOG.error("The result of the {} is dropped: {}", this, Thrown.reasonOf(e));
-      return outcome().setDoneWithoutResult(Thrown.reasonOf(e)).build();
+      return JobOutcome.newBuilder().setDoneWithoutResult(Thrown.reasonOf(e)).build();
     }
   }
 
@@ -357,11 +402,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     return verdict.isUnrecoverable() ? rejected(error) : failed(error);
   }
 
-  private JobOutcome rejected(Throwable error) {
-    return outcome().setRejected(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
-  }
-
-  private JobOutcome.Builder outcome() {
-    return JobOutcome.newBuilder().setToken(job.getToken());
+  private static JobOutcome rejected(Throwable error) {
+    return JobOutcome.newBuilder().setRejected(Thrown.reasonOf(error)).setFailure(Thrown.describe(error)).build();
   }
 }

@@ -11,13 +11,13 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -53,7 +53,6 @@ public final class Worker implements AutoCloseable {
   private final CountDownLatch ended = new CountDownLatch(1);
   /** Tasks for the worker's thread. The concurrency bounds them, and those that meet here share a frame. */
   private final BlockingQueue<Runnable> inbox = new LinkedBlockingQueue<>();
-  private final Map<String, ByteString> progress = new ConcurrentHashMap<>();
   private final Attempt.Host host = new AttemptHost();
   private volatile boolean isClosing;
   private volatile boolean hasStopped;
@@ -70,6 +69,7 @@ public final class Worker implements AutoCloseable {
     this.cluster = cluster;
     this.tasks = tasks;
     open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8)).setReportsStarts(true);
+    open.setTakesSeries(true).setTakesFullSeries(true);
     call = new WorkCall(cluster, open, held, this::post, this::take);
   }
 
@@ -179,14 +179,28 @@ public final class Worker implements AutoCloseable {
 
   private void take(JobServiceWorkResponse frame) {
     frame.getConfirmedList().forEach(held::confirm);
+    frame.getConfirmedSeriesList().forEach(held::confirm);
     frame.getCancelledList().forEach(each -> held.cancel(each.getToken(), each.getReason()));
     if (frame.getReady()) ready.complete(null);
     for (LeasedJob job : frame.getJobsList()) {
-      var attempt = new Attempt<>(job, tasks.get(job.getQueue()), host);
-      held.begin(job.getToken(), attempt);
-      if (isClosing) held.finish(attempt, attempt.released(Duration.ZERO));
-      else arrived.add(attempt);
+      Attempt.Task<?> task = tasks.get(job.getQueue());
+      if (job.hasSeries()) {
+        var series = new LeasedSeries(job);
+        var attempts = new Attempt<?>[series.count];
+        Arrays.setAll(attempts, index -> new Attempt<>(series, index, task, host));
+        held.begin(series, attempts);
+        for (Attempt<?> attempt : attempts) admit(attempt);
+      } else {
+        var attempt = new Attempt<>(job, task, host);
+        held.begin(attempt);
+        admit(attempt);
+      }
     }
+  }
+
+  private void admit(Attempt<?> attempt) {
+    if (isClosing) held.finish(attempt, Attempt.released(Duration.ZERO));
+    else arrived.add(attempt);
   }
 
   /**
@@ -223,7 +237,7 @@ public final class Worker implements AutoCloseable {
       // Until then, a task that was accepted may still get to the job.
       cluster.after(BUSY_EXECUTOR_MS, () -> {
         Attempt<?> attempt = unbegun.poll();
-        if (attempt != null) finish(attempt, attempt.released(Duration.ZERO));
+        if (attempt != null) finish(attempt, Attempt.released(Duration.ZERO));
       });
       if (Cluster.now() < warnAt) return;
       warnAt = Cluster.now() + WARN_EVERY_MS;
@@ -235,9 +249,9 @@ public final class Worker implements AutoCloseable {
     HANDLING.set(this);
     LogContext before = LogContext.current();
     try {
-      finish(attempt, isClosing ? attempt.released(Duration.ZERO) : attempt.run());
+      finish(attempt, isClosing ? Attempt.released(Duration.ZERO) : attempt.run());
     } catch (Throwable error) {
-      finish(attempt, attempt.failed(error));
+      finish(attempt, Attempt.failed(error));
       LOG.error("The {} has failed outside its handler", attempt, error);
     } finally {
       HANDLING.set(null);
@@ -249,14 +263,14 @@ public final class Worker implements AutoCloseable {
 
   private void finish(Attempt<?> attempt, JobOutcome outcome) {
     post(() -> {
-      takeProgress(outcome.getToken());
+      takeProgress(attempt);
       held.finish(attempt, outcome);
     });
   }
 
-  private void takeProgress(String token) {
-    ByteString value = progress.remove(token);
-    if (value != null) held.report(token, value);
+  private void takeProgress(Attempt<?> attempt) {
+    ByteString value = attempt.takeProgress();
+    if (value != null) held.report(attempt, value);
   }
 
   private static String hostName() {
@@ -269,13 +283,13 @@ public final class Worker implements AutoCloseable {
 
   private final class AttemptHost implements Attempt.Host {
     @Override
-    public void started(String token) {
-      post(() -> held.started(token));
+    public void started(Attempt<?> attempt) {
+      post(() -> held.started(attempt));
     }
 
     @Override
-    public void progressed(String token, ByteString value) {
-      if (progress.put(token, value) == null) cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(token)));
+    public void progressed(Attempt<?> attempt) {
+      cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(attempt)));
     }
 
     @Override
