@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import slotcast.v1.Delivery.Recurrence;
 import slotcast.v1.JobOuterClass;
 
@@ -38,9 +39,22 @@ public final class AddOptions extends EntryOptions {
     return Values.text(job.getEvery().getName().toStringUtf8());
   }
 
+  /** For a job that has no id, and needs one. */
+  static String makeUpId(JobOuterClass.NewJobOrBuilder job) {
+    if (!job.getUnique().isEmpty() || job.getReplace()) {
+      String option = job.getReplace() ? "replace" : "unique";
+      throw new IllegalArgumentException("the option " + option + " needs the option id");
+    }
+    return UUID.randomUUID().toString();
+  }
+
+  static boolean hasInvalidUnique(JobOuterClass.NewJob job) {
+    return !job.getUnique().isEmpty() && !job.getUnique().equals("unfinished");
+  }
+
   /** False if a node surely takes the job's options and fields. It is the node that decides, and words the error. */
   static boolean mayBeInvalid(JobOuterClass.NewJob job) {
-    if (job.hasEvery() || job.getSkipIfWaiting() || mayHaveInvalidOption(job)) return true;
+    if (job.hasEvery() || job.getSkipIfWaiting() || mayHaveInvalidOption(job) || hasInvalidUnique(job)) return true;
     if (job.hasDelay() && !Values.isUsual(job.getDelay(), 0)) return true;
     if (job.getAt().getSeconds() > Values.USUAL_SECONDS_MAX) return true;
     return hasInvalidFields(job) || job.getSerializedSize() > VALUE_BYTES_MAX;

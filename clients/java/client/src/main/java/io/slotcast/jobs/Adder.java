@@ -58,13 +58,13 @@ final class Adder {
     deadlineMs = cluster.deadline().toMillis();
   }
 
-  /** Blocks, and returns the job's entry. It needs none of the threads of callbacks, so a callback may call it. */
-  String add(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
+  /** Blocks. It needs none of the threads of callbacks, so a callback may call it. */
+  AddedJob add(JobServiceAddRequest queue, Object data, Supplier<JobOuterClass.NewJob> encode) {
     Addition addition = admit(Cluster.now(), queue, data, encode);
     try {
       expireInTime(addition);
       start(addition);
-      return await(addition).entryId();
+      return await(addition);
     } finally {
       addition.period.report();
     }
@@ -130,12 +130,12 @@ final class Adder {
   }
 
   private static Key keyOf(Addition addition) {
-    String order = addition.job.getOrder();
+    String order = addition.order();
     return new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null);
   }
 
   private void start(Addition addition) {
-    if (addition.job.getOrder().isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
+    if (addition.order().isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
       // In a lane, a partition that is down would hold up the others.
       var batch = new Batch(cluster, router, false);
       batch.offer(addition);

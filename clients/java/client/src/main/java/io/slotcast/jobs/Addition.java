@@ -32,6 +32,11 @@ final class Addition extends CompletableFuture<AddedJob> {
     this.chain = chain;
   }
 
+  /** A replacement must not overtake the job that it replaces, so here too its id is the default. */
+  String order() {
+    return job.getReplace() && job.getOrder().isEmpty() ? job.getId() : job.getOrder();
+  }
+
   void tellMiddleware(@Nullable AddedJob result, @Nullable Throwable failure) {
     if (chain != null) chain.settle(result, failure);
   }

@@ -64,7 +64,7 @@ final class Batch {
     if (!all.isEmpty() && (all.size() == JOBS_MAX || bytes + size > BYTES_MAX || !next.queue.equals(queue()))) {
       return false;
     }
-    if (!next.job.getOrder().isEmpty() && !orders.add(next.job.getOrder()) && !isAddBatch) return false;
+    if (!next.order().isEmpty() && !orders.add(next.order()) && !isAddBatch) return false;
     bytes += size;
     return all.add(next);
   }
@@ -144,7 +144,7 @@ final class Batch {
         refused.put(job, isAddBatch ? Errors.ofBatch(error) : error);
       } else {
         entry = outcome.getEntry();
-        job.added = KnownJob.added(entry, outcome.getDuplicate(), job.job.getId());
+        job.added = KnownJob.added(outcome, job.job.getId());
         hasProgressed = true;
       }
     }

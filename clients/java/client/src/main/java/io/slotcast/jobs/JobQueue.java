@@ -14,7 +14,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -80,6 +79,15 @@ public final class JobQueue<T> {
    * @throws IllegalArgumentException if JSON cannot hold the data, as with NaN
    */
   public String add(T data, AddOptions options) {
+    return addOne(data, options).entryId();
+  }
+
+  public AddedJob addOne(T data) {
+    return addOne(data, AddOptions.NONE);
+  }
+
+  /** Like {@code add}, but also tells whether the job was a duplicate, or has replaced another. */
+  public AddedJob addOne(T data, AddOptions options) {
     return jobs.adder.add(queue, data, () -> encode(data, options));
   }
 
@@ -152,13 +160,13 @@ public final class JobQueue<T> {
     var request = queue.toBuilder();
     if (job.hasEvery()) throw new IllegalArgumentException("a recurring job has no result to wait for");
     if (job.getId().isEmpty()) {
-      job.setId(UUID.randomUUID().toString());
+      job.setId(AddOptions.makeUpId(job));
       // Nobody else knows this id, so its record is of no use after the wait.
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
     var wait = new Wait<R>(resultType, nanos);
     Supplier<JobOuterClass.NewJob> encoded = () -> encode(data, new AddOptions(job.build()));
-    CompletableFuture<String> entry = isAsync
+    CompletableFuture<?> entry = isAsync
         ? jobs.adder.addAsync(request.build(), data, encoded)
         : CompletableFuture.completedFuture(jobs.adder.add(request.build(), data, encoded));
     return wait.after(entry.thenApply(added -> job.getId()));
@@ -173,7 +181,7 @@ public final class JobQueue<T> {
     return Cluster.await(startWait(id, resultType, timeout));
   }
 
-  /** Awaits a job that {@link #addMany} has returned. */
+  /** Awaits a job that {@link #addOne} or {@link #addMany} has returned. */
   public <R> @Nullable R await(AddedJob job, Class<R> resultType, Duration timeout) {
     return Cluster.await(startWait(job, resultType, timeout));
   }
@@ -227,7 +235,7 @@ public final class JobQueue<T> {
     return workers.get(id);
   }
 
-  /** Looks up a job that {@link #addMany} has returned. */
+  /** Looks up a job that {@link #addOne} or {@link #addMany} has returned. */
   public Optional<JobStatus<T>> get(AddedJob job) {
     return workers.get(Cluster.await(workers.select(KnownJob.of(job))));
   }
@@ -277,7 +285,7 @@ public final class JobQueue<T> {
     return group(job.group()).retry(job);
   }
 
-  /** Retries a job that {@link #addMany} has returned. */
+  /** Retries a job that {@link #addOne} or {@link #addMany} has returned. */
   public boolean retry(AddedJob job) {
     return workers.retry(Cluster.await(workers.select(KnownJob.of(job))));
   }
@@ -292,7 +300,7 @@ public final class JobQueue<T> {
     return group(job.group()).remove(job);
   }
 
-  /** Removes a job that {@link #addMany} has returned. */
+  /** Removes a job that {@link #addOne} or {@link #addMany} has returned. */
   public boolean remove(AddedJob job) {
     return workers.remove(Cluster.await(workers.select(KnownJob.of(job))), false);
   }

@@ -64,8 +64,8 @@ public final class Jobs {
 
   /** Sends nothing. */
   public <T> JobQueue<T> queue(String name, Type type, QueueOptions options) {
-    var queue = options.wire().toBuilder().setQueue(Values.name("the name of the queue", name)).build();
-    return new JobQueue<>(this, queue, json.typeOf(type), options.outboxTable);
+    var queue = options.wire().toBuilder().setQueue(Values.name("the name of the queue", name)).setUseTable(true);
+    return new JobQueue<>(this, queue.build(), json.typeOf(type), options.outboxTable);
   }
 
   /** Starts one worker on up to 64 queues. The jobs of earlier queues come first. */

@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobOuterClass.JobSelector;
+import slotcast.v1.JobServiceOuterClass;
 import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
 
 /**
@@ -25,11 +26,18 @@ record KnownJob(String entry, @Nullable String id, Instant addedBy) {
   private static final Pattern TIME = Pattern.compile("\\d{1,18}");
   /** The ids of added jobs, by identity. A third component of the record would break the patterns that match it. */
   private static final Map<AddedJob, String> IDS = new MapMaker().weakKeys().makeMap();
+  /** Those that have replaced another, kept here for the same reason. */
+  private static final Map<AddedJob, Boolean> REPLACEMENTS = new MapMaker().weakKeys().makeMap();
 
-  static AddedJob added(String entry, boolean duplicate, String id) {
-    var job = new AddedJob(entry, duplicate);
+  static AddedJob added(JobServiceOuterClass.AddedJob outcome, String id) {
+    var job = new AddedJob(outcome.getEntry(), outcome.getDuplicate());
     if (!id.isEmpty()) IDS.put(job, id);
+    if (outcome.getReplaced()) REPLACEMENTS.put(job, true);
     return job;
+  }
+
+  static boolean isReplacement(AddedJob job) {
+    return REPLACEMENTS.containsKey(job);
   }
 
   static KnownJob of(AddedJob job) {

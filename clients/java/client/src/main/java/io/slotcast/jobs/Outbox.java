@@ -12,7 +12,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
@@ -34,7 +33,7 @@ final class Outbox {
       throw new IllegalStateException("addInTransaction needs a transaction, but the connection is in auto-commit "
           + "mode: call setAutoCommit(false), or in Spring use @Transactional");
     }
-    String id = Values.text(job.getId()).orElseGet(() -> UUID.randomUUID().toString());
+    String id = Values.text(job.getId()).orElseGet(() -> AddOptions.makeUpId(job));
     if (!job.hasEvery()) job.setId(id);
     var outgoing = new OutgoingJob(queue.jobs.cluster.server, queue.name(), data, job.build());
     var chain = new AddChain(queue.jobs.middleware, outgoing);
@@ -77,6 +76,7 @@ final class Outbox {
   private static Map<String, Object> optionsOf(JobServiceAddRequest queue, JobOuterClass.NewJob job) {
     require(!job.hasEvery() || job.getId().isEmpty(), "a recurring job cannot have an id: its name identifies it");
     require(job.hasEvery() || !job.getSkipIfWaiting(), "the option skipIfWaiting needs the option every");
+    require(!AddOptions.hasInvalidUnique(job), "the option unique has only the value unfinished");
     require(!AddOptions.hasInvalidFields(job), "a job has at most " + EntryOptions.FURTHER_FIELDS_MAX
         + " further fields, and none with the name of one of its own, such as data or id");
     require(job.getFieldsList().stream().noneMatch(field -> field.getName().isEmpty()), "a field has no name");

@@ -2,8 +2,11 @@
 
 package io.slotcast.jobs;
 
+import com.google.common.collect.MapMaker;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobOuterClass.JobCounts;
@@ -17,6 +20,21 @@ import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
  * @param partitions by their numbers; empty for a plain queue
  */
 public record QueueDescription(Counts counts, @Nullable Settings settings, List<Partition> partitions) {
+  /** By identity. A fourth component of the record would break the patterns that match it. */
+  private static final Map<QueueDescription, Ids> IDS = new MapMaker().weakKeys().makeMap();
+
+  /** The ids that the queue remembers. It is empty below cluster version 16. Equality ignores it. */
+  public Optional<Ids> ids() {
+    return Optional.ofNullable(IDS.get(this));
+  }
+
+  /**
+   * How many ids a queue remembers, and what they cost on each replica.
+   *
+   * @param strings how many of them are strings, which take far more memory than the others. It may be an estimate
+   */
+  public record Ids(long count, long memoryBytes, long diskBytes, long strings) {}
+
   /** The numbers of jobs by state. {@code done} includes those that are forgotten. */
   public record Counts(long delayed, long waiting, long running, long done, long dead, long schedules) {}
 
@@ -29,10 +47,16 @@ public record QueueDescription(Counts counts, @Nullable Settings settings, List<
       long keepFinished, Duration timeout, boolean paused, Duration retention, List<String> groups) {}
 
   static QueueDescription of(JobServiceDescribeResponse queue) {
-    return new QueueDescription(
+    var description = new QueueDescription(
         countsOf(queue.getCounts()),
         queue.hasSettings() ? settingsOf(queue.getSettings()) : null,
         queue.getPartitionsList().stream().map(p -> new Partition(p.getKey(), countsOf(p.getCounts()))).toList());
+    if (queue.hasIds()) IDS.put(description, idsOf(queue.getIds()));
+    return description;
+  }
+
+  private static Ids idsOf(JobOuterClass.JobIds ids) {
+    return new Ids(ids.getCount(), ids.getMemoryBytes(), ids.getDiskBytes(), ids.getStrings());
   }
 
   private static Counts countsOf(JobCounts n) {
