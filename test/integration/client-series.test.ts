@@ -1,12 +1,15 @@
 // The TypeScript client works backlogs off in series on real nodes, while jobs fail and a leader dies.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PackedEntries } from '../../src/client/consume/packed-reader.ts'
 import { type Client, connect } from '../../src/client/index.ts'
 import { LeasedSeries } from '../../src/client/jobs/leased-job.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
+import { earlierBuild, NO_EARLIER_BUILD, RELEASE_0_5 } from '../support/earlier-build.ts'
 import { until } from '../support/until.ts'
 
 const COUNT = 6_000
@@ -46,9 +49,10 @@ async function workAll(
   name: string,
   options = {},
   halfway = () => {},
+  optionsOf = (_n: number) => ({}),
 ): Promise<void> {
   const queue = client.queue<number>(name, options)
-  const added = await queue.addMany(numbers.map(data => ({ data })))
+  const added = await queue.addMany(numbers.map(data => ({ data, ...optionsOf(data) })))
   const finished = new Map<number, string>()
   let runs = 0
   const handle = async (job): Promise<void> => {
@@ -123,6 +127,7 @@ test('backlogs are worked off in series', { timeout: 180_000 }, t =>
       await Promise.all([
         consumeAll(client, '{s}plain', kill),
         workAll(client, '{s}jobs', {}, kill),
+        workAll(client, '{s}ids', {}, kill, n => ({ id: `é${n}`, timeoutMs: 600_000 })),
       ])
       await killed
     } finally {
@@ -130,3 +135,75 @@ test('backlogs are worked off in series', { timeout: 180_000 }, t =>
     }
   }),
 )
+
+/** @returns the id and the fields that the handler has seen of each job */
+async function seenBy(client: Client, name: string, count: number): Promise<unknown[]> {
+  const seen = []
+  const handle = job => void seen.push([job.id, job.fields])
+  const worker = client.queue(name).work(handle, { concurrency: count })
+  await until(() => seen.length === count, 'all jobs have run', PATIENCE_MS)
+  await worker.close()
+  return seen
+}
+
+/** The jobs `hangs` and `blocks` exceed their limit in the middle of a series. */
+async function workOverdueJobs(client: Client): Promise<void> {
+  const queue = client.queue('overdue')
+  const ids = ['a', 'hangs', 'b', 'blocks', 'c', 'd']
+  await queue.addMany(ids.map(id => ({ data: 1, id, timeoutMs: 500 })))
+  const handle = ({ id, signal }) => {
+    if (id === 'blocks') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 550)
+    return id === 'hangs' ? once(signal, 'abort') : undefined
+  }
+  const worker = queue.work(handle, {
+    concurrency: 9,
+    maxDeliveries: 2,
+    backoffMs: [60_000, 60_000],
+  })
+  const errors = async () =>
+    (await Promise.all(ids.map(id => queue.get(id)))).map(job => job.error || job.state)
+  const expected = ['done', 'timeout', 'done', 'timeout', 'done', 'done']
+  await until(async () => `${await errors()}` === `${expected}`, 'both have failed', PATIENCE_MS)
+  await worker.close()
+}
+
+test('jobs with ids and time limits come in series only to a library that reads them', t =>
+  LocalCluster.run({ nodes: 1 }, async cluster => {
+    const client = await connect(cluster.grpcAddress(1))
+    const { mock } = t.mock.method(LeasedSeries.prototype, 'jobs')
+    const inSeries = (): number => mock.calls.reduce((sum, { result }) => sum + result.length, 0)
+    const ids = numbers.slice(0, 20).map(n => `é${n}`)
+    const fill = (name: string) => {
+      const words = ids.flatMap(id => [
+        5,
+        'data',
+        1,
+        'id',
+        id,
+        'timeout-ms',
+        60_000,
+        'id-request',
+        'r',
+        'tenant',
+        't',
+      ])
+      return client.command('XADDMANY', name, ids.length, '*', ...words)
+    }
+    const expected = ids.map(id => [id, { tenant: 't' }])
+    t.mock.method(process, 'emitWarning', () => {})
+    try {
+      await fill('new')
+      assert.deepEqual([await seenBy(client, 'new', 20), inSeries()], [expected, 20])
+      await workOverdueJobs(client)
+      assert.equal(inSeries(), 26)
+      const build = earlierBuild(RELEASE_0_5)
+      await t.test('release 0.5', { skip: build === null && NO_EARLIER_BUILD }, async () => {
+        const library = await import(join(build, 'src/client/index.ts'))
+        const old = await library.connect(cluster.grpcAddress(1))
+        await fill('old')
+        assert.deepEqual(await seenBy(old, 'old', 20).finally(() => old.close()), expected)
+      })
+    } finally {
+      await client.close()
+    }
+  }))

@@ -162,6 +162,36 @@ test('a later call keeps the time limit of a job from a series', () => {
   }
 })
 
+test('series come through a node that does not lead the stream, and for any mix of names', () => {
+  const fieldsOf = i => (i < 6 ? `a ${i}` : i < 12 ? `b ${i}` : i < 15 ? `c ${i}` : `order ${i}`)
+  const idOf = i => (i < 5 ? `5-${i}` : `6-${i}`)
+  for (const nodeOf of [site => site.followers()[0], site => site.leader()]) {
+    const site = new Site('resliced')
+    site.at = nodeOf(site)
+    for (let i = 0; i < 20; i += 1)
+      site.redis(`XADD q ${idOf(i)} data ${i} id j${i} ${fieldsOf(i)}`)
+    const settings = { backoffMs: [1, 1] }
+    const worker = site.worker({ concurrency: 50, takesSeries: true, settings, ...FULL })
+    site.nth(worker, 20)
+    assert.deepEqual(
+      worker.jobs.map(job => {
+        const [{ name, value }] = job.fields
+        return [isInSeries(job), job.entry, job.id, `${job.data}`, `${name} ${value}`]
+      }),
+      numbered(20).map(({ data }, i) => [i < 12 && i !== 5, idOf(i), `j${i}`, data, fieldsOf(i)]),
+    )
+    for (const job of worker.jobs.slice(6, 12)) worker.finish(job, { kind: 'failed', reason: 'no' })
+    site.nth(worker, 26)
+    assert.deepEqual(
+      worker.jobs.slice(20).map(({ delivery }) => delivery),
+      Array(6).fill(2),
+    )
+    worker.finishAll([...worker.running.values()])
+    site.until('all are confirmed', () => worker.unconfirmed.size === 0)
+    assert.equal(site.call('describe').counts.done, 20)
+  }
+})
+
 test('a job fails alone, and the others keep their leases', () => {
   const { site, worker, counts } = withSeries('mixed', { settings: { leaseMs: 400 } })
   worker.finish(worker.jobs[7], { kind: 'rejected', reason: 'no' })

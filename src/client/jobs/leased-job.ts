@@ -18,6 +18,7 @@ export class LeasedSeries {
   readonly dataField: number
   /** -1: its jobs have no `id`. */
   readonly idField: number
+  readonly furtherFields: readonly number[]
 
   constructor(common: Leased, first: number, packed: PackedEntries) {
     this.common = common
@@ -26,6 +27,7 @@ export class LeasedSeries {
     const names = packed.names.map(String)
     this.dataField = names.indexOf('data')
     this.idField = names.indexOf('id')
+    this.furtherFields = names.flatMap((name, i) => (HIDDEN.has(name) ? [] : i))
   }
 
   jobs(): SeriesJob[] {
@@ -67,10 +69,11 @@ export class SeriesJob implements Leased {
   }
 
   get fields(): Field[] {
-    const { packed } = this.series
-    return packed.names.flatMap((name, i) =>
-      HIDDEN.has(String(name)) ? [] : { name, value: packed.value(this.index, i) },
-    )
+    const { packed, furtherFields } = this.series
+    return furtherFields.map(i => ({
+      name: packed.names[i] as Buffer,
+      value: packed.value(this.index, i),
+    }))
   }
 }
 

@@ -33,6 +33,7 @@ import { itemsOf, numberIn, textIn } from '../replies.ts'
 import { type Backlog, type BacklogReader, type Backlogs, POLL_MS } from './backlog.ts'
 import type { QueueLink } from './link.ts'
 import type { Membership } from './membership.ts'
+import { resliced } from './reslicing.ts'
 
 const READ_JOBS_MAX = 1_000
 /** Many gRPC clients accept at most 4 MiB. */
@@ -375,7 +376,8 @@ export class JobReader implements BacklogReader {
 
   /** For a reply with leases. */
   #jobsIn(reply: Reply): ReadJobs {
-    return partsOf(itemsOf(reply)[1]).map(part =>
+    const parts = partsOf(itemsOf(reply)[1])
+    return (this.#link.host.open.takesSeries ? resliced(parts) : parts).map(part =>
       part.kind === 'slice' ? this.#sliceOf(part) : this.#entryOf(itemsOf(part), true, null),
     )
   }

@@ -15,7 +15,12 @@ const SEQUENCE = /(?<=^[\d.]{1,9}\/\d{1,20}-)(?:0|[1-9]\d{0,9})(?=\/)/
 /** The reverse of `fillPattern`. Null: no series has such a token. */
 export function splitToken(token: string): { pattern: string; seq: number } | null {
   const found = SEQUENCE.exec(token)
-  return found && { pattern: token.replace(SEQUENCE, '*'), seq: Number(found[0]) }
+  if (found === null) return null
+  const { 0: digits, index } = found
+  return {
+    pattern: `${token.slice(0, index)}*${token.slice(index + digits.length)}`,
+    seq: Number(digits),
+  }
 }
 
 /** The last two are those of `Attempt`. */

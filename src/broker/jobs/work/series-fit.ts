@@ -6,14 +6,17 @@ import { FURTHER_FIELDS_MAX } from '../../../base/job-options.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { BlockSlice } from '../../../machine/stream/block.ts'
-import { countNamed } from '../../../machine/stream/delivery/notes.ts'
+import { countNamed, type EntryFields, findValue } from '../../../machine/stream/delivery/notes.ts'
 import { JOB_FIELDS } from '../../../machine/stream/jobs/format.ts'
 import type { ReadSlice } from './job-reader.ts'
 
 const { data, id, timeout, unique, replace, request } = JOB_FIELDS
-const OWN_FIELDS: readonly string[] = Object.values(JOB_FIELDS)
 /** The fields that a worker knows from `takes_full_series` on. */
 const FULL_FIELDS: readonly string[] = [id, timeout, unique, replace, request]
+/** The node acts on these for each job. */
+const SINGLE_FIELDS = Object.values(JOB_FIELDS).filter(
+  name => name !== data && !FULL_FIELDS.includes(name),
+)
 const ASCII_END = 0x80
 
 /** A job's own time limit. Any client can write the field. */
@@ -23,6 +26,11 @@ export function timeoutIn(field: Buffer | undefined): Ms | null {
   return /^[1-9]\d*$/.test(text) ? Math.min(Number(text), limits.durationMsMax) : null
 }
 
+/** Whether the job can be in no series, whatever its worker and its neighbours are. */
+export function needsAttempt(fields: EntryFields): boolean {
+  return SINGLE_FIELDS.some(name => findValue(fields, name) >= 0)
+}
+
 /**
  * @param isFull the worker has set `takes_full_series`
  * @returns the time limit that all the jobs have, or 0 for none; null: they have to go singly
@@ -30,11 +38,9 @@ export function timeoutIn(field: Buffer | undefined): Ms | null {
 export function sharedLimitOf(read: ReadSlice, isFull: boolean): Ms | null {
   const { slice, timeoutMs } = read
   if (read.runsAlone || slice.names.length / 2 > FURTHER_FIELDS_MAX) return null
-  const fits = (name: string): boolean => {
-    const count = countNamed(slice, name)
-    return name === data ? count === 1 : count <= Number(isFull && FULL_FIELDS.includes(name))
-  }
-  if (!OWN_FIELDS.every(fits) || (timeoutMs > 0 && !isFull)) return null
+  if (countNamed(slice, data) !== 1 || (timeoutMs > 0 && !isFull)) return null
+  if (SINGLE_FIELDS.some(name => countNamed(slice, name) > 0)) return null
+  if (FULL_FIELDS.some(name => countNamed(slice, name) > Number(isFull))) return null
   if (!everyValue(slice, id, isText)) return null
   let first: Buffer | undefined
   const isLikeFirst = (bytes: Buffer, from: number, to: number): boolean => {
