@@ -14,9 +14,17 @@ import (
 // Progress waits this long for a newer value, since each one that is sent is a write.
 const progressDelay = 50 * time.Millisecond
 
+// plainDone is the outcome of all jobs that are done and have no result. It is never changed.
+var plainDone = &pb.JobOutcome{Outcome: &pb.JobOutcome_Done{}}
+
 // attempt is one delivery of a job to a worker.
 type attempt struct {
-	*pb.LeasedJob
+	leased      *pb.LeasedJob // of its whole series, if it has come in one
+	number      uint32        // in that series
+	values      []byte        // of its fields in that series, and of all later ones
+	data, ownID []byte
+	serial      uint64 // its place among the deliveries of its worker
+
 	worker *worker
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -26,18 +34,24 @@ type attempt struct {
 	inner    context.Context // the one that the handler has got, with the values of the middleware
 
 	// These need the worker's lock.
+	series             *heldSeries // nil once it has a token
+	token              string
 	progress           []byte
 	outcome            *pb.JobOutcome
 	startedAt, endedAt time.Time // only a job with a time limit has them
 }
 
 func (a *attempt) id() string {
-	for _, field := range a.Fields {
+	return a.idOr(a.entry())
+}
+
+func (a *attempt) idOr(entry string) string {
+	for _, field := range a.leased.Fields {
 		if string(field.Name) == "id" { // it is not UTF-8
 			return string(field.Value)
 		}
 	}
-	return cmp.Or(a.Id, a.Entry)
+	return cmp.Or(string(a.ownID), entry)
 }
 
 // run ends in deferred calls, because the user's functions may end the goroutine.
@@ -52,7 +66,7 @@ func (a *attempt) run() {
 		case a.ctx.Err() != nil:
 			outcome = released(0) // the handler may have returned early because of that, with the work undone
 		case err == nil:
-			outcome = cmp.Or(a.done.Load(), &pb.JobOutcome{Outcome: &pb.JobOutcome_Done{}})
+			outcome = cmp.Or(a.done.Load(), plainDone)
 		case isUnreadable:
 			outcome = outcomeOf(Unrecoverable(err))
 		default:
@@ -77,8 +91,10 @@ func (a *attempt) run() {
 		handler = func(context.Context) error { return Unrecoverable(unreadable) }
 	}
 	err = catch(func() error {
-		a.inner = a.worker.client.withTrace(a.ctx, a.Fields)
-		if a.Timeout != nil {
+		if client := a.worker.client; client.propagator != nil {
+			a.inner = client.withTrace(a.ctx, a.fields())
+		}
+		if a.leased.Timeout != nil {
 			a.start()
 			defer a.stop()
 		}
@@ -91,11 +107,11 @@ func (a *attempt) run() {
 
 func (a *attempt) describe() *Handling {
 	job := &Handling{
-		Queue: a.worker.queueName(a.Queue), Group: cmp.Or(a.worker.options.Group, workersGroup),
-		ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Fields: map[string]string{},
+		Queue: a.worker.queueName(a.leased.Queue), Group: cmp.Or(a.worker.options.Group, workersGroup),
+		ID: a.id(), EntryID: a.entry(), Delivery: int(a.leased.Delivery), Fields: map[string]string{},
 	}
-	for _, field := range slices.Backward(a.Fields) {
-		if name := string(field.Name); !slices.Contains(ownFields, name) {
+	for _, field := range slices.Backward(a.fields()) {
+		if name := string(field.Name); !isOwnField(name) {
 			job.Fields[name] = string(field.Value)
 		}
 	}
@@ -125,7 +141,7 @@ func (a *attempt) report(err error, isUnreadable bool) {
 	case IsRetryLater(err):
 	case onFailure != nil && !isUnreadable:
 		a.log(a.inner, "slotcast: OnFailure has failed", catch(func() error {
-			onFailure(err, a.id(), int(a.Delivery))
+			onFailure(err, a.id(), int(a.leased.Delivery))
 			return nil
 		}))
 	case a.ctx.Err() == nil || !wraps(err, context.Canceled) && !wraps(err, ErrLeaseLost):
@@ -154,12 +170,18 @@ func (a *attempt) stop() {
 // elapsed needs the worker's lock. The time that an outcome waits for its frame does not count.
 func (a *attempt) elapsed() time.Duration { return cmp.Or(a.endedAt, time.Now()).Sub(a.startedAt) }
 
+// fitsDone tells whether it is enough to name the job among the tokens of its series. It needs the worker's lock.
+func (a *attempt) fitsDone() bool {
+	limit := a.leased.Timeout
+	return a.series != nil && a.outcome == plainDone && (limit == nil || a.elapsed() < limit.AsDuration())
+}
+
 // log ignores nil.
 func (a *attempt) log(ctx context.Context, message string, err error) {
 	if err == nil {
 		return
 	}
-	facts := []any{"queue", a.Queue, "job", a.id(), "delivery", a.Delivery, "error", reasonOf(err)}
+	facts := []any{"queue", a.leased.Queue, "job", a.id(), "delivery", a.leased.Delivery, "error", reasonOf(err)}
 	if _, isCause := err.(*leaseEnd); !isCause && err != ErrLeaseLost {
 		facts = append(facts, "stack", FailureOf(err).String())
 	}
@@ -170,7 +192,7 @@ func (a *attempt) setResult(result any) {
 	if a.handling != nil {
 		a.handling.Result = result
 	}
-	if !a.KeepResult {
+	if !a.leased.KeepResult {
 		return
 	}
 	var text []byte
@@ -190,13 +212,13 @@ func (a *attempt) setProgress(text []byte) {
 	w := a.worker
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if a.outcome != nil || a.Id == "" {
+	if a.outcome != nil || len(a.ownID) == 0 {
 		return
 	}
 	if len(w.progress) == 0 {
 		time.AfterFunc(progressDelay, w.wakeSend.raise)
 	}
-	a.progress, w.progress[a.Token] = text, text
+	a.progress, w.progress[w.held.tokenOf(a)] = text, text
 }
 
 // finish keeps the first outcome.
@@ -206,10 +228,11 @@ func (a *attempt) finish(outcome *pb.JobOutcome) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if a.outcome == nil {
-		outcome.Token = a.Token
-		a.outcome, w.outcomes = outcome, append(w.outcomes, outcome)
-		w.running--
-		w.wakeSend.raise()
-		w.wakeDrain.raise()
+		if a.outcome, w.ended = outcome, append(w.ended, a); len(w.ended) == 1 {
+			w.wakeSend.raise()
+		}
+		if w.running--; w.running == 0 {
+			w.wakeDrain.raise()
+		}
 	}
 }

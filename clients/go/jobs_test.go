@@ -163,11 +163,11 @@ func TestAFrameHasTheStartAndTheProgressOfItsOutcomes(t *testing.T) {
 	w := &worker{progress: map[string][]byte{}, wakeSend: newSignal()}
 	for i := range 3 * workFrameBytes / progressBytesMax {
 		token := fmt.Sprint(i)
-		w.progress[token], w.outcomes = make([]byte, progressBytesMax), append(w.outcomes, &pb.JobOutcome{Token: token})
-		w.starts = append(w.starts, &attempt{LeasedJob: &pb.LeasedJob{Token: token}, startedAt: began, endedAt: began.Add(time.Second)})
+		a := &attempt{leased: &pb.LeasedJob{}, token: token, outcome: plainDone, startedAt: began, endedAt: began.Add(time.Second)}
+		w.progress[token], w.starts, w.ended = make([]byte, progressBytesMax), append(w.starts, a), append(w.ended, a)
 	}
 	elapsed, reported := map[string]time.Duration{}, map[string]bool{}
-	for len(w.outcomes) > 0 {
+	for len(w.ended) > 0 {
 		frame := w.nextFrame()
 		for _, each := range frame.Started {
 			elapsed[each.Token] = each.Elapsed.AsDuration()

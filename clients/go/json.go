@@ -110,11 +110,11 @@ func unmarshal(text []byte, value any) error {
 		return errors.New("not JSON: it is not UTF-8")
 	}
 	err := json.Unmarshal(text, value)
+	if err == nil {
+		return nil
+	}
 	if errors.As(err, new(*json.SyntaxError)) {
 		return fmt.Errorf("not JSON: %w", dataError{err})
 	}
-	if err != nil {
-		return fmt.Errorf("not valid: %w", dataError{err})
-	}
-	return nil
+	return fmt.Errorf("not valid: %w", dataError{err})
 }

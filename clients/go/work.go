@@ -128,9 +128,9 @@ func Work[T any](
 	w := &worker{client: queues[0].client, options: o, open: open, slot: queues[0].slot()}
 	w.queueName = func(label string) string { return byName[label].name }
 	w.bind = func(a *attempt) (func(context.Context) error, error) {
-		q := byName[a.Queue]
-		job := Job[T]{ID: a.id(), EntryID: a.Entry, Delivery: int(a.Delivery), Queue: q.name, attempt: a}
-		if err := unmarshal(a.Data, &job.Data); err != nil {
+		q, entry := byName[a.leased.Queue], a.entry()
+		job := Job[T]{ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery), Queue: q.name, attempt: a}
+		if err := unmarshal(a.data, &job.Data); err != nil {
 			return nil, fmt.Errorf("the data is %w", err)
 		}
 		if err := q.validate(job.Data); err != nil {
@@ -168,7 +168,7 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 	}
 	return &pb.WorkOpen{
 		Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire(),
-		ReportsStarts: true,
+		ReportsStarts: true, TakesSeries: true, TakesFullSeries: true,
 	}, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -75,7 +76,13 @@ func (w *worker) converse(calling context.Context, n *node) error {
 			return err
 		}
 		patience, w.warnAt = cmp.Or(frame.Ping.AsDuration(), patience), time.Time{}
-		for _, a := range w.take(&frame) {
+		arrived, err := attemptsOf(frame.Jobs)
+		if err != nil {
+			return linkError{n.address, err.Error()}
+		}
+		cancelled := w.take(&frame, arrived)
+		w.launch(arrived)
+		for _, a := range cancelled {
 			a.log(a.ctx, "slotcast: a job is cancelled", context.Cause(a.ctx))
 		}
 		for _, warning := range frame.Warnings {
@@ -84,14 +91,15 @@ func (w *worker) converse(calling context.Context, n *node) error {
 	}
 }
 
-// reopen makes all that is unconfirmed due again.
+// reopen makes all that is unconfirmed due again. It ends all series, since the next node may be too old to know them.
 func (w *worker) reopen() *pb.WorkOpen {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	open := proto.CloneOf(w.open)
 	open.Relocates = w.slot != everySlot
-	w.starts, w.outcomes = nil, nil
-	for token, a := range w.held {
+	w.starts, w.ended = nil, nil
+	for _, a := range w.held.all() {
+		token := w.held.tokenOf(a)
 		open.Held = append(open.Held, token)
 		if !a.startedAt.IsZero() {
 			w.starts = append(w.starts, a)
@@ -100,36 +108,35 @@ func (w *worker) reopen() *pb.WorkOpen {
 			w.progress[token] = a.progress
 		}
 		if a.outcome != nil {
-			w.outcomes = append(w.outcomes, a.outcome)
+			w.ended = append(w.ended, a)
 		}
 	}
 	return open
 }
 
-func (w *worker) take(frame *pb.JobServiceWorkResponse) (cancelled []*attempt) {
+func (w *worker) take(frame *pb.JobServiceWorkResponse, arrived []*attempt) (cancelled []*attempt) {
+	values := context.WithoutCancel(w.taking)
+	for _, a := range arrived {
+		w.serial++
+		a.worker, a.serial = w, w.serial
+		a.ctx, a.cancel = context.WithCancelCause(values)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	for _, tokens := range frame.ConfirmedSeries {
+		w.held.confirmSeries(tokens)
+	}
 	for _, token := range frame.Confirmed {
-		delete(w.held, token)
+		w.held.confirm(token)
 	}
 	for _, each := range frame.Cancelled {
-		if a := w.held[each.Token]; a != nil && a.ctx.Err() == nil {
+		if a := w.held.find(each.Token); a != nil && a.ctx.Err() == nil {
 			a.cancel(cmp.Or(cancelCauses[each.Reason], ErrLeaseLost))
 			cancelled = append(cancelled, a)
 		}
 	}
-	values := context.WithoutCancel(w.taking)
-	for _, job := range frame.Jobs {
-		a := &attempt{LeasedJob: job, worker: w}
-		a.ctx, a.cancel = context.WithCancelCause(values)
-		w.held[job.Token] = a
-		w.running++
-		if w.taking.Err() == nil {
-			go a.run()
-		} else {
-			go a.finish(released(0))
-		}
-	}
+	w.held.add(arrived)
+	w.running += len(arrived)
 	if frame.Ping != nil {
 		w.pinged = true
 		w.wakeSend.raise()
@@ -148,6 +155,7 @@ func (w *worker) send(ctx context.Context, call stream, open *pb.WorkOpen) {
 		}
 		select {
 		case <-w.wakeSend:
+			w.gather()
 			runtime.Gosched() // lets other jobs join the frame
 		case <-ctx.Done():
 			return
@@ -160,7 +168,9 @@ func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 	defer w.mu.Unlock()
 	frame, size := &pb.JobServiceWorkRequest{}, 0
 	for _, a := range w.starts {
-		frame.Started = append(frame.Started, &pb.JobStart{Token: a.Token, Elapsed: durationpb.New(a.elapsed())})
+		if !a.fitsDone() {
+			frame.Started = append(frame.Started, &pb.JobStart{Token: w.held.tokenOf(a), Elapsed: durationpb.New(a.elapsed())})
+		}
 	}
 	w.starts = nil
 	addProgress := func(token string) {
@@ -175,27 +185,46 @@ func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 		}
 		addProgress(token)
 	}
-	count := 0
+	count, done := 0, w.ended[:0]
 	// One goes in any case, or constant progress could hold outcomes back.
-	for ; count < len(w.outcomes) && (size < workFrameBytes || count == 0); count++ {
-		addProgress(w.outcomes[count].Token) // the node ignores progress that follows the outcome
-		size += proto.Size(w.outcomes[count])
+	for ; count < len(w.ended) && (size < workFrameBytes || count == 0); count++ {
+		a := w.ended[count]
+		if a.fitsDone() {
+			done, size = append(done, a), size+len(a.leased.Token)
+			continue
+		}
+		outcome := &pb.JobOutcome{Token: w.held.tokenOf(a), Outcome: a.outcome.Outcome, Failure: a.outcome.Failure}
+		addProgress(outcome.Token) // the node ignores progress that follows the outcome
+		frame.Outcomes, size = append(frame.Outcomes, outcome), size+proto.Size(outcome)
 	}
-	frame.Outcomes, w.outcomes = w.outcomes[:count], append([]*pb.JobOutcome(nil), w.outcomes[count:]...)
-	if w.pinged {
-		w.pinged = false
-		for token, a := range w.held {
-			if a.outcome == nil {
-				frame.Running = append(frame.Running, token)
-			}
-		}
-		// Their leases must last until their turn.
-		for _, outcome := range w.outcomes {
-			frame.Running = append(frame.Running, outcome.Token)
-		}
+	frame.Done = runsOf(done)
+	if w.ended = slices.Delete(w.ended, 0, count); w.pinged {
+		w.pinged, frame.Running = false, w.runningTokens()
 	}
 	if size >= workFrameBytes {
 		w.wakeSend.raise()
 	}
 	return frame
+}
+
+// runsOf sorts attempts of series, since their goroutines end in any order.
+func runsOf(done []*attempt) (runs []*pb.TokenSeries) {
+	slices.SortFunc(done, func(a, b *attempt) int { return cmp.Compare(a.serial, b.serial) })
+	for i, a := range done {
+		if i > 0 && done[i-1].series == a.series && done[i-1].number+1 == a.number {
+			runs[len(runs)-1].Count++
+		} else {
+			runs = append(runs, &pb.TokenSeries{Pattern: a.leased.Token, First: a.number, Count: 1})
+		}
+	}
+	return runs
+}
+
+// runningTokens includes the jobs whose outcomes wait for a frame, since their leases must last until their turn.
+func (w *worker) runningTokens() (tokens []string) {
+	running := slices.DeleteFunc(w.held.all(), func(a *attempt) bool { return a.outcome != nil })
+	for _, a := range append(running, w.ended...) {
+		tokens = append(tokens, w.held.tokenOf(a))
+	}
+	return tokens
 }

@@ -5,11 +5,10 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"slotcast/internal/pb"
@@ -24,20 +23,23 @@ type worker struct {
 
 	taking              context.Context // ends when the shutdown begins
 	wakeSend, wakeDrain signal
+	launches            atomic.Int64 // the frames with jobs that have not begun
+	launched            signal       // a goroutine has found no further job
 
 	// These belong to the goroutine that makes the calls.
 	slot     int       // where they go
 	warnAt   time.Time // when broken calls are logged next; zero while all is well
 	silences int       // recent calls that were left for their silence
 	silentAt time.Time
+	serial   uint64 // of the last delivery
 
 	mu      sync.Mutex
 	open    *pb.WorkOpen
-	held    map[string]*attempt // by token, until the outcome is confirmed
-	running int                 // those without an outcome
+	held    held
+	running int // the attempts without an outcome
 	// What the present call has still to send.
 	starts   []*attempt
-	outcomes []*pb.JobOutcome
+	ended    []*attempt
 	progress map[string][]byte
 	pinged   bool
 }
@@ -49,8 +51,8 @@ func (w *worker) run(ctx context.Context) (err error) {
 	defer w.client.consumers.Done()
 	host, _ := os.Hostname()
 	w.open.Worker = fmt.Sprintf("%.200s-%d-%s", strings.ToValidUTF8(host, "?"), os.Getpid(), rand.Text()[:8])
-	w.held, w.progress = map[string]*attempt{}, map[string][]byte{}
-	w.wakeSend, w.wakeDrain = newSignal(), newSignal()
+	w.held, w.progress = newHeld(), map[string][]byte{}
+	w.wakeSend, w.wakeDrain, w.launched = newSignal(), newSignal(), newSignal()
 	var stopTaking context.CancelFunc
 	w.taking, stopTaking = untilEither(ctx, w.client.closing)
 	defer stopTaking()
@@ -96,7 +98,7 @@ func (w *worker) drain() time.Duration {
 	}
 	for {
 		w.mu.Lock()
-		running, hasBegun := w.running, w.open.Resumes || len(w.held) > 0
+		running, hasBegun := w.running, w.open.Resumes || !w.held.isEmpty()
 		w.mu.Unlock()
 		if !hasBegun {
 			return goodbyeTimeout
@@ -121,7 +123,7 @@ func (w *worker) drain() time.Duration {
 func (w *worker) attempts() []*attempt {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Collect(maps.Values(w.held))
+	return w.held.all()
 }
 
 func (w *worker) warn(message string, facts ...any) {
