@@ -19,7 +19,7 @@ from support import soon, until
 
 import slotcast
 from slotcast import Client, Job
-from slotcast._work_call import Attempt
+from slotcast._attempt import Attempt
 
 
 @dataclass

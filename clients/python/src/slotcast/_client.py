@@ -26,7 +26,6 @@ from ._command import Command, size_of, value_of
 from ._consumer import Consumer, unique_name
 from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
-from ._handling import in_tasks
 from ._job import Data, Format, Job, Propagator
 from ._link import Closable, Link
 from ._middleware import Chain, Middleware
@@ -36,6 +35,7 @@ from ._settings import GROUP, QueueSettings
 from ._signals import on_signals
 from ._subscription import Subscription
 from ._target import DEFAULT_ADDRESS, Tls, target_of
+from ._tasks import Tasks
 from ._worker import Shift, Worker
 
 
@@ -110,8 +110,8 @@ class Client(Closable):
     ) -> Worker:
         """Like `Queue.work`, for several queues or their names. Jobs of earlier ones come first."""
         each = self._queues(queues)
-        handle = in_tasks(self._link, {queue.name: queue._format for queue in each}, handler, on_failure, group)
-        return Worker(self._link, [queue._locator for queue in each], handle, concurrency, group, settings)
+        tasks = Tasks(self._link, {queue.name: queue._format for queue in each}, handler, on_failure, group)
+        return Worker(self._link, [queue._locator for queue in each], tasks, concurrency, group, settings)
 
     def consume(
         self,

@@ -9,10 +9,10 @@ from typing import Any, ClassVar, Generic, Protocol, TypeVar
 
 from . import _json, _models
 from ._arguments import decode, encode
+from ._attempt import Attempt, LostReason
 from ._errors import UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
-from ._work_call import Attempt, LostReason
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
@@ -53,12 +53,12 @@ class BaseJob(Generic[Data]):
         return {name: value for name, value in vars(self).items() if name != "_attempt"}
 
     def _fields(self) -> dict[str, str]:
-        return _further_fields(self._attempt) if self._attempt else {}
+        return self._attempt.further_fields() if self._attempt else {}
 
     def _report(self, progress: object) -> None:
         written = write_progress(progress)
         if self._attempt:
-            self._attempt.call.report(self._attempt, written)
+            self._attempt.lease.call.report(self._attempt, written)
 
 
 @dataclass(frozen=True)
@@ -120,27 +120,33 @@ class Format(Generic[Data]):
             carrier = _merge(carrier, of_middleware)
         return [encode(word) for pair in carrier.items() if pair[0] not in OWN_FIELDS for word in pair]
 
-    def read(self, attempt: Attempt, make: Callable[..., AnyJob], lost: object) -> AnyJob:
+    def read(self, attempt: Attempt, kind: type[AnyJob]) -> AnyJob:
         """Raises UnrecoverableError if no handler could use the entry."""
-        leased = attempt.job
         try:
-            data = _json.load(leased.data)
+            data = _json.load(attempt.data)
         except ValueError as error:
             raise UnrecoverableError(str(error)) from None
         try:
             data = self._validator(data) if self._validator else data
         except (Exception, SystemExit) as error:
             raise UnrecoverableError(f"the data is not valid: {text_of(error)}") from error
-        context = self._read_context(attempt)
-        job = make(data, attempt.id, leased.entry, leased.delivery, context, lost, queue=attempt.queue)
-        vars(job)["_attempt"] = attempt
+        # The constructor of a frozen dataclass takes three times as long.
+        job = object.__new__(kind)
+        vars(job).update(
+            data=data,
+            id=attempt.id,
+            entry_id=attempt.entry,
+            delivery=attempt.lease.delivery,
+            context=self._read_context(attempt, self._propagator) if self._propagator else None,
+            queue=attempt.lease.queue,
+            lost=attempt.lost,
+            _attempt=attempt,
+        )
         return job
 
-    def _read_context(self, attempt: Attempt) -> object:
-        if not self._propagator:
-            return None
+    def _read_context(self, attempt: Attempt, propagator: Propagator) -> object:
         try:
-            return self._propagator.extract(_further_fields(attempt))
+            return propagator.extract(attempt.further_fields())
         except (Exception, SystemExit):
             log.exception("the trace context of %s is unreadable", attempt)
             return None
@@ -148,11 +154,6 @@ class Format(Generic[Data]):
 
 def write_progress(progress: object) -> bytes:
     return _json.dump(progress, "the progress", _PROGRESS_BYTES_MAX)
-
-
-def _further_fields(attempt: Attempt) -> dict[str, str]:
-    fields = {decode(each.name): decode(each.value) for each in reversed(attempt.job.fields)}
-    return {name: value for name, value in fields.items() if name not in OWN_FIELDS}
 
 
 def _merge(propagated: dict[str, str], of_middleware: dict[str, str]) -> dict[str, str]:

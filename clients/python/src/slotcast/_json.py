@@ -27,7 +27,7 @@ def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> b
 
 def load(data: bytes, what: str = "the data") -> Any:
     try:
-        return json.loads(data.decode(), parse_constant=_finite, parse_float=_finite)
+        return _DECODER.decode(data.decode())
     except (ValueError, RecursionError) as error:
         raise ValueError(f"{what} is not JSON: {error}") from None
 
@@ -62,3 +62,6 @@ def _finite(text: str) -> float:
     if not math.isfinite(number := float(text)):
         raise ValueError(f"{text[:32]} is not a finite number")
     return number
+
+
+_DECODER = json.JSONDecoder(parse_constant=_finite, parse_float=_finite)

@@ -24,7 +24,6 @@ from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
 from ._generated import job_service_pb2 as wire
 from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
-from ._handling import in_tasks
 from ._job import Data, DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result
 from ._job_name import JobName, group_of, selector_of
@@ -35,6 +34,7 @@ from ._partitions import Locator, split_entry
 from ._router import Added
 from ._settings import GROUP, QueueSettings, unix_ms, write_settings
 from ._slots import HASH_TAG, companion
+from ._tasks import Tasks
 from ._worker import Worker
 
 # Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
@@ -269,8 +269,8 @@ class Queue(Generic[Data]):
         A job is acknowledged when the handler returns, and runs again if it raises. `on_failure` is then called,
         instead of the log `slotcast`. Each `group` gets every job, but only `workers` decides its state.
         """
-        handle = in_tasks(self._link, {self.name: self._format}, handler, on_failure, group)
-        return Worker(self._link, [self._locator], handle, concurrency, group, settings)
+        tasks = Tasks(self._link, {self.name: self._format}, handler, on_failure, group)
+        return Worker(self._link, [self._locator], tasks, concurrency, group, settings)
 
     @property
     def _text(self) -> str:

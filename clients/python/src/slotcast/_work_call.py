@@ -1,21 +1,19 @@
 """A worker's call of JobService.Work, which is opened again after each break."""
 
 import asyncio
-import contextlib
-import contextvars
 import os
-import threading
 from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Literal, cast
+from typing import cast
 
 import grpc
 
 from . import _clock
 from ._arguments import decode
+from ._attempt import DONE, Attempt, LostReason, attempts_of, released
 from ._duplex import PATIENCE, Duplex
 from ._errors import log
-from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, LeasedJob, WorkOpen
+from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, WorkOpen
 from ._job_service import Route
 from ._process import refuse_inherited
 from ._reach import WARN_AFTER, WARN_EVERY
@@ -28,75 +26,14 @@ _BEAT_SECONDS = 0.5
 # So many pings show that a call works, even if it brings no job.
 _PINGS_OF_A_SOUND_CALL = 4
 
-LostReason = Literal["timeout", "removed", "lost", "closed"]
-_LOSSES = {
-    "timeout": "its time limit has passed",
-    "removed": "it was removed",
-    "lost": "its lease has ended, so another worker may have it",
-    "closed": "its worker was closed before it ended, so it goes back to the queue",
-}
-
-
-def explain_loss(reason: str) -> str:
-    return _LOSSES.get(reason, reason)
-
-
-class Attempt:
-    """One delivery of a job."""
-
-    lost_reason: LostReason | None = None
-    failed_in: contextvars.Context | None = None
-    """The context variables at its failure, before any middleware has reset them."""
-
-    def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
-        self.call = call
-        self.job = job
-        self.token = job.token
-        self.queue = call.names[job.queue]
-        self.id = job.id or job.entry
-        if "\ufffd" in self.id:
-            self.id = next((decode(field.value) for field in job.fields if field.name == b"id"), self.id)
-        self.lost = asyncio.Event()
-        self.lost_for_threads = threading.Event()
-        self.started_at: float | None = None  # only a job with a time limit has one
-        self.ended_at: float | None = None
-
-    def __str__(self) -> str:
-        return f"job {self.id!r} of {self.queue!r}"
-
-    @contextlib.contextmanager
-    def timed(self) -> Iterator[None]:
-        """Surrounds the handler, in any thread. The job's time limit counts from here."""
-        if self.job.HasField("timeout"):
-            self.started_at = _clock.now()
-            self.call.task.get_loop().call_soon_threadsafe(self.call.report_start, self)
-        try:
-            yield
-        finally:
-            self.ended_at = _clock.now()
-
-    @property
-    def cancellation(self) -> str:
-        return f"{self} is cancelled: {explain_loss(self.lost_reason or 'closed')}"
-
-    def lose(self, reason: LostReason) -> None:
-        """Only the first reason counts."""
-        if self.lost_reason is None:
-            self.lost_reason = reason
-            log.warning("%s", self.cancellation)
-            self.lost.set()
-            self.lost_for_threads.set()
-
-
-def released(delay_ms: int = 0) -> JobOutcome:
-    outcome = JobOutcome()
-    outcome.released.FromMilliseconds(delay_ms)
-    return outcome
-
 
 class WorkCall:
     def __init__(
-        self, route: Route, opening: WorkOpen, begin: Callable[[Attempt], None], time_out: Callable[[Attempt], None]
+        self,
+        route: Route,
+        opening: WorkOpen,
+        begin: Callable[[list[Attempt]], None],
+        time_out: Callable[[Attempt], None],
     ) -> None:
         self.title = f"the worker of {', '.join(map(repr, opening.queues))}"
         self.pid = os.getpid()
@@ -107,7 +44,7 @@ class WorkCall:
         self._begin = begin
         self._time_out = time_out
         self._running: dict[str, Attempt] = {}
-        self._unconfirmed: dict[str, JobOutcome] = {}
+        self._unconfirmed: dict[str, Attempt] = {}
         self._progress: dict[str, bytes] = {}
         self._started: dict[str, Attempt] = {}
         self._is_draining = False
@@ -116,7 +53,8 @@ class WorkCall:
         self._warn_at: float | None = None
         # The state of the current call.
         self._duplex: Duplex[JobServiceWorkResponse] | None = None
-        self._unsent: deque[JobOutcome] = deque()
+        self._unsent: deque[Attempt] = deque()
+        self._unsent_done: dict[str, list[int]] = {}  # the numbers of jobs of a series, by its pattern
         self._unsent_progress: set[str] = set()
         self._unsent_starts: set[str] = set()
         self._is_open = self._has_sent_drain = False
@@ -133,21 +71,28 @@ class WorkCall:
             self._wake()
 
     def report_start(self, attempt: Attempt) -> None:
-        if attempt.started_at is not None and attempt.token in self._running and attempt.token not in self._started:
+        if attempt.token in self._running:
             self._started[attempt.token] = attempt
             self._unsent_starts.add(attempt.token)
             self._wake()
 
     def finish(self, attempt: Attempt, outcome: JobOutcome) -> None:
         """Only the first outcome counts."""
-        self.report_start(attempt)  # a handler that has blocked the loop ends before its own report runs
-        if self._running.pop(attempt.token, None):
-            if attempt.lost.is_set():
-                outcome = released()  # the handler may have returned early because of that, with the work undone
-            outcome.token = attempt.token
-            self._unconfirmed[attempt.token] = outcome
-            self._unsent.append(outcome)
+        if not self._running.pop(token := attempt.token, None):
+            return
+        if attempt.lost_reason:
+            outcome = released()  # the handler may have returned early because of that, with the work undone
+        attempt.outcome = outcome
+        self._unconfirmed[token] = attempt
+        if not self._unsent and not self._unsent_done:
             self._wake()
+        lease = attempt.lease
+        if outcome is not DONE or not lease.pattern or token in self._progress:
+            self._unsent.append(attempt)
+        elif lease.timeout is None or self._drop_start(attempt, lease.timeout):
+            self._unsent_done.setdefault(lease.pattern, []).append(attempt.number)
+        else:
+            self._unsent.append(attempt)
 
     def drain(self) -> None:
         self._is_draining = True
@@ -168,6 +113,14 @@ class WorkCall:
         for attempt in list(self._running.values()):
             attempt.lose("closed")
             self.finish(attempt, released())
+
+    def _drop_start(self, attempt: Attempt, timeout: float) -> bool:
+        """The node need not learn of a start if the job is done in time. Returns whether it will not."""
+        if attempt.token not in self._unsent_starts or attempt.elapsed > timeout:
+            return False
+        self._unsent_starts.remove(attempt.token)
+        del self._started[attempt.token]
+        return True
 
     def _wake(self) -> None:
         if self._duplex:
@@ -211,25 +164,27 @@ class WorkCall:
             frame.open.relocates = self._route.slot is not None
             frame.open.held.extend([*self._unconfirmed, *self._running])
             self._unsent, self._unsent_progress = deque(self._unconfirmed.values()), set(self._progress)
-            self._unsent_starts = set(self._started)
+            self._unsent_starts, self._unsent_done = set(self._started), {}
         while self._unsent_starts:
             attempt = self._started[self._unsent_starts.pop()]
-            assert attempt.started_at is not None
-            # The time that an outcome has waited for this frame does not count.
-            elapsed = (attempt.ended_at or _clock.now()) - attempt.started_at
-            frame.started.add(token=attempt.token).elapsed.FromMilliseconds(int(elapsed * 1000))
+            frame.started.add(token=attempt.token).elapsed.FromMilliseconds(int(attempt.elapsed * 1000))
         if self._is_draining and not self._has_sent_drain:
             frame.drain = self._has_sent_drain = True
+        while self._unsent_done and size < _FRAME_BYTES:
+            pattern, numbers = self._unsent_done.popitem()
+            for first, count in _runs(numbers):
+                size += frame.done.add(pattern=pattern, first=first, count=count).ByteSize()
+        while self._unsent and size < _FRAME_BYTES:
+            attempt = self._unsent.popleft()
+            (outcome := frame.outcomes.add(token=(token := attempt.token))).MergeFrom(attempt.outcome)
+            size += outcome.ByteSize()
+            if token in self._unsent_progress:
+                self._unsent_progress.remove(token)
+                size += frame.progress.add(token=token, value=self._progress[token]).ByteSize()
         if (now := _clock.now()) >= self._beat_at:
             self._beat_at = now + _BEAT_SECONDS
             # Outcomes may have to wait for later frames.
-            frame.running.extend([*self._running, *(outcome.token for outcome in self._unsent)])
-        while self._unsent and size < _FRAME_BYTES:
-            frame.outcomes.append(outcome := self._unsent.popleft())
-            size += outcome.ByteSize()
-            if outcome.token in self._unsent_progress:
-                self._unsent_progress.remove(outcome.token)
-                size += frame.progress.add(token=outcome.token, value=self._progress[outcome.token]).ByteSize()
+            frame.running.extend([*self._running, *(self._unconfirmed if self._unsent or self._unsent_done else ())])
         while self._unsent_progress and size < _FRAME_BYTES:
             token = self._unsent_progress.pop()
             size += frame.progress.add(token=token, value=self._progress[token]).ByteSize()
@@ -237,22 +192,19 @@ class WorkCall:
 
     async def _receive(self, frame: JobServiceWorkResponse) -> None:
         assert self._duplex
-        for token in frame.confirmed:
-            self._unconfirmed.pop(token, None)
-            self._progress.pop(token, None)
-            self._started.pop(token, None)
-            self._unsent_starts.discard(token)
+        self._forget_confirmed(frame)
         for cancelled in frame.cancelled:
-            if (attempt := self._running.get(cancelled.token)) and not attempt.lost.is_set():
+            if (attempt := self._running.get(cancelled.token)) and not attempt.lost_reason:
                 attempt.lose(cast(LostReason, cancelled.reason or "lost"))
                 if cancelled.reason == "timeout":
                     self._time_out(attempt)
-        for job in frame.jobs:
-            attempt = self._running[job.token] = Attempt(self, job)
-            if self._is_draining:
+        attempts = [attempt for job in frame.jobs for attempt in attempts_of(self, job)]
+        self._running.update({attempt.token: attempt for attempt in attempts})
+        if self._is_draining:
+            for attempt in attempts:
                 self.finish(attempt, released())
-            else:
-                self._begin(attempt)
+        else:
+            self._begin(attempts)
         if frame.HasField("ping"):
             self._pings, self._beat_at = self._pings + 1, 0
             self._duplex.patience = self._stretched(frame.ping.ToMilliseconds() / 1000)
@@ -271,3 +223,24 @@ class WorkCall:
             log.warning("%s: %s", self.title, warning)
         if _clock.now() >= self._beat_at:
             self._wake()
+
+    def _forget_confirmed(self, frame: JobServiceWorkResponse) -> None:
+        for token in frame.confirmed:
+            self._unconfirmed.pop(token, None)
+            self._progress.pop(token, None)
+            self._started.pop(token, None)
+            self._unsent_starts.discard(token)
+        for tokens in frame.confirmed_series:  # these jobs have neither progress nor starts
+            before, _, after = tokens.pattern.partition("*")
+            for number in range(tokens.first, tokens.first + tokens.count):
+                self._unconfirmed.pop(f"{before}{number}{after}", None)
+
+
+def _runs(numbers: list[int]) -> Iterator[tuple[int, int]]:
+    """Yields the first number and the count of each run of consecutive ones."""
+    numbers.sort()
+    begin = 0
+    for end in range(1, len(numbers) + 1):
+        if end == len(numbers) or numbers[end] != numbers[end - 1] + 1:
+            yield numbers[begin], end - begin
+            begin = end

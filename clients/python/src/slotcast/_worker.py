@@ -5,19 +5,18 @@ import math
 from collections.abc import Sequence
 
 from ._arguments import Duration, seconds, text_name, whole
+from ._attempt import Attempt
 from ._consumer import unique_name
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, WorkOpen
-from ._handling import Handle
+from ._handling import Runner
 from ._link import Closable, Link
 from ._partitions import Locator
 from ._settings import QueueSettings, write_settings
 from ._signals import on_signals
-from ._work_call import Attempt, WorkCall
+from ._work_call import WorkCall
 
 _CONCURRENCY_MAX = 65_536
-# Seconds in which a handler that watches `lost` can end by itself.
-_CANCEL_AFTER = 0.1
 
 
 class Worker(Closable):
@@ -27,12 +26,10 @@ class Worker(Closable):
         self,
         link: Link,
         queues: Sequence[Locator],
-        handle: Handle,
+        runner: Runner,
         concurrency: int,
         group: str,
         settings: QueueSettings,
-        *,
-        can_cancel: bool = True,
     ) -> None:
         self.name = unique_name()
         keys = [queue.key for queue in queues]
@@ -43,18 +40,18 @@ class Worker(Closable):
             group=text_name(group, "group"),
             worker=self.name,
             reports_starts=True,
+            takes_series=True,
+            takes_full_series=True,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),
         )
         self._link = link
-        self._handle = handle
-        self._can_cancel = can_cancel
-        self._running: dict[Attempt, asyncio.Task[None]] = {}
+        self._runner, runner.on_end = runner, self._finish
         self._is_stopped = asyncio.Event()
         self._give_up_at = math.inf
         self._changed = asyncio.Event()
         link.register(self)
-        self._call = WorkCall(queues[0].route(), opening, self._begin, self._time_out)
+        self._call = WorkCall(queues[0].route(), opening, runner.begin, runner.time_out)
         self._call.task.add_done_callback(lambda _: self._stop(math.inf))
         self._life = asyncio.create_task(self._live())
 
@@ -84,36 +81,22 @@ class Worker(Closable):
     async def _live(self) -> Exception | None:
         await self._is_stopped.wait()
         loop = asyncio.get_running_loop()
-        while self._running and loop.time() < self._give_up_at:
+        while self._runner.is_busy and loop.time() < self._give_up_at:
             self._changed.clear()
             timer = loop.call_at(min(self._give_up_at, loop.time() + 3600), self._changed.set)
             await self._changed.wait()
             timer.cancel()
         error = await self._call.close(self._link.deadline)
-        for attempt, task in self._running.items():
-            task.cancel(attempt.cancellation)
+        self._runner.close()
         if error:
             log.error("%s has ended: %s", self._call.title, error)
         else:
             self._link.readers.discard(self)  # one that has failed stays for the client's `run` to report
         return error
 
-    def _begin(self, attempt: Attempt) -> None:
-        async def work() -> None:
-            self._call.finish(attempt, await self._handle(attempt))
-
-        def ended(_: object) -> None:
-            # Without an outcome, its lease would be renewed for ever.
-            self._call.finish(attempt, JobOutcome(failed="the handler was cancelled"))
-            del self._running[attempt]
-            self._changed.set()
-
-        self._running[attempt] = asyncio.create_task(work())
-        self._running[attempt].add_done_callback(ended)
-
-    def _time_out(self, attempt: Attempt) -> None:
-        if self._can_cancel:
-            asyncio.get_running_loop().call_later(_CANCEL_AFTER, self._running[attempt].cancel, attempt.cancellation)
+    def _finish(self, attempt: Attempt, outcome: JobOutcome) -> None:
+        self._call.finish(attempt, outcome)
+        self._changed.set()
 
 
 class Shift:

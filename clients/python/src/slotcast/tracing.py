@@ -10,10 +10,10 @@ except ImportError as error:
         "slotcast.tracing needs OpenTelemetry: install opentelemetry-api, or this package with its extra [tracing]"
     ) from error
 
+from ._attempt import explain_loss
 from ._errors import is_retry_later, log
 from ._failure import describe, read_failure, valid_text
 from ._middleware import Adding, Handling, Middleware
-from ._work_call import explain_loss
 
 __all__ = ["Tracing"]
 

@@ -10,6 +10,7 @@ from typing import Any, Unpack
 
 from .. import _queue, _worker
 from .._arguments import Duration, check_callable
+from .._attempt import Attempt, released
 from .._errors import UnrecoverableError, is_retry_later, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
@@ -21,7 +22,6 @@ from .._process import end_if_child
 from .._router import Added
 from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
-from .._work_call import Attempt
 from .loop import Closing, Face, Rooted, background_loop, blocking, call, like
 from .threads import Threads
 
@@ -146,22 +146,29 @@ def start_worker(
     check_callable(report := on_failure or log_failure, "on_failure")
     if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(report):
         raise TypeError(_NEEDS_AIO)
-    threads, formats = Threads(), {queue.name: queue._format for queue in queues}
+    formats = {queue.name: queue._format for queue in queues}
     wrapped = queues[0]._link.middleware.around_thread(handler, group)
 
-    def in_thread(attempt: Attempt) -> JobOutcome:
+    def in_thread(attempt: Attempt, threads: Threads) -> JobOutcome:
+        if attempt.lost_reason:
+            return released()  # while it waited for its turn
         try:
-            job: Job[Any] = formats[attempt.queue].read(attempt, Job, attempt.lost_for_threads)
+            job: Job[Any] = formats[attempt.lease.queue].read(attempt, Job)
         except UnrecoverableError as error:
             return unreadable(attempt, error)
         try:
-            with attempt.timed():
+            if attempt.lease.timeout is not None:
+                attempt.start_clock()
+                threads.tell(attempt, None)
+            try:
                 result = wrapped(job)
+            finally:
+                attempt.stop_clock()
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(_NEEDS_AIO)
         except BaseException as error:
-            end_if_child(attempt.call.pid, error)
+            end_if_child(attempt.lease.call.pid, error)
             outcome = raised(error)
             try:
                 if not is_retry_later(error):
@@ -172,15 +179,9 @@ def start_worker(
             return outcome
         return returned(attempt, result)
 
-    async def handle(attempt: Attempt) -> JobOutcome:
-        # The thread goes on to other jobs, which must not see the variables of this one.
-        return await threads.run(lambda: contextvars.Context().run(in_thread, attempt))
-
     def start() -> _worker.Worker:
         locators = [queue._locator for queue in queues]
-        worker = _worker.Worker(queues[0]._link, locators, handle, concurrency, group, settings, can_cancel=False)
-        worker._life.add_done_callback(lambda _: threads.close())
-        return worker
+        return _worker.Worker(queues[0]._link, locators, Threads(in_thread), concurrency, group, settings)
 
     return Worker(call(start))
 

@@ -7,9 +7,9 @@ from typing import Any, get_args
 
 from .. import _job, _json
 from .._arguments import text_name, whole
+from .._attempt import LostReason
 from .._job import BaseJob, Data
 from .._sync.jobs import Job
-from .._work_call import LostReason
 
 _ENTRY_ID = "1-0"
 
