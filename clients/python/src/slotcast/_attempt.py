@@ -3,7 +3,6 @@
 import asyncio
 import contextvars
 import threading
-from collections.abc import Iterable
 from typing import TYPE_CHECKING, Literal
 
 from . import _clock
@@ -118,7 +117,7 @@ class Attempt:
         return {name: decode(lease.values[place]) for name, place in reversed(names) if name not in _HIDDEN_FIELDS}
 
 
-def attempts_of(call: "WorkCall", job: LeasedJob) -> Iterable[Attempt]:
+def attempts_of(call: "WorkCall", job: LeasedJob) -> list[Attempt]:
     lease = Lease(call, job)
     if job.HasField("series"):
         return _of_series(lease, job)
@@ -127,7 +126,7 @@ def attempts_of(call: "WorkCall", job: LeasedJob) -> Iterable[Attempt]:
         lease.values.append(field.value)
     if "\ufffd" in (id := job.id) and b"id" in lease.names:
         id = decode(lease.values[lease.names.index(b"id")])
-    return (Attempt(lease, lease.first, job.token, job.entry, id, job.data),)
+    return [Attempt(lease, lease.first, job.token, job.entry, id, job.data)]
 
 
 def _of_series(lease: Lease, job: LeasedJob) -> list[Attempt]:

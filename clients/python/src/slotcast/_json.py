@@ -27,7 +27,12 @@ def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> b
 
 def load(data: bytes, what: str = "the data") -> Any:
     try:
-        return _DECODER.decode(data.decode())
+        text = data.decode()
+        if not text[:1].isspace():  # `decode` looks for spaces at both ends, which takes as long as a small value
+            value, end = _DECODER.raw_decode(text)
+            if end == len(text):
+                return value
+        return _DECODER.decode(text)
     except (ValueError, RecursionError) as error:
         raise ValueError(f"{what} is not JSON: {error}") from None
 

@@ -25,6 +25,8 @@ _FRAME_BYTES = 2**20
 _BEAT_SECONDS = 0.5
 # So many pings show that a call works, even if it brings no job.
 _PINGS_OF_A_SOUND_CALL = 4
+# Then the loop gets a turn, so that the node can store the first outcomes while the next jobs run.
+_JOBS_A_TURN = 128
 
 
 class WorkCall:
@@ -198,13 +200,7 @@ class WorkCall:
                 attempt.lose(cast(LostReason, cancelled.reason or "lost"))
                 if cancelled.reason == "timeout":
                     self._time_out(attempt)
-        attempts = [attempt for job in frame.jobs for attempt in attempts_of(self, job)]
-        self._running.update({attempt.token: attempt for attempt in attempts})
-        if self._is_draining:
-            for attempt in attempts:
-                self.finish(attempt, released())
-        else:
-            self._begin(attempts)
+        await self._take_jobs(frame)
         if frame.HasField("ping"):
             self._pings, self._beat_at = self._pings + 1, 0
             self._duplex.patience = self._stretched(frame.ping.ToMilliseconds() / 1000)
@@ -223,6 +219,21 @@ class WorkCall:
             log.warning("%s: %s", self.title, warning)
         if _clock.now() >= self._beat_at:
             self._wake()
+
+    async def _take_jobs(self, frame: JobServiceWorkResponse) -> None:
+        count = 0
+        for job in frame.jobs:
+            if count >= _JOBS_A_TURN:
+                count = 0
+                await asyncio.sleep(0)
+            attempts = attempts_of(self, job)
+            count += len(attempts)
+            for attempt in attempts:
+                self._running[attempt.token] = attempt
+                if self._is_draining:
+                    self.finish(attempt, released())
+            if not self._is_draining:
+                self._begin(attempts)
 
     def _forget_confirmed(self, frame: JobServiceWorkResponse) -> None:
         for token in frame.confirmed:
