@@ -107,7 +107,8 @@ async def test_a_new_call_holds_and_repeats_what_is_not_confirmed_of_a_series() 
         async for frame in frames:
             own.append(request := JobServiceWorkRequest.FromString(frame))
             if len(calls) > 1:
-                yield JobServiceWorkResponse(confirmed=[each.token for each in request.outcomes]).SerializeToString()
+                tokens = [each.token for each in request.outcomes]
+                yield JobServiceWorkResponse(confirmed=tokens, confirmed_series=request.done).SerializeToString()
                 go.set()
                 if request.drain:
                     return
@@ -124,10 +125,12 @@ async def test_a_new_call_holds_and_repeats_what_is_not_confirmed_of_a_series() 
     handler: Any = grpc.stream_stream_rpc_method_handler(work)
     async with fake_node(Work=handler) as node, aio.connect(node.address) as client:
         client.queue("q").work(handle, concurrency=5)
-        await soon(lambda: calls[1:] and sum(len(request.outcomes) for request in calls[1]) == 3)
+        await soon(lambda: calls[1:] and any(request.done for request in calls[1]))
     assert [(each.pattern, each.first, each.count) for each in calls[0][-1].done] == [("t*x", 9, 2), ("t*x", 12, 2)]
     assert sorted(calls[1][0].open.held) == ["t11x", "t12x", "t13x"]
     assert [each.token for each in calls[1][0].outcomes] == ["t12x", "t13x"]
+    assert [(each.first, each.count) for request in calls[1] for each in request.done] == [(11, 1)]
+    assert len(calls) == 2
 
 
 @pytest.mark.parametrize("values", [b"\0\0\0\x051", b"\0\0", b"\0\0\0\x0111"])
