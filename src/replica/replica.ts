@@ -63,6 +63,8 @@ export class Replica<R> {
   readonly #options: ReplicaOptions
   /** What the disk has. Raft's own log may reach farther. */
   readonly #log: LogStorage
+  /** The last entry that the disk had at the start. */
+  readonly #foundIndex: Index
   readonly #leadership: Leadership
   readonly #state: AppliedState<R>
   readonly #persistence: Persistence
@@ -91,6 +93,7 @@ export class Replica<R> {
   ) {
     this.#host = host
     this.#log = log
+    this.#foundIndex = log.lastIndex()
     this.#options = options
     this.shard = shard
     this.id = options.self
@@ -192,6 +195,11 @@ export class Replica<R> {
   /** Whether entry `applied` is applied in part only. */
   get isApplying(): boolean {
     return this.#state.isApplying
+  }
+
+  /** Whether committed entries from before the start have yet to be applied. */
+  get isRecovering(): boolean {
+    return this.applied < Math.min(this.#foundIndex, this.commit)
   }
 
   get commit(): Index {

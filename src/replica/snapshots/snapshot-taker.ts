@@ -31,6 +31,7 @@ export type Subject = Pick<
   | 'raft'
   | 'applied'
   | 'isApplying'
+  | 'isRecovering'
   | 'bytesSinceSnapshot'
   | 'msSinceSnapshot'
   | 'installed'
@@ -239,6 +240,8 @@ export class SnapshotTaker {
     if (subject.isDamaged || subject.isApplying) return false
     if (this.#wanted.has(subject.shard)) return true
     if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
+    // A snapshot keeps a copy of each key that changes before it is written, and a replay changes keys at full speed.
+    if (subject.isRecovering) return false
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST
     const replayMsMax = subject.machine.wantsSnapshot === true ? 0 : REPLAY_MS_MAX
     if (subject.msSinceSnapshot >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true

@@ -21,6 +21,7 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     applied: 1,
     installed: 0,
     isApplying: false,
+    isRecovering: false,
     bytesSinceSnapshot: 0,
     msSinceSnapshot: 0,
     raft: { status: () => ({ conf: CONF }) },
@@ -73,6 +74,14 @@ test('slow-replay: a short log that took long to apply gets a snapshot, unless s
   const { takesAt } = rig({ ms: 1_000 })
   const taken = [1_999, 2_000, 4_999, 5_000].map(ms => takesAt({ msSinceSnapshot: ms }))
   assert.deepEqual(taken, [false, true, false, true])
+})
+
+test('snapshot-amid-a-replay: after a start, a snapshot waits for the end of the log, unless it is asked for', () => {
+  const { taker, takesAt } = rig()
+  const long = { isRecovering: true, msSinceSnapshot: 60_000, bytesSinceSnapshot: LOG_BYTES }
+  assert.deepEqual([takesAt(long), takesAt({ isRecovering: false })], [false, true])
+  taker.want(SHARD)
+  assert.equal(takesAt(long), true)
 })
 
 test('snapshot-amid-an-entry: a snapshot waits for the end of an entry that is applied in part', () => {
