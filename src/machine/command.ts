@@ -254,6 +254,8 @@ export interface CommandFunctions<A> {
   parseBeforeJobs?(argv: Argv): A | ErrorReply
   /** Like `parseBeforeJobs`, for builds below SHARED_QUEUES_LEVEL. */
   parseBeforeSharedQueues?(argv: Argv): A | ErrorReply
+  /** Like `parseBeforeJobs`, for builds below TABLE_LEVEL. */
+  parseBeforeTables?(argv: Argv): A | ErrorReply
   /** The error for these words where there are slots, and so only one database; null or absent: it may run. */
   withSlots?(argv: Argv): ErrorReply | null
   /** See `CommandInfo`. */

@@ -73,6 +73,7 @@ import { setBlockEntries } from './stream/commands/block-entries.ts'
 import { ARRIVE, foreseeStep } from './stream/commands/due.ts'
 import { needsPartition, predecessorOf, xaddmany } from './stream/commands/xaddmany.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
+import { readsUnforeseen } from './stream/extents/batch-commands.ts'
 import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
 import { StalledCommand, type Steps } from './stream/extents/stalled-command.ts'
@@ -627,8 +628,8 @@ export class EntryApplier implements TransactionSteps {
     // them. If the reply is kept, every replica runs them with the entry's random numbers.
     if (!at.asked) return NULL_ARRAY
     const { extents } = this.#keyspace.shared
-    const isOfStream = spec.group === 'stream' || spec.name === 'dump'
-    if (!isOfStream || !extents.mayDefer) return this.#readInTransaction(spec, at)
+    if (!extents.mayDefer || !readsUnforeseen(spec, this.#argv))
+      return this.#readInTransaction(spec, at)
     const isOptional = !at.kept
     const reading =
       <T>(read: () => T) =>

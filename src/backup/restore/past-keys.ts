@@ -21,7 +21,7 @@ import {
   laterKeyOf,
 } from '../../machine/stream/delivery/companions.ts'
 import { StoredRun } from '../../machine/stream/extents/stored-run.ts'
-import { holdsLocation } from '../../machine/stream/jobs/actions.ts'
+import { holdsLocation } from '../../machine/stream/jobs/new-job.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
 import { Stream } from '../../machine/stream/stream.ts'

@@ -40,6 +40,7 @@ import { streamCommands } from '../stream/commands/streams.ts'
 import { groupCommands } from '../stream/commands/xgroup.ts'
 import { xinfoCommands } from '../stream/commands/xinfo.ts'
 import { closeBlocks, rewriteExtent } from '../stream/extents/closing.ts'
+import { tableCommands } from '../stream/jobs/table/commands.ts'
 import { bitFieldCommands } from '../string/commands/bit-fields.ts'
 import { bitmapCommands } from '../string/commands/bitmaps.ts'
 import { conditionalCommands } from '../string/commands/conditional.ts'
@@ -213,6 +214,7 @@ export const COMMANDS: readonly CommandSpec[] = [
 export const machineTable = new CommandTable([
   ...COMMANDS,
   ...alarmCommands,
+  ...tableCommands,
   closeBlocks,
   rewriteExtent,
   expireDueKeys,

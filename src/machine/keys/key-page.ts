@@ -11,8 +11,7 @@ import { readVarint, varintBytes, varintEnd, writeVarint } from '../../base/byte
 import type { Ms, Slot } from '../../base/types.ts'
 import { NO_PLACE } from '../heap.ts'
 import { type KeyFacts, type KeyRecord, type Location, NOWHERE } from './key-record.ts'
-import type { PackedText } from './packed-text.ts'
-import { packer, type SharedFields, TEXT, typeOf, unpack, writeText } from './packed-value.ts'
+import { packer, type SharedFields, typeOf, unpack, writeText } from './packed-value.ts'
 import type { ValueType } from './value.ts'
 
 /** With a million keys, a rank is found in a thousand steps over pages and a thousand within one. */
@@ -344,27 +343,6 @@ export class KeyPage {
     this.setExpiry(place, 0)
     this.setHeapPlace(place, NO_PLACE)
     record.location = this.base + place
-  }
-
-  /** Like `push`, for a key that is packed from the start. @returns its location */
-  pushPacked(text: PackedText, number: number): Location {
-    const { size, slot, used } = text
-    const place = this.#addPlace()
-    this.#doubles[place * DOUBLES + NUMBER] = number
-    this.#doubles[place * DOUBLES + USED] = used
-    this.setLink(place, BEFORE, NOWHERE)
-    this.setLink(place, AFTER, NOWHERE)
-    this.#words[place * WORDS + FACTS] = slot
-    this.#held[place] = null
-    this.setExpiry(place, 0)
-    this.setHeapPlace(place, NO_PLACE)
-    if (this.#end + size > this.#bytes.length) this.#refit(size, this.#awaited(true))
-    this.#words[place * WORDS + OFFSET] = this.#end
-    this.#words[place * WORDS + FACTS] = slot | (size << SIZE_SHIFT) | (TEXT << FORM_SHIFT)
-    text.copyTo(this.#bytes, this.#end)
-    this.#end += size
-    if (this.length === PAGE_PLACES) this.trim(false)
-    return this.base + place
   }
 
   #addPlace(): number {

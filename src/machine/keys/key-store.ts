@@ -19,7 +19,6 @@ import { KeyIndex } from './key-index.ts'
 import { KeyOrder, placeOf } from './key-order.ts'
 import { type KeyRecord, type Location, NOWHERE } from './key-record.ts'
 import { keySettings } from './key-settings.ts'
-import type { PackedText } from './packed-text.ts'
 import { writeText } from './packed-value.ts'
 import { SlotKeys } from './slot-keys.ts'
 import type { Value, ValueType } from './value.ts'
@@ -193,22 +192,6 @@ export class KeyStore implements Expiring<Location> {
     this.slots.add(record.slot, record.location)
     if (value instanceof ExpiringHash) this.noteFields(record)
     return this.#use(record)
-  }
-
-  /** False: no key has a name with this hash. */
-  mayHave(hash: number): boolean {
-    return this.#index.find(hash, null) !== NOWHERE
-  }
-
-  /** Like `add` and `setExpiry`, without a record. @param hash of its name, which no key may have */
-  addPacked(text: PackedText, hash: number, number: number, expiry: Ms): void {
-    this.#missing = null
-    const page = this.order.roomy()
-    const location = page.pushPacked(text, number)
-    this.#index.add(hash, location)
-    this.slots.add(text.slot, location)
-    page.setExpiry(placeOf(location), expiry)
-    this.expiries.put(location)
   }
 
   /**

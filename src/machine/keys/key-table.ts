@@ -11,7 +11,6 @@ import { KeyGuards } from './key-guards.ts'
 import { placeOf } from './key-order.ts'
 import type { KeyFacts, KeyGuard, KeyRecord } from './key-record.ts'
 import { KeyStore } from './key-store.ts'
-import type { PackedText } from './packed-text.ts'
 import type { Value } from './value.ts'
 
 export class KeyTable {
@@ -34,12 +33,6 @@ export class KeyTable {
     if (value.needsAlarm) this.alarms.adopt(key)
     this.longStreams.note(key, value)
     return record
-  }
-
-  /** Adds a string that expires. There must be no savepoint, which would have to know of it. */
-  addPacked(text: PackedText, hash: number, expiry: Ms): void {
-    this.store.addPacked(text, hash, this.nextNumber, expiry)
-    this.nextNumber += 1
   }
 
   /** To be called before a write can change `record` or its value. */

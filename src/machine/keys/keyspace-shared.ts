@@ -70,6 +70,8 @@ export class KeyspaceShared {
   expired = 0
   /** Number of times that a lookup has put off the expiry of a job's record. */
   prolonged = 0
+  /** Whether XJOB WAIT has ever waited here. Until then, jobs that end need not wake anybody. */
+  awaitsJobs = false
   /** The node's counts for INFO. */
   lookups: Lookups = { keyHits: 0, keyMisses: 0 }
   /** False while an entry is applied whose clients are at another node, or gone: its reads are not counted. */

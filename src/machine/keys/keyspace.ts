@@ -29,7 +29,7 @@ import type { Index, Ms, Slot } from '../../base/types.ts'
 import { ExpiringHash } from '../hash/expiring-hash.ts'
 import type { Prng } from '../prng.ts'
 import type { QueueChanges } from '../queue-monitor/queue-changes.ts'
-import { type ErrorReply, wrongType } from '../replies/reply.ts'
+import { type ErrorReply, fail, wrongType } from '../replies/reply.ts'
 import { SlotStates } from '../slot-states.ts'
 import type { Alarms } from '../stream/delivery/alarms.ts'
 import { isUnfinishedRecord, RENEWAL_MS_MIN } from '../stream/jobs/record.ts'
@@ -49,6 +49,10 @@ import type { AnyValue, ValueByType } from './value-types.ts'
 const CLEARED_SINGLY_MAX = 1 << 16
 /** Expired fields that one `expireDue` removes. It decides the state, so it changes only with a level. */
 const EXPIRED_FIELDS_STEP = 64
+
+const tableOfIds = fail(
+  "WRONGTYPE this stream is a queue's table of ids, which only the broker changes",
+)
 
 export class Keyspace {
   readonly number: Database
@@ -243,10 +247,12 @@ export class Keyspace {
     return this.store.peek(key)
   }
 
-  /** The stream at `key`, null if there is no key, or WRONGTYPE. */
+  /** The stream at `key`, null if there is no key, or WRONGTYPE. No write gets a queue's table of ids. */
   stream(key: string): ValueByType['stream'] | ErrorReply | null {
     const stream = this.typed(key, 'stream')
-    if (this.shared.applies && stream instanceof Stream) this.queues?.reach(key, stream)
+    if (!this.shared.applies || !(stream instanceof Stream)) return stream
+    if (stream.jobIndex !== null) return tableOfIds
+    this.queues?.reach(key, stream)
     return stream
   }
 

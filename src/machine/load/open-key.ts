@@ -1,22 +1,27 @@
 // A key of a load between its KEY and its KEY_END.
 //
 // It is kept twice: as the value that is being built, and as its frames, from which a snapshot builds it again.
-// Only the blocks of a stream are kept once, and move into extents while more arrive.
+// Only the blocks of a stream are kept once, and move into extents while more arrive. The index of a table is made from
+// those blocks as they come, and is kept once too.
 
 import { Reader, type Writer } from '../../base/bytes.ts'
 import { type Database, isDatabase } from '../../base/database.ts'
-import { JOIN_LEVEL, LEVELS, type Level } from '../../base/level.ts'
+import { JOIN_LEVEL, LEVELS, type Level, TABLE_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
+import { SPREAD } from '../command-runner.ts'
 import { allFrames, beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
 import { type Builder, cutOf, PART_BYTES } from '../encoding/part.ts'
 import { MAKERS, type WordsKind } from '../encoding/rdb/makers.ts'
 import { type AnyValue, waryBuilderOf } from '../keys/value-types.ts'
 import { Prng } from '../prng.ts'
 import type { ExtentTable } from '../stream/extents/extent-table.ts'
+import { indexRecords } from '../stream/jobs/table/indexing.ts'
+import { JobIndex } from '../stream/jobs/table/job-index.ts'
+import { queueOfTable } from '../stream/jobs/table/table-key.ts'
 import type { Runs } from '../stream/runs.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
-import { PART_BLOCKS, PART_RUNS, partsOfRuns } from '../stream/stream-cut.ts'
+import { PART_BLOCKS, PART_JOBS, PART_RUNS, partsOfCut, partsOfRuns } from '../stream/stream-cut.ts'
 import {
   FRAME,
   FRAME_HEAD_BYTES,
@@ -29,6 +34,8 @@ import {
 
 /** A frame of a snapshot holds no more. */
 const PART_BYTES_MAX = 2 ** 32 - 1
+
+const KEPT_ONCE = [PART_BLOCKS, PART_RUNS, PART_JOBS]
 
 type Head = {
   readonly database: Database
@@ -88,12 +95,14 @@ export class OpenKey {
   /** The frames from which `add` builds the value so far again, each as the payload of a frame of `type`. */
   cut(type: number): Frames {
     const runs = this.runs?.frozen().filter(({ count }) => count > 0) ?? []
-    const parts = runs.length === 0 ? null : cutOf(partsOfRuns(runs))
-    let isLast = parts === null
+    const index = this.#builder instanceof StreamBuilder ? this.#builder.jobIndex : null
+    const cuts = runs.length === 0 ? [] : [cutOf(partsOfRuns(runs))]
+    if (index !== null) cuts.push(cutOf(partsOfCut(PART_JOBS, index.cut())))
     const write = (writer: Writer): boolean => {
-      if (parts === null || isLast) return false
+      const [parts] = cuts
+      if (parts === undefined) return false
       const [outer, inner] = [beginFrame(writer, type), beginFrame(writer, FRAME.PART)]
-      isLast = parts.write(writer, PART_BYTES)
+      if (parts.write(writer, PART_BYTES)) cuts.shift()
       endFrame(writer, inner)
       endFrame(writer, outer)
       return true
@@ -135,11 +144,29 @@ export class OpenKey {
     if (this.#partBytes > PART_BYTES_MAX) return `a part has more than ${PART_BYTES_MAX} bytes`
     if (frame[0] === FRAME.PIECE) return null
     const part = this.#pieces.length === 1 ? bytes : Buffer.concat(this.#pieces)
-    if (this.runs !== null && (part[0] === PART_BLOCKS || part[0] === PART_RUNS))
+    if (this.runs !== null && KEPT_ONCE.includes(part[0] as number))
       this.#frames.length -= this.#pieces.length
     this.#pieces = []
     this.#partBytes = 0
-    return builder.read(new Reader(part, 0, part.length, true), extents)
+    const reader = new Reader(part, 0, part.length, true)
+    if (!(builder instanceof StreamBuilder) || extents !== undefined)
+      return builder.read(reader, extents)
+    return part[0] === PART_JOBS
+      ? 'the index of a table cannot be loaded'
+      : this.#readIndexed(builder, reader)
+  }
+
+  /** Reads a client's part of a stream, and gives rows to its records if the stream is a table. */
+  #readIndexed(builder: StreamBuilder, reader: Reader): string | null {
+    const { runs, level } = builder
+    const [isFirst, after] = [runs.length === 0, runs.tail.limit]
+    const flaw = builder.read(reader)
+    if (flaw !== null || runs.length === 0 || level < TABLE_LEVEL) return flaw
+    if (isFirst && queueOfTable(this.head.key) !== null) builder.jobIndex = new JobIndex()
+    const seed = [this.seed >>> 0, Math.imul(this.seed, SPREAD) >>> 0] as const
+    if (builder.jobIndex && !indexRecords(builder.jobIndex, runs, after, seed))
+      builder.jobIndex = null
+    return null
   }
 
   /** @returns a text: why it is no whole value */

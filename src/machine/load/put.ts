@@ -27,6 +27,9 @@ import { parseReplicatedXadd } from '../stream/commands/xadd.ts'
 import { confineDeadLetters, deadLetterKeysOf, noCompanion } from '../stream/delivery/companions.ts'
 import { stepOn } from '../stream/delivery/step.ts'
 import { expiryInLoad } from '../stream/jobs/record-expiry.ts'
+import { finishLoaded } from '../stream/jobs/table/indexing.ts'
+import { JobTable } from '../stream/jobs/table/job-table.ts'
+import { joinTable } from '../stream/jobs/table/joining.ts'
 import { groupsFit, Join } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
@@ -158,6 +161,7 @@ export class Put {
     keyspace.shared.changeNumber += 1
     const exists = keyspace.has(key)
     const { level, now } = this.#at
+    if (value instanceof Stream) finishLoaded(value, now)
     const given = open.head.expiry
     const expiry = level < SHARED_QUEUES_LEVEL ? given : expiryInLoad({ key, value }, given, now)
     const guardsNames = level >= LIVE_RESTORE_LEVEL && (ifExists === 'join' || ifExists === 'merge')
@@ -196,6 +200,13 @@ export class Put {
     const hasJoins = at.level >= JOIN_LEVEL
     const takesBlank = hasJoins && ifExists !== 'keep' && isBlank(keyspace.peek(key))
     if (!takesBlank && ifExists !== 'merge' && ifExists !== 'join') return false
+    const present = keyspace.peek(key)
+    if (old instanceof Stream && old.jobIndex !== null)
+      return (
+        present instanceof Stream &&
+        present.jobIndex !== null &&
+        joinTable(new JobTable(keyspace, key, present), old, at.now)
+      )
     const live = keyspace.stream(key)
     if (!(live instanceof Stream)) return false
     if (!(old instanceof Stream) || (hasJoins && !groupsFit(live, old))) {

@@ -13,6 +13,7 @@ import {
   REDIS_8_LEVEL,
   SERVER_ALIAS_LEVEL,
   SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
   UNDO_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
@@ -283,7 +284,8 @@ export class ScriptCalls implements ScriptHost {
     if (meter.isSpent) return notRun
     const older =
       (this.#at.level < JOBS_LEVEL ? spec.parseBeforeJobs : undefined) ??
-      (this.#at.level < SHARED_QUEUES_LEVEL ? spec.parseBeforeSharedQueues : undefined)
+      (this.#at.level < SHARED_QUEUES_LEVEL ? spec.parseBeforeSharedQueues : undefined) ??
+      (this.#at.level < TABLE_LEVEL ? spec.parseBeforeTables : undefined)
     const args = (older ?? command.parse)?.(argv)
     if (isError(args)) return this.#at.level < SHARED_QUEUES_LEVEL ? (args.former ?? args) : args
     if (unseenWork !== null) {

@@ -7,6 +7,7 @@ import {
   LEVELS,
   type Level,
   SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
@@ -21,6 +22,7 @@ import { GroupBuilder } from './groups/group-builder.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
 import { QueueState } from './jobs/queue-state.ts'
+import { JobIndex } from './jobs/table/job-index.ts'
 import { Trail } from './jobs/trail.ts'
 import { NO_LINEAGE, readLineage } from './lineage.ts'
 import { Runs } from './runs.ts'
@@ -32,6 +34,7 @@ import {
   PART_GROUP_NAME,
   PART_HEAD,
   PART_IDEMPOTENCE,
+  PART_JOBS,
   PART_LINEAGE,
   PART_QUEUE,
   PART_RUNS,
@@ -49,6 +52,8 @@ export class StreamBuilder implements Builder<Stream> {
   level: Level = LEVELS.max
   /** A dump has the settings of a queue, although its other parts are those of an earlier level. */
   takesQueue = false
+  /** A load makes it from the blocks. */
+  jobIndex: JobIndex | null = null
   #queue: QueueState | null = null
   #trail: Trail | null = null
   #lineage = NO_LINEAGE
@@ -98,6 +103,7 @@ export class StreamBuilder implements Builder<Stream> {
   #readNewer(part: number, reader: Reader): string | null {
     if (part === PART_LINEAGE && this.level >= JOIN_LEVEL) return this.#readLineage(reader)
     if (part === PART_TRAIL && this.level >= SHARED_QUEUES_LEVEL) return this.#readTrail(reader)
+    if (part === PART_JOBS && this.level >= TABLE_LEVEL) return this.#readJobIndex(reader)
     if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
     const queue = QueueState.read(reader, this.#queue, this.#sharesQueues)
@@ -110,6 +116,13 @@ export class StreamBuilder implements Builder<Stream> {
     const trail = Trail.read(reader, this.#trail, this.level)
     if (typeof trail === 'string') return trail
     this.#trail = trail
+    return null
+  }
+
+  #readJobIndex(reader: Reader): string | null {
+    const index = JobIndex.read(reader, this.jobIndex)
+    if (typeof index === 'string') return index
+    this.jobIndex = index
     return null
   }
 
@@ -202,6 +215,7 @@ export class StreamBuilder implements Builder<Stream> {
     const stream = Stream.of(facts, this.runs, this.#groups, this.#idempotence)
     stream.queue = this.#queue
     stream.trail = this.#trail
+    stream.jobIndex = this.jobIndex
     stream.lineage = this.#lineage
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)

@@ -11,12 +11,19 @@
 //   past   := 7, lineage                                              (lineage.ts; from level 10 on, and not in dumps)
 //   queue  := 8, a part of jobs/queue-state.ts                        (from level 11 on, and not in dumps)
 //   trail  := 9, a part of jobs/trail.ts                              (from level 15 on, and not in dumps)
+//   jobs   := 10, a part of jobs/table/job-index.ts                   (from level 16 on, and not for clients)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
 // the same blocks as its leader. Extents are only named, unless the cut is for a reader that has no access to them.
 
 import type { Writer } from '../../base/bytes.ts'
-import { JOBS_LEVEL, JOIN_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import {
+  JOBS_LEVEL,
+  JOIN_LEVEL,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+} from '../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
 import { writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
@@ -39,6 +46,7 @@ export const PART_RUNS = 6
 export const PART_LINEAGE = 7
 export const PART_QUEUE = 8
 export const PART_TRAIL = 9
+export const PART_JOBS = 10
 
 type Head = {
   readonly lastId: StreamId
@@ -51,6 +59,7 @@ type Cuttable = Head & {
   readonly delivery: { cut(): Cut } | null
   readonly queue: { cut(level: Level): Cut } | null
   readonly trail: { cut(level: Level): Cut } | null
+  readonly jobIndex: { cut(): Cut } | null
   readonly lineage: Lineage
   readonly groups: Groups
 }
@@ -149,6 +158,8 @@ export class StreamCut implements Cut, GroupGuard {
   /** Cuts of groups that were about to change before they were written; null: the group is written. */
   readonly #early = new Map<Referring, Cut | null>()
   readonly #parts: Cut
+  /** A client's reader makes the index of a table anew. */
+  #isForClient = false
   readonly #level: Level
   readonly #runs: readonly Run[]
   /** After `inline`: the runs, and the lowest ID that is not written yet. */
@@ -163,6 +174,7 @@ export class StreamCut implements Cut, GroupGuard {
   }
 
   inline(): void {
+    this.#isForClient = true
     if (this.#runs.length > 1) this.#inlined ??= { runs: Runs.of(this.#runs), from: MIN_ID }
   }
 
@@ -190,6 +202,7 @@ export class StreamCut implements Cut, GroupGuard {
     const { lastId, maxDeletedId, entriesAdded, lineage } = stream
     const queue = level >= JOBS_LEVEL ? stream.queue?.cut(level) : undefined
     const trail = level >= SHARED_QUEUES_LEVEL ? stream.trail?.cut(level) : undefined
+    const jobs = level >= TABLE_LEVEL ? stream.jobIndex?.cut() : undefined
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)
@@ -205,6 +218,7 @@ export class StreamCut implements Cut, GroupGuard {
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
     if (queue !== undefined) yield* partsOfCut(PART_QUEUE, queue)
     if (trail !== undefined) yield* partsOfCut(PART_TRAIL, trail)
+    if (jobs !== undefined && !this.#isForClient) yield* partsOfCut(PART_JOBS, jobs)
     yield* this.#inlined === null ? partsOfRuns(this.#runs) : this.#partsOfAll(this.#inlined)
     groups.sort(([a], [b]) => (a < b ? -1 : 1))
     for (const [name, group] of groups) {

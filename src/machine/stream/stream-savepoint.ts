@@ -14,6 +14,7 @@ import type { GroupGuard } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
 import { readIdempotence } from './idempotence.ts'
 import { QueueState } from './jobs/queue-state.ts'
+import type { JobIndex } from './jobs/table/job-index.ts'
 import { Trail } from './jobs/trail.ts'
 import type { Lineage } from './lineage.ts'
 import type { Stream, StreamFacts } from './stream.ts'
@@ -27,6 +28,7 @@ export class StreamSavepoint implements GroupGuard {
   readonly #delivery: Cut | null
   readonly #queue: Cut | null
   readonly #trail: Cut | null
+  readonly #jobIndex: JobIndex | null
   readonly #groups: readonly (readonly [string, Group])[]
   readonly #changed = new Map<Referring, Cut>()
 
@@ -40,6 +42,7 @@ export class StreamSavepoint implements GroupGuard {
     this.#delivery = stream.delivery?.cut() ?? null
     this.#queue = stream.queue?.cut() ?? null
     this.#trail = stream.trail?.cut() ?? null
+    this.#jobIndex = stream.jobIndex?.fork() ?? null
     this.#groups = stream.groups.guard(this)
   }
 
@@ -59,6 +62,7 @@ export class StreamSavepoint implements GroupGuard {
     stream.delivery = readBack(this.#delivery, readDelivery)
     stream.queue = readBack(this.#queue, QueueState.read)
     stream.trail = readBack(this.#trail, Trail.read)
+    stream.jobIndex = this.#jobIndex
     stream.groups.replace(this.#groups.map(([name, group]) => [name, this.#restored(group)]))
     return stream
   }

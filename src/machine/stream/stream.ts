@@ -44,6 +44,7 @@ import { Groups } from './groups/groups.ts'
 import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
+import type { JobIndex } from './jobs/table/job-index.ts'
 import type { Trail } from './jobs/trail.ts'
 import { type Lineage, NO_LINEAGE, skipsBytes } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
@@ -112,6 +113,8 @@ export class Stream implements Value {
   queue: QueueState | null = null
   /** Null: no job has arrived in it or died. */
   trail: Trail | null = null
+  /** Null: it is not the table of a queue. */
+  jobIndex: JobIndex | null = null
   /** Both belong to machine/queue-monitor/queue-changes.ts. Not part of the state. */
   writes: RateMeter | null = null
   notedIn = 0
@@ -166,7 +169,7 @@ export class Stream implements Value {
 
   /** Whether time alone may change it (delivery/alarms.ts). */
   get needsAlarm(): boolean {
-    return !this.isPlain || this.idempotence !== null
+    return !this.isPlain || this.idempotence !== null || this.jobIndex !== null
   }
 
   /** See `Runs.bytes`. */
@@ -509,7 +512,8 @@ export class Stream implements Value {
   #ownBytes(): number {
     const bytes = (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
     const more = (this.idempotence?.memoryBytes() ?? 0) + (this.trail?.memoryBytes() ?? 0)
-    return STREAM_OVERHEAD_BYTES + bytes + more + skipsBytes(this.lineage)
+    const index = this.jobIndex?.memoryBytes() ?? 0
+    return STREAM_OVERHEAD_BYTES + bytes + more + index + skipsBytes(this.lineage)
   }
 
   #sampledBytes(samples: number): number {
@@ -535,6 +539,8 @@ export class Stream implements Value {
     copy.delivery = this.delivery?.copy() ?? null
     copy.queue = this.queue?.copy() ?? null
     copy.trail = this.trail?.copy() ?? null
+    copy.jobIndex = this.jobIndex?.fork() ?? null
+    copy.jobIndex?.close()
     copy.lineage = this.lineage
     return copy
   }
@@ -553,6 +559,8 @@ export class Stream implements Value {
     for (let r = this.runs.size - 2; r >= 0; r -= 1)
       if (lost.has(this.runs.at(r))) this.runs.drop(r)
     this.#take(this.runs)
+    // The counts of a generation are wrong now, and go only with it.
+    if (lost.size > 0) this.jobIndex?.close()
   }
 
   /** Returns to earlier facts and entries. @param runs from `Runs.frozen` */
@@ -577,7 +585,7 @@ export class Stream implements Value {
   cut(level: Level = LEVELS.max): Cut {
     const hasMore =
       this.groups.size > 0 ||
-      (this.idempotence ?? this.delivery ?? this.queue ?? this.trail) !== null
+      (this.idempotence ?? this.delivery ?? this.queue ?? this.trail ?? this.jobIndex) !== null
     if (!hasMore && this.runs.size === 1) return new BlocksCut(this, this.runs.tail.blocks(), level)
     return new StreamCut(this, this.runs.frozen(), level)
   }

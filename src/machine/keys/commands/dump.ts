@@ -1,7 +1,7 @@
 // DUMP and RESTORE: a value as bytes for a client, and back.
 
 import type { Argv } from '../../../base/argv.ts'
-import { SCRIPTING_LEVEL } from '../../../base/level.ts'
+import { SCRIPTING_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { ApplyContext, CommandFunctions, CommandSpec } from '../../command.ts'
 import { command, firstKey, redis8LevelCommand } from '../../commands/command-info.ts'
@@ -21,6 +21,7 @@ import {
 } from '../../replies/reply.ts'
 import { isUpgraded } from '../../stream/commands/delivery-options.ts'
 import { confineDeadLetters, noCompanion } from '../../stream/delivery/companions.ts'
+import { indexRestored } from '../../stream/jobs/table/indexing.ts'
 import { Stream } from '../../stream/stream.ts'
 import { EVENT } from '../key-events.ts'
 import { isDeadAt } from '../key-record.ts'
@@ -121,6 +122,7 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
     deleteKey(state, key)
     return OK
   }
+  if (value instanceof Stream && at.level >= TABLE_LEVEL) indexRestored(key, value, at)
   state.place(key, value, expiry)
   state.notify(EVENT.GENERIC, 'restore', key)
   if (idle !== null) state.leaveIdle(key, Math.min(idle * MS_PER_SECOND, Number.MAX_SAFE_INTEGER))

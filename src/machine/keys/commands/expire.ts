@@ -7,6 +7,7 @@ import { command, firstKey } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, integer, notInteger, ONE, ZERO } from '../../replies/reply.ts'
 import { shown } from '../../stream/commands/group-lookup.ts'
+import { idKeyIn } from '../../stream/jobs/table/id-keys.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { deleteKey } from './deletion.ts'
@@ -94,8 +95,8 @@ function expiryQuery(name: string, answer: (expiry: Ms, now: Ms) => number): Com
   return command(name, {
     parse: firstKey,
     query(state, key, at) {
-      if (!state.noteRead(key)) return NO_KEY
-      const expiry = state.expiry(key)
+      const expiry = state.noteRead(key) ? state.expiry(key) : idKeyIn(state, key)?.expiry
+      if (expiry === undefined) return NO_KEY
       return expiry === 0 ? NO_EXPIRY : integer(answer(expiry, at.now))
     },
   })

@@ -111,6 +111,10 @@ slotcast.arrive -4 1.0.0 write, key 1 RW UPDATE
   Lets delayed entries arrive from disk.
 slotcast.forget -4 1.0.0 write, key 1 RW DELETE
   Deletes consumers that have been silent for long.
+slotcast.sweep-ids 3 1.0.0 write, key 1 RW DELETE
+  Frees the oldest records in a table of ids.
+slotcast.lost-ids 4 1.0.0 write, key 1 RW UPDATE
+  Notes that records in a table of ids are lost.
 slotcast.plan 4 1.0.0 write, key 1 RW UPDATE
   Sets the next occurrence of a recurring entry.
 slotcast.block-entries 2 1.0.0 write

@@ -4,7 +4,7 @@
 // shard and merges the replies.
 
 import type { Argv } from '../../../base/argv.ts'
-import { type CommandSpec, isError } from '../../command.ts'
+import { type CommandFunctions, type CommandSpec, isError } from '../../command.ts'
 import { command, firstKey } from '../../commands/command-info.ts'
 import { Matcher, parseScanOptions } from '../../commands/scan-options.ts'
 import { readGlob } from '../../glob.ts'
@@ -20,6 +20,7 @@ import {
   syntaxError,
   text,
 } from '../../replies/reply.ts'
+import { deleteIdKey, foreseeIdKeys, idKeyIn, mayNameIds } from '../../stream/jobs/table/id-keys.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { deleteKey } from './deletion.ts'
 
@@ -33,8 +34,19 @@ function keyReply(key: string): Reply {
 
 function deleteKeys(state: Keyspace, keys: readonly string[]): Reply {
   let deleted = 0
-  for (const key of keys) if (deleteKey(state, key)) deleted += 1
+  for (const key of keys) {
+    // An id that is a string may hide one in the table, which must not take its place.
+    const hadKey = deleteKey(state, key)
+    if (deleteIdKey(state, key) || hadKey) deleted += 1
+  }
   return integer(deleted)
+}
+
+const deletion: CommandFunctions<string[]> = {
+  parse: keyWords,
+  mayRead: (_state, argv) => mayNameIds(argv),
+  forecast: (state, _argv, _at, keys) => foreseeIdKeys(state, keys),
+  apply: deleteKeys,
 }
 
 const invalidCursor = fail('ERR invalid cursor')
@@ -53,12 +65,12 @@ function flush(databases: readonly Keyspace[]): Reply {
 
 export const keyCommands: readonly CommandSpec[] = [
   command('dbsize', { parse: () => null, query: state => integer(state.size) }),
-  command('del', { parse: keyWords, apply: deleteKeys }),
+  command('del', deletion),
   command('exists', {
     parse: keyWords,
     query(state, keys) {
       let found = 0
-      for (const key of keys) if (state.noteRead(key)) found += 1
+      for (const key of keys) if (state.noteRead(key) || idKeyIn(state, key) !== null) found += 1
       return integer(found)
     },
   }),
@@ -121,5 +133,5 @@ export const keyCommands: readonly CommandSpec[] = [
       return { kind: 'simple', text: state.peek(key)?.type ?? 'none' }
     },
   }),
-  command('unlink', { parse: keyWords, apply: deleteKeys }),
+  command('unlink', deletion),
 ]

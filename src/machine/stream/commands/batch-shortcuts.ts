@@ -4,17 +4,16 @@
 // test/fuzz/batches.test.ts compares both ways.
 
 import { ByteCopier } from '../../../base/byte-copier.ts'
-import { writeVarint } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
-import { slotOfKey } from '../../../base/slot.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { PackedText } from '../../keys/packed-text.ts'
-import { digitsOf, writeDigits } from '../../list/element.ts'
-import { jobIdWord, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from '../jobs/format.ts'
-import { idKeyOf, newRecord, recordAround, recordKeyOf } from '../jobs/record.ts'
+import { hasIdOptions, jobIdWord, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from '../jobs/format.ts'
+import { idKeyOf, recordKeyOf } from '../jobs/record.ts'
+import { mayHaveStrings } from '../jobs/records.ts'
+import { JobTable } from '../jobs/table/job-table.ts'
+import { newTableRecord } from '../jobs/table/table-record.ts'
 import type { Stream } from '../stream.ts'
 import { type BatchEntries, PackedEntries } from './batch-entries.ts'
 import type { XaddArgs } from './xadd.ts'
@@ -41,12 +40,11 @@ export function shortcutFor(
   if (!Number.isSafeInteger(Number(stream.lastId.seq) + 2 * limits.batchEntriesMax)) return null
   const entries = new NextEntries(state, key, stream, at)
   if (delivery === null) return entries
-  const { rememberMs, ttl } = delivery
-  // Listeners and savepoints have to see each new key.
-  const isWatched = state.shared.listener !== null || state.shared.savepoint !== null
-  if (rememberMs === null || ttl !== null || isWatched) return null
+  const { rememberMs, ttl, usesTable } = delivery
+  const table = usesTable ? JobTable.of(state, key) : null
+  if (rememberMs === null || ttl !== null || table === null) return null
   const ms = rememberMs === REMEMBER_DEFAULT ? REMEMBER_DEFAULT_MS : rememberMs
-  return new NextJobs(state, key, entries, ms, at.now)
+  return new NextJobs(table, key, entries, ms, at.now)
 }
 
 /** Plain entries need none of the look-ups of XADD. */
@@ -91,51 +89,36 @@ class NextEntries implements Shortcut {
   }
 }
 
-/** A job whose `id` is new gets the two keys of `addOnce`, written straight into their page. */
+/** A job whose `id` is new, and has no options, needs only its entry and its record. */
 class NextJobs implements Shortcut {
-  readonly #state: Keyspace
+  readonly #table: JobTable
   readonly #entries: NextEntries
-  readonly #idKey: PackedText
-  readonly #recordKey: PackedText
-  readonly #recordTail: Buffer
-  readonly #expiry: Ms
+  readonly #rememberMs: Ms
+  readonly #now: Ms
+  readonly #idBytesMax: number
+  /** What the keys of the queue's strings begin with. It is empty if there can be none. */
+  readonly #prefixes: readonly string[]
 
-  constructor(state: Keyspace, key: string, entries: NextEntries, rememberMs: Ms, now: Ms) {
-    const { index, age } = state.shared
-    const entryId = entries.stream.lastId
-    const keyOf = (prefix: string | null, valueHead: Buffer): PackedText =>
-      new PackedText(prefix as string, valueHead, slotOfKey(key), index, age)
-    const record = newRecord({ location: 'queue', entryId }, rememberMs, now)
-    const [recordHead, recordTail] = recordAround(key, record)
-    this.#state = state
+  constructor(table: JobTable, key: string, entries: NextEntries, rememberMs: Ms, now: Ms) {
+    const prefixes = [idKeyOf(key, '') as string, recordKeyOf(key, '') as string] as const
+    this.#table = table
     this.#entries = entries
-    this.#idKey = keyOf(idKeyOf(key, ''), Buffer.from(`${entryId.ms}-`))
-    this.#recordKey = keyOf(recordKeyOf(key, ''), recordHead)
-    this.#recordTail = recordTail
-    this.#expiry = now + rememberMs
+    this.#rememberMs = rememberMs
+    this.#now = now
+    this.#idBytesMax = limits.keyBytesMax - prefixes[1].length
+    this.#prefixes = mayHaveStrings(table.state, table, key) ? prefixes : []
   }
 
   append(entries: BatchEntries): number {
     const { entry, firstField } = entries
-    const { table, store } = this.#state
-    const idKey = this.#idKey
-    const recordKey = this.#recordKey
-    const word = jobIdWord(entry, firstField, entry.count)
-    const from = entry.from(word)
-    const to = entry.to(word)
-    if (!idKey.begin(entry.buffer, from, to) || !recordKey.begin(entry.buffer, from, to)) return 0
-    const idHash = store.hashOf(idKey.bytes, 1, idKey.nameEnd)
-    const recordHash = store.hashOf(recordKey.bytes, 1, recordKey.nameEnd)
-    if (store.mayHave(idHash) || store.mayHave(recordHash)) return 0
+    const table = this.#table
+    const id = entry.latin1(jobIdWord(entry, firstField, entry.count))
+    if (id.length > this.#idBytesMax || hasIdOptions(entry, firstField)) return 0
+    for (const prefix of this.#prefixes) if (table.state.recordOf(prefix + id) !== null) return 0
+    if (table.find(id) !== null) return 0
     this.#entries.appendOne(entries)
-    const seq = this.#entries.stream.lastId.seq as number
-    const digits = digitsOf(seq)
-    writeDigits(idKey.bytes, idKey.size, seq, digits)
-    idKey.size += digits
-    recordKey.size = writeVarint(recordKey.bytes, recordKey.size, seq)
-    recordKey.write(this.#recordTail)
-    table.addPacked(idKey, idHash, this.#expiry)
-    table.addPacked(recordKey, recordHash, this.#expiry)
+    const first = { location: 'queue', entryId: this.#entries.stream.lastId } as const
+    table.append(newTableRecord(id, first, this.#rememberMs, this.#now), null, this.#now)
     return 1
   }
 }

@@ -25,7 +25,7 @@ import {
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { forecastIds, foreseeRows, storedAt } from '../extents/forecasts.ts'
+import { forecastJobs, foreseeRows, storedAt } from '../extents/forecasts.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId, parseRangeEnd, parseRangeStart } from '../id-text.ts'
@@ -434,7 +434,7 @@ export const claimCommands: readonly CommandSpec[] = [
   command('xpending', { parse: parseXpending, query: queryXpending }),
   command('xclaim', {
     parse: asIs,
-    forecast: forecastIds,
+    forecast: forecastJobs,
     level: argv => (isRenewal(argv) ? JOBS_LEVEL : FIRST_LEVEL),
     apply(state, argv, at) {
       const found = findGroup(state, argv.latin1(1), argv.latin1(2))

@@ -27,7 +27,7 @@ import { readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import { alarmAt, trimAndReschedule } from '../delivery/reschedule.ts'
 import { type DeliveryStep, stepOn, TaskBudget } from '../delivery/step.ts'
-import { foreseeArrivals, foreseeDue } from '../extents/forecasts.ts'
+import { foreseeArrivals, foreseeArrivedJobs, foreseeDue } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -88,6 +88,7 @@ function forecast(state: Keyspace, argv: Argv, at: Forecasting): void {
   const tasks = name === DUE || name === ARRIVE ? tasksOf(argv) : 0
   if (name === ARRIVE) foreseeArrivals(state, key, arrivalsOf(argv), at)
   foreseeDue(state, key, { leases: tasks, ends: name === DUE ? tasks : 0 }, at.now)
+  if (name === ARRIVE) foreseeArrivedJobs(state, key, arrivalsOf(argv))
 }
 
 /** Asks for the blocks of the arrivals from `start` on, or a follower would wait for the disk once for each stream. */

@@ -104,6 +104,8 @@ xjob|retry -5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
   Lets a dead or delayed job run now.
 xjob|running 7 1.0.0 readonly noscript no_multi, key 2 RO, traits givesUp announcesWorkers
   Tells the leader whether the workers that gave some options are still running.
+xjob|shorten 4 1.0.0 write noscript, key 2 RW UPDATE
+  Shortens the time for which a queue remembers its present ids and results.
 xjob|wait 5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns a job once it is done or dead. Blocks until then.
 xlen 2 5.0.0 readonly fast, key 1 RO

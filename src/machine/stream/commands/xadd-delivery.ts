@@ -1,7 +1,14 @@
-// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK and JOB (docs/delivery.md).
+// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK, and JOB with TABLE (docs/delivery.md).
 
 import { Argv } from '../../../base/argv.ts'
-import { DELIVERY_LEVEL, JOBS_LEVEL, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import {
+  DELIVERY_LEVEL,
+  FIRST_LEVEL,
+  JOBS_LEVEL,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
@@ -41,6 +48,7 @@ const badName = fail(`ERR the name of EVERY must have 1 to ${TEXT_BYTES_MAX} byt
 const tooLarge = fail(`ERR a recurring entry has at most ${limits.recurringBytesMax} bytes`)
 const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
 const skipAlone = fail('ERR syntax error, SKIP needs EVERY')
+const tableAlone = fail('ERR syntax error, TABLE needs JOB')
 const jobMixed = fail('ERR syntax error, JOB does not go with EVERY, ACK or IDMP')
 const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and no trimming option')
 
@@ -52,34 +60,33 @@ export type AckedEntry = {
   readonly id: StreamId
 }
 
-/** Words of each option, its name included. */
+/** The words of each option, its name included, and the level from which parsers know it. */
 const OPTIONS = [
-  ['TTL', 2],
-  ['DELAY', 2],
-  ['AT', 2],
-  ['EVERY', 3],
-  ['FIRST', 2],
-  ['ACK', 4],
-  ['JOB', 2],
-  ['SKIP', 1],
+  ['TTL', 2, FIRST_LEVEL],
+  ['DELAY', 2, FIRST_LEVEL],
+  ['AT', 2, FIRST_LEVEL],
+  ['EVERY', 3, FIRST_LEVEL],
+  ['FIRST', 2, FIRST_LEVEL],
+  ['ACK', 4, FIRST_LEVEL],
+  ['JOB', 2, JOBS_LEVEL],
+  ['SKIP', 1, JOBS_LEVEL],
+  ['TABLE', 1, TABLE_LEVEL],
 ] as const
 
 export type DeliveryOption = (typeof OPTIONS)[number]
 
-/** The option at word i; undefined: it is another word, or its values are missing. */
-export function deliveryOptionAt(
-  argv: Argv,
-  i: number,
-  knowsJobs: boolean,
-): DeliveryOption | undefined {
-  const option = OPTIONS.find(([name, words]) => argv.is(i, name) && i + words <= argv.count)
-  return knowsJobs || (option?.[0] !== 'JOB' && option?.[0] !== 'SKIP') ? option : undefined
+/** The option at word i; undefined: it is another word, its values are missing, or builds of `level` lack it. */
+export function deliveryOptionAt(argv: Argv, i: number, level: Level): DeliveryOption | undefined {
+  return OPTIONS.find(
+    ([name, words, since]) => argv.is(i, name) && i + words <= argv.count && since <= level,
+  )
 }
 
 export class XaddDelivery {
   ttl: Ms | null = null
   /** The value of JOB. */
   rememberMs: Ms | null = null
+  usesTable = false
   #skips = false
   readonly acks: Ack[] = []
   #when: 'DELAY' | 'AT' | 'EVERY' | null = null
@@ -108,6 +115,7 @@ export class XaddDelivery {
   }
 
   get level(): Level {
+    if (this.usesTable) return TABLE_LEVEL
     return this.rememberMs !== null || this.#skips ? JOBS_LEVEL : DELIVERY_LEVEL
   }
 
@@ -125,7 +133,8 @@ export class XaddDelivery {
   }
 
   parse(argv: Argv, i: number, [name]: DeliveryOption): ErrorReply | null {
-    if (name === 'JOB' || name === 'SKIP') return this.#parseOfJobs(argv, i, name)
+    if (name === 'JOB' || name === 'SKIP' || name === 'TABLE')
+      return this.#parseOfJobs(argv, i, name)
     if (name === 'ACK') return this.#parseAck(argv, i)
     const before = name === 'TTL' ? this.ttl : name === 'FIRST' ? this.#first : this.#when
     if (before !== null) return twice
@@ -139,10 +148,11 @@ export class XaddDelivery {
     return null
   }
 
-  #parseOfJobs(argv: Argv, i: number, name: 'JOB' | 'SKIP'): ErrorReply | null {
+  #parseOfJobs(argv: Argv, i: number, name: 'JOB' | 'SKIP' | 'TABLE'): ErrorReply | null {
     const value = name === 'JOB' ? parseBetween(argv, i + 1, name, 1, limits.durationMsMax) : null
     if (isError(value)) return value
-    if (value === null) this.#skips = true
+    if (name === 'TABLE') this.usesTable = true
+    else if (value === null) this.#skips = true
     else this.rememberMs = value
     return null
   }
@@ -169,6 +179,7 @@ export class XaddDelivery {
   finish(isPlain: boolean, hasProducer: boolean): ErrorReply | null {
     if (this.#first !== null && this.#every === null) return firstAlone
     if (this.#skips && this.#every === null) return skipAlone
+    if (this.usesTable && this.rememberMs === null) return tableAlone
     const isMixed = this.#every !== null || this.acks.length > 0 || hasProducer
     if (this.rememberMs !== null && isMixed) return jobMixed
     return this.isDelayed && !isPlain ? notPlain : null

@@ -3,8 +3,15 @@
 // The hottest path of all: all calls share one object for their arguments, because `apply` follows `parse`
 // at once.
 
-import type { Argv } from '../../../base/argv.ts'
-import { FIRST_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { Argv } from '../../../base/argv.ts'
+import {
+  FIRST_LEVEL,
+  JOBS_LEVEL,
+  LEVELS,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+} from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
@@ -21,7 +28,7 @@ import {
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
 import { setEnd } from '../delivery/due-entries.ts'
-import { fieldsOf, findValue } from '../delivery/notes.ts'
+import { type EntryFields, fieldsOf, findValue } from '../delivery/notes.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
@@ -30,9 +37,11 @@ import { foreseeAck, storedAt } from '../extents/forecasts.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
-import { addOnce } from '../jobs/actions.ts'
+import { addOnce } from '../jobs/add-once.ts'
 import { JOB_FIELDS, jobIdOf } from '../jobs/format.ts'
+import { idOptionsOf } from '../jobs/new-job.ts'
 import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
+import { foreseeAdds } from '../jobs/table/adding.ts'
 import { noteOrigin } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import {
@@ -126,12 +135,16 @@ export function parseReplicatedXadd(argv: Argv): XaddArgs | ErrorReply {
   return parseXadd(argv, true)
 }
 
-function parseXadd(argv: Argv, isReplicated = false, knowsJobs = true): XaddArgs | ErrorReply {
+function parseXadd(
+  argv: Argv,
+  isReplicated = false,
+  level: Level = LEVELS.max,
+): XaddArgs | ErrorReply {
   const args = xaddArgs
   args.argv = argv
   if (hasSameOptions(argv)) return (argv.count - args.firstField) % 2 === 1 ? arity : args
   optionsBytes = 0
-  const fault = parseHead(args, argv, 2, isReplicated, knowsJobs)
+  const fault = parseHead(args, argv, 2, isReplicated, level)
   if (fault !== null) return fault
   const words = argv.count - args.firstField
   if (words < 2 || words % 2 === 1) return arity
@@ -146,7 +159,7 @@ export function parseHead(
   argv: Argv,
   from: number,
   isReplicated = false,
-  knowsJobs = true,
+  level: Level = LEVELS.max,
 ): ErrorReply | null {
   args.makeStream = true
   args.id = null
@@ -172,7 +185,7 @@ export function parseHead(
       if (fault !== null) return fault
       i += 3
     } else {
-      const option = deliveryOptionAt(argv, i, knowsJobs)
+      const option = deliveryOptionAt(argv, i, level)
       if (option !== undefined) {
         args.delivery ??= new XaddDelivery()
         const fault = args.delivery.parse(argv, i, option)
@@ -363,10 +376,24 @@ function applyWithDelivery(
 
 function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: ApplyContext): Reply {
   const [argv, delivery] = [args.argv as Argv, args.delivery as XaddDelivery]
-  const id = jobIdOf(fieldsOf(argv, args.firstField))
+  const fields = fieldsOf(argv, args.firstField)
+  const id = jobIdOf(fields)
+  const options = at.level >= TABLE_LEVEL ? idOptionsOf(fields) : null
+  if (isError(options)) return options
   const dueAt = delivery.isDelayed ? delivery.dueAt(at) : null
-  const job = { key: argv.key(1), id, rememberMs, dueAt }
-  return addOnce(state, job, at, () => applyWithDelivery(state, args, delivery, at))
+  const job = { key: argv.key(1), id, rememberMs, dueAt, usesTable: delivery.usesTable, options }
+  const needsOrder = options?.replaces === true && findValue(fields, JOB_FIELDS.order) < 0
+  return addOnce(state, job, at, () =>
+    applyWithDelivery(state, needsOrder ? withOrder(args, id) : args, delivery, at),
+  )
+}
+
+/** The field comes second, since nodes look for the trace context among the last ones. */
+function withOrder(args: XaddArgs, order: string): XaddArgs {
+  const argv = args.argv as Argv
+  const words: Uint8Array[] = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
+  words.splice(args.firstField + 2, 0, Buffer.from(JOB_FIELDS.order), Buffer.from(order, 'latin1'))
+  return Object.assign(new XaddArgs(), args, { argv: Argv.from(words) })
 }
 
 export function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
@@ -393,35 +420,46 @@ function deliveryOf(argv: Argv): XaddDelivery | null {
 export function appendMayRead(state: Keyspace, argv: Argv, { trim, delivery }: XaddArgs): boolean {
   return (
     trim.strategy !== 'none' ||
-    (delivery !== null && (delivery.acks.length > 0 || delivery.recurs)) ||
+    (delivery !== null &&
+      (delivery.acks.length > 0 || delivery.recurs || delivery.rememberMs !== null)) ||
     storedAt(state, argv.key(1))?.delivery?.hasLimit === true
   )
 }
 
-/** Asks for what `count` appends with the same options will read of extents. */
+/** Asks for what `count` appends with the same options will read of extents. @param entries gives their fields */
 export function foreseeAppends(
   state: Keyspace,
   argv: Argv,
   at: Forecasting,
   { trim, delivery }: XaddArgs,
   count: number,
+  entries: () => Iterable<EntryFields>,
 ): void {
   for (const { keyAt, id } of delivery?.acks ?? []) foreseeAck(state, argv.key(keyAt), id, at.now)
   delivery?.foreseeNamesake(state, argv.key(1), at)
   const stream = storedAt(state, argv.key(1))
-  if (stream === null) return
-  trim.foresee(stream, state.shared.blockEntries, count)
-  foreseeStandingTrim(stream, at.now, count)
+  if (stream !== null) {
+    trim.foresee(stream, state.shared.blockEntries, count)
+    foreseeStandingTrim(stream, at.now, count)
+  }
+  if (delivery !== null && delivery.rememberMs !== null)
+    foreseeAdds(state, argv.key(1), entries(), at)
+}
+
+/** Parses as the builds below `level` do. */
+function parseBefore(level: Level): (argv: Argv) => XaddArgs | ErrorReply {
+  return argv => {
+    if (xaddArgs.delivery !== null && xaddArgs.delivery.level >= level) optionsBytes = 0
+    return parseXadd(argv, false, level - 1)
+  }
 }
 
 const NO_KEYS: readonly number[] = []
 
 export const xadd = command('xadd', {
   parse: parseXadd,
-  parseBeforeJobs(argv) {
-    if (xaddArgs.delivery !== null) optionsBytes = 0
-    return parseXadd(argv, false, false)
-  },
+  parseBeforeJobs: parseBefore(JOBS_LEVEL),
+  parseBeforeTables: parseBefore(TABLE_LEVEL),
   level(argv) {
     const delivery = deliveryOf(argv)
     return delivery?.hasUnit ? SHARED_QUEUES_LEVEL : (delivery?.level ?? FIRST_LEVEL)
@@ -437,6 +475,7 @@ export const xadd = command('xadd', {
       ? []
       : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
   mayRead: appendMayRead,
-  forecast: (state, argv, at, args) => foreseeAppends(state, argv, at, args, 1),
+  forecast: (state, argv, at, args) =>
+    foreseeAppends(state, argv, at, args, 1, () => [fieldsOf(argv, args.firstField)]),
   apply: applyXadd,
 })

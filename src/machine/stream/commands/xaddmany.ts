@@ -7,7 +7,7 @@
 // state. The trim waits for the last entry.
 
 import { Argv } from '../../../base/argv.ts'
-import { BATCH_LEVEL } from '../../../base/level.ts'
+import { BATCH_LEVEL, LEVELS, type Level, TABLE_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { partitionOfKey } from '../../../base/partitions.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
@@ -15,6 +15,7 @@ import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId, type Reply } from '../../replies/reply.ts'
+import { type EntryFields, fieldsOf } from '../delivery/notes.ts'
 import { jobIdWord } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -66,9 +67,9 @@ export function predecessorOf(argv: Argv): number {
   return headAt(argv) === AFTER_AT ? 0 : numberAt(argv, AFTER_AT + 1, Number.MAX_SAFE_INTEGER)
 }
 
-function headOf(argv: Argv): XaddArgs | ErrorReply {
+function headOf(argv: Argv, level: Level = LEVELS.max): XaddArgs | ErrorReply {
   const head = new XaddArgs()
-  const fault = parseHead(head, argv, headAt(argv))
+  const fault = parseHead(head, argv, headAt(argv), false, level)
   if (fault === invalidStreamId && head.firstField > 0)
     return unknownWord(argv, head.firstField - 1)
   if (fault !== null) return fault
@@ -94,11 +95,11 @@ function deliveryOf(argv: Argv): XaddArgs['delivery'] {
   return isError(head) ? null : head.delivery
 }
 
-function parseBatch(argv: Argv): Batch | ErrorReply {
+function parseBatch(argv: Argv, level: Level = LEVELS.max): Batch | ErrorReply {
   const count = countOf(argv)
   if (count === 0) return badCount
   if (headAt(argv) > AFTER_AT && predecessorOf(argv) === 0) return badSequence
-  const head = headOf(argv)
+  const head = headOf(argv, level)
   if (isError(head)) return head
   if (count > 1 && head.producer > 0 && !head.isAuto) return sharedIid
   const measured = measureEntries(argv, head.firstField, count)
@@ -118,6 +119,14 @@ function missingId({ argv, count, head }: Batch): ErrorReply | null {
       )
   }
   return null
+}
+
+function* fieldsIn({ argv, count, head }: Batch): Generator<EntryFields> {
+  const entries = entriesOf(argv, head.firstField)
+  for (let left = count; left > 0; left -= 1) {
+    entries.next()
+    yield fieldsOf(entries.entry, entries.firstField)
+  }
 }
 
 /** The fields of the last entry. Null: the batch is malformed. */
@@ -179,8 +188,9 @@ function singleOf(argv: Argv): Argv {
 }
 
 export const xaddmany = command<Batch>('xaddmany', {
-  parse: parseBatch,
-  level: () => BATCH_LEVEL,
+  parse: argv => parseBatch(argv),
+  parseBeforeTables: argv => parseBatch(argv, TABLE_LEVEL - 1),
+  level: argv => Math.max(BATCH_LEVEL, deliveryOf(argv)?.level ?? 0),
   standsFor: argv => [singleOf(argv)],
   moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? [],
   prepared: ({ head }, argv, calendar, clock) =>
@@ -191,6 +201,7 @@ export const xaddmany = command<Batch>('xaddmany', {
       ? []
       : [{ key: argv.latin1(1), count: countOf(argv), queue: isStreamQueue }],
   mayRead: (state, argv, { head }) => appendMayRead(state, argv, head),
-  forecast: (state, argv, at, { head, count }) => foreseeAppends(state, argv, at, head, count),
+  forecast: (state, argv, at, batch) =>
+    foreseeAppends(state, argv, at, batch.head, batch.count, () => fieldsIn(batch)),
   apply: applyBatch,
 })

@@ -22,7 +22,7 @@ import {
 import { entriesRemoved } from '../delivery/reschedule.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { stepOn } from '../delivery/step.ts'
-import { forecastIds } from '../extents/forecasts.ts'
+import { forecastIds, forecastJobs } from '../extents/forecasts.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { parseIds } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -131,6 +131,6 @@ function applyXackdel(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
 
 export const xackdel = command('xackdel', {
   parse: asIs,
-  forecast: forecastIds,
+  forecast: forecastJobs,
   apply: applyXackdel,
 })

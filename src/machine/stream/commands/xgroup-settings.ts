@@ -276,8 +276,8 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
   command('xgroup|redrive', {
     parse: parseRedrive,
     parseBeforeSharedQueues: argv => (cursorWordOf(argv) === 0 ? parseRedrive(argv) : syntaxError),
-    forecast: (state, argv, _at, { cursor }) =>
-      forecastRedrive(state, argv, cursor === 'first' ? MIN_ID : cursor?.after),
+    forecast: (state, argv, _at, { cursor, count }) =>
+      forecastRedrive(state, argv, count, cursor === 'first' ? MIN_ID : cursor?.after),
     level: argv => (cursorWordOf(argv) === 0 ? DELIVERY_LEVEL : SHARED_QUEUES_LEVEL),
     apply: applyRedrive,
   }),

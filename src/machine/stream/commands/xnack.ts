@@ -44,7 +44,7 @@ import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { lacksMemory } from '../delivery/target.ts'
-import { forecastIds } from '../extents/forecasts.ts'
+import { forecastJobs } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
@@ -315,7 +315,7 @@ function lean(argv: Argv, shortage: () => Shortage | null): Argv | null {
 
 export const xnack = command('xnack', {
   parse: asIs,
-  forecast: forecastIds,
+  forecast: forecastJobs,
   level(argv) {
     const args = parseXnack(argv, JOBS_LEVEL)
     if (isError(args) || !hasMore(args.more)) return FIRST_LEVEL

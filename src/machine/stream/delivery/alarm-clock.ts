@@ -12,6 +12,8 @@ import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
 import { rewriteCommand } from '../extents/closing.ts'
 import { StoredRun } from '../extents/stored-run.ts'
 import type { Group } from '../groups/group.ts'
+import { tasksOfTable } from '../jobs/table/commands.ts'
+import { sweepLimits } from '../jobs/table/sweep.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import type { Election } from './election.ts'
@@ -25,6 +27,8 @@ import { type ArrivalEnv, type DueStream, StoredArrivals } from './stored-arriva
 const LOOKS_MAX = 500
 /** Idempotent producers that count as one look if they may be dropped. */
 const PRODUCERS_A_LOOK = 16
+/** Records of a table that count as one look if they are swept. */
+const RECORDS_A_LOOK = 32
 /** Streams with tasks in one log entry. The same for consumers that are forgotten. */
 const NAMED_MAX = 250
 /** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
@@ -137,6 +141,10 @@ export class AlarmClock {
       keyspace.alarms.remove(key)
       return
     }
+    if (stream.jobIndex !== null) {
+      this.#lookAfterTable(keyspace, key, stream, pass)
+      return
+    }
     const known = commands.length
     pass.looks += stream.groups.managed.length
     this.#plan(keyspace, key, stream, pass)
@@ -157,6 +165,16 @@ export class AlarmClock {
       keyspace.shared.changeNumber += 1
       keyspace.wake(key)
     }
+  }
+
+  #lookAfterTable(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {
+    const tasks = tasksOfTable(key, stream, pass.now)
+    if (typeof tasks === 'number') {
+      keyspace.alarms.set(key, tasks)
+      return
+    }
+    pass.looks += Math.min(stream.length, tasks.length * sweepLimits.stepRecords) / RECORDS_A_LOOK
+    for (const task of tasks) pass.commands.push(commandIn(keyspace, task))
   }
 
   /** Has the idempotent IDs of silent producers dropped, which takes no tasks. */

@@ -10,7 +10,7 @@ import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
 import { hasJobs, moveJob } from '../jobs/transitions.ts'
 import type { StreamId } from '../stream-id.ts'
-import { type Fence, isFencedOff } from './fence.ts'
+import { type Fence, isFencedOff, workerOf } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { countNamed } from './notes.ts'
 import { acknowledge } from './settle.ts'
@@ -82,11 +82,12 @@ export class SeriesAcks {
     return attempts.failing.hasAnyOf(series)
   }
 
-  /** A job with an `id` has a record to update, so all must be seen to have none. */
+  /** A job with an `id` has a record to update, which a listener must hear of in its turn. */
   #addJobs(series: IdSeries): void {
     const step = this.#step
     const slices = this.#slicesOf(series)
-    if (slices.length === 0 || slices.some(slice => countNamed(slice, JOB_FIELDS.id) > 0)) {
+    const withIds = slices.filter(slice => countNamed(slice, JOB_FIELDS.id) > 0)
+    if (slices.length === 0 || (withIds.length > 0 && step.state.shared.listener !== null)) {
       this.#addEach(series)
       return
     }
@@ -95,6 +96,8 @@ export class SeriesAcks {
       group: this.#group,
       entryId: idIn(series, 0),
       count: series.count,
+      withIds,
+      worker: workerOf(this.#group, this.#fence),
     })
     this.#settle(series)
     this.#remove(series, slices)

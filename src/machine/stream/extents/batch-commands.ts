@@ -10,8 +10,12 @@ import { keysOf } from '../../keys-of.ts'
 import { runScript } from '../../scripts/commands/scripts.ts'
 import { keyCountOf, WORD } from '../../scripts/script-run.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
+import { mayNameIds } from '../jobs/table/id-keys.ts'
+import { tableKeyOf } from '../jobs/table/table-key.ts'
 import type { Stream } from '../stream.ts'
 
+/** A table answers these for the keys of its ids (jobs/table/id-keys.ts). */
+const READS_IDS = ['get', 'exists', 'ttl', 'pttl', 'expiretime', 'pexpiretime']
 const argv = new Argv()
 
 /** Visits the command at `start`, or each one of the transaction there, but no step of a move or a load. */
@@ -30,12 +34,13 @@ export function visitCommands(
 }
 
 /** Whether the command may read blocks that no forecast names. */
-export function readsUnforeseen(spec: CommandSpec): boolean {
+export function readsUnforeseen(spec: CommandSpec, command: Argv): boolean {
   if (spec.query === undefined) return spec === runScript
+  if (READS_IDS.includes(spec.name)) return mayNameIds(command)
   return spec.group === 'stream' || spec.name === 'dump'
 }
 
-/** The streams among the keys of a command, and those of their delayed entries if it may change them. */
+/** The streams among the keys of a command, and those of their delayed entries and ids if it may use them. */
 export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
   const words =
     spec === runScript
@@ -44,7 +49,8 @@ export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv):
   const keys = words.map(word => command.key(word))
   const mayDelay =
     spec === runScript || spec.name.startsWith('xadd') || spec.name.startsWith('xjob|')
-  return keys.concat(mayDelay ? keys.flatMap(key => laterKeyOf(key) ?? []) : []).flatMap(key => {
+  const companions = keys.flatMap(key => [mayDelay ? laterKeyOf(key) : null, tableKeyOf(key)])
+  return keys.concat(companions.filter(key => key !== null)).flatMap(key => {
     const value = keyspace.inspect(key)
     return value?.type === 'stream' ? value : []
   })

@@ -17,6 +17,13 @@ import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
+import {
+  foreseeArrivingJobs,
+  foreseeEndedLeases,
+  foreseePendingJobs,
+  foreseeReturningJobs,
+  isOnWorkers,
+} from '../jobs/table/forecasts.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
@@ -84,6 +91,17 @@ export function foreseeArrivals(
   }
 }
 
+/** For the records of the jobs among `arrivals`. */
+export function foreseeArrivedJobs(
+  state: Keyspace,
+  key: string,
+  arrivals: readonly Arrival[],
+): void {
+  foreseeArrivingJobs(state, key, () =>
+    arrivals.flatMap(({ id, how }) => (typeof how === 'number' ? [] : id)),
+  )
+}
+
 /** For a delayed or recurring entry that a client removes, replaces or lets arrive. */
 export function foreseeCancel(state: Keyspace, key: string, id: StreamId, at: Forecasting): void {
   const stream = storedAt(state, key)
@@ -133,9 +151,37 @@ function readsOnAck({ delivery, groups }: Stream): boolean {
 
 export function forecastAck(state: Keyspace, argv: Argv, at: Forecasting): void {
   const stream = storedAt(state, argv.key(1))
-  if (stream === null || !readsOnAck(stream)) return
-  if (hasSeries(argv)) foreseeSeries(stream, argv, at)
-  else forecastIds(state, argv, at)
+  if (stream !== null && readsOnAck(stream)) {
+    if (hasSeries(argv)) foreseeSeries(stream, argv, at)
+    else forecastIds(state, argv, at)
+  }
+  foreseeNamedJobs(state, argv)
+}
+
+/** Like `forecastIds`, for a command that may move the jobs that it names. */
+export function forecastJobs(state: Keyspace, argv: Argv, at: Forecasting): void {
+  forecastIds(state, argv, at)
+  foreseeNamedJobs(state, argv)
+}
+
+function foreseeNamedJobs(state: Keyspace, argv: Argv): void {
+  if (isOnWorkers(argv)) foreseePendingJobs(state, argv.key(1), () => namedIds(argv))
+}
+
+/** The entries that a command names. Of those that it renews, only the ones with progress have a record to change. */
+function* namedIds(argv: Argv): Generator<StreamId> {
+  const series = argv.is(0, 'XACK') && hasSeries(argv) ? parseSeries(argv) : null
+  for (const ids of Array.isArray(series) ? series : [])
+    for (let i = 0; i < ids.count; i += 1) yield i === 0 ? ids : idIn(ids as IdSeries, i)
+  const isRenewal = argv.is(0, 'XCLAIM') && argv.is(4, 'RENEW')
+  const first = firstIdWord(argv)
+  const hasResults = argv.is(0, 'XACK') && first < argv.count && argv.is(first, 'RESULTS')
+  const step = isRenewal || hasResults ? 3 : 1
+  for (let i = first + Number(hasResults); series === null && i < argv.count; i += step) {
+    const id =
+      isRenewal && (i + 2 >= argv.count || argv.length(i + 2) === 0) ? null : parseId(argv, i)
+    if (id !== null) yield id
+  }
 }
 
 /** Asks for what `forecastIds` would for the single IDs, but takes one step for each block. */
@@ -160,6 +206,7 @@ function foreseeSeries(stream: Stream, argv: Argv, at: Forecasting): void {
 export function foreseeAck(state: Keyspace, key: string, id: StreamId, now: Ms): void {
   const stream = storedAt(state, key)
   if (stream !== null) foreseeDeletion(state, key, readsOnAck(stream) ? id : null, now)
+  foreseePendingJobs(state, key, () => [id])
 }
 
 /** An entry is read and removed, if one is named, and the standing trim follows. */
@@ -199,9 +246,12 @@ export function foreseeDue(
 ): void {
   for (const target of targetKeysOf(key)) foreseeDeletion(state, target, null, now)
   const stream = storedAt(state, key)
-  if (stream === null) return
-  for (const [, group] of stream.groups.managed) foreseeLeases(stream, group, now, most.leases)
-  foreseeTasks(stream, now, most.ends)
+  if (stream !== null) {
+    for (const [, group] of stream.groups.managed) foreseeLeases(stream, group, now, most.leases)
+    foreseeTasks(stream, now, most.ends)
+  }
+  foreseeEndedLeases(state, key, now, most.leases)
+  foreseeArrivingJobs(state, key, later => later.delivery?.ends.until(now, most.ends) ?? [])
 }
 
 /** For a change of groups or settings, after which a standing trim may begin again at the front. */
@@ -229,13 +279,24 @@ export function forecastOrderOf(state: Keyspace, key: string, name: string): voi
 }
 
 /** @param after where its cursor goes on, if it has one */
-export function forecastRedrive(state: Keyspace, argv: Argv, after?: StreamId): void {
+export function forecastRedrive(
+  state: Keyspace,
+  argv: Argv,
+  count: number,
+  after?: StreamId,
+): void {
   const [key, name] = [argv.key(2), argv.key(3)]
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(name) : undefined
   const deadKey = group === undefined ? null : deadLetterKeyOf(key, name, group)
   const from = after ?? group?.management?.searchedTo ?? MIN_ID
   if (deadKey !== null) storedAt(state, deadKey)?.foresee({ from, count: IDS_MAX })
+  if (name !== WORKERS) return
+  foreseeReturningJobs(state, key, deadKey, dead => {
+    const ids: StreamId[] = []
+    dead.after(from, ({ ms, seq }) => ids.push({ ms, seq }) < Math.min(count, IDS_MAX))
+    return ids
+  })
 }
 
 /** For XREADGROUP. */
@@ -259,6 +320,8 @@ export function forecastGroupRead(
     if (consumer !== null && !('kind' in after))
       foreseeRows(stream, group.idsOf(consumer), after, count + 1)
   }
+  if (args.group === WORKERS)
+    for (const key of args.keys) foreseeEndedLeases(state, key, now, limits.deliveryTasksMax)
 }
 
 /** The entries that the group has come to before. */

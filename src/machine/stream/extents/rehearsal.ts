@@ -32,6 +32,7 @@ import { readsUnforeseen, storedStreamsOf, streamsOf, visitCommands } from './ba
 import { rewriteExtent } from './closing.ts'
 import { Unreadable } from './extent-table.ts'
 import { Fetch } from './fetch.ts'
+import { storedStreams } from './named.ts'
 import type { Removals } from './removals.ts'
 
 /** Of all scripts of a batch. The node does nothing else meanwhile. */
@@ -40,7 +41,7 @@ const WORK_MAX = 4 * FIRST_TRY_WORK
 const REBUILT_BYTES_MAX = 1024 * 1024
 /** A stream whose tasks were refused tries them again after this time. */
 const TASKS_AGAIN_MS: Ms = 1_000
-const TASKS = ['slotcast.due', 'slotcast.arrive']
+const TASKS = ['slotcast.due', 'slotcast.arrive', 'slotcast.sweep-ids']
 /** Ends a rehearsal that has to wait for the disk. */
 const LACKING = Symbol('lacking')
 
@@ -111,7 +112,7 @@ export class Rehearsal {
     for (const _ of savepoint.rollBack());
     Object.assign(shared, { now, index, level, listener, scriptTime, strain })
     shared.rest()
-    if (isDone) this.#putOffTasks()
+    if (isDone && this.#findings.refusals.size > 0) this.#resetAlarms()
     return isDone
   }
 
@@ -159,7 +160,7 @@ export class Rehearsal {
     if (this.#findings.isLast) this.#judgeByKeys(spec, argv)
     else if (spec === runScript) this.#runScript(argv)
     else if (spec.apply !== undefined) this.#write(spec, argv)
-    else if (readsUnforeseen(spec)) runner.read(spec, argv, this.#at)
+    else if (readsUnforeseen(spec, argv)) runner.read(spec, argv, this.#at)
   }
 
   #runScript(run: Argv): void {
@@ -221,7 +222,7 @@ export class Rehearsal {
   /** For a command that cannot be tried: it may read any block of its streams. */
   #judgeByKeys(spec: CommandSpec, argv: Argv): void {
     const { keyspace } = this.#runner
-    if (spec.forecast === undefined && !readsUnforeseen(spec)) return
+    if (spec.forecast === undefined && !readsUnforeseen(spec, argv)) return
     if (spec.mayRead !== undefined) {
       const args = spec.parse?.(argv)
       if (isError(args) || !spec.mayRead(keyspace, argv, args)) return
@@ -230,9 +231,12 @@ export class Rehearsal {
       for (const { extent } of runs.stored()) if (extent.isLost) throw new Unreadable(extent, null)
   }
 
-  /** An undo makes the alarm of a stream ring at once. */
-  #putOffTasks(): void {
+  /** A table may have a loss to note. An undo makes the alarm of a stream ring at once, so refused tasks are put off. */
+  #resetAlarms(): void {
     const { payload, starts } = this.#batch
+    for (const keyspace of this.#runner.keyspace.databases)
+      for (const [key, { jobIndex }] of storedStreams(keyspace))
+        if (jobIndex !== null) keyspace.alarms.advance(key, this.#at.now + TASKS_AGAIN_MS)
     for (const position of this.#findings.refusals.keys())
       visitCommands(payload, starts[position] as number, (spec, argv) => {
         const { alarms } = this.#runner.keyspace.database(argv.database)

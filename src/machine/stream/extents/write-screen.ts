@@ -14,8 +14,8 @@ import type { ExtentTable } from './extent-table.ts'
 import { Fetch } from './fetch.ts'
 import { Rehearsal, type Rehearsed } from './rehearsal.ts'
 
-/** One for the indexes, one for the blocks, and one to see that nothing is missing. The state moves on meanwhile. */
-const SCANS_MAX = 3
+/** Two each for the indexes and blocks of a queue and of its table, and one to see that nothing is missing. */
+const SCANS_MAX = 5
 /** After so many rehearsals of a batch, or with so much loaded for it, the next one is the last. */
 const REHEARSALS_MAX = 64
 const PINNED_BYTES_MAX = 64 * 1024 * 1024
@@ -126,7 +126,7 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
     const visit = (spec: CommandSpec, argv: Argv): void => {
       const isUnsettled = this.#isUnsettled
       this.#isUnsettled ||= UNSETTLING.has(spec.name)
-      if (spec.forecast === undefined && !readsUnforeseen(spec)) return
+      if (spec.forecast === undefined && !readsUnforeseen(spec, argv)) return
       isInexact ||= table.damaged.size > 0
       // The trims of appends move slowly, so the blocks that are loaded ahead of them show damage in time.
       if (isInexact || (spec.name.startsWith('xadd') && !this.#isCold)) return

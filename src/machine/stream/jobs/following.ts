@@ -8,8 +8,8 @@ import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
 import { WORKERS } from './format.ts'
-import { inspectStreamAt } from './queue-keys.ts'
-import type { JobLocation } from './record.ts'
+import type { JobLocation } from './job-record.ts'
+import { hasPassed, inspectStreamAt } from './queue-keys.ts'
 import type { Origin } from './trail.ts'
 
 /** A job that has died and was retried more often than half of this is not followed. */
@@ -66,12 +66,6 @@ function hasLeft(queue: Stream, id: StreamId): boolean {
   return (
     hasRetries && isSkipped(queue.lineage, WORKERS, id) && !queue.groups.get(WORKERS)?.refersTo(id)
   )
-}
-
-/** Whether the group is past the entry `id`, in whichever way it ended. This moves the group's cursor. */
-export function hasPassed({ groups }: Stream, id: StreamId, name = WORKERS): boolean {
-  const group = groups.get(name)
-  return group !== undefined && compareIds(id, group.lastId) <= 0 && !group.refersTo(id)
 }
 
 /** Searches the dead letters below `end` for that of `entryId`. A letter is never older than its entry. */

@@ -59,3 +59,11 @@ export function jobIdWord(argv: Argv, from: number, to: number): number {
       return argv.length(i + 1) > 0 ? i + 1 : -1
   return -1
 }
+
+/** False: none of the fields from word `from` on is an option of the id. They all begin with `id-`. */
+export function hasIdOptions(argv: Argv, from: number): boolean {
+  for (let i = from; i < argv.count; i += 2)
+    if (argv.length(i) > 3 && isTextAt('id-', argv.buffer, argv.from(i), argv.from(i) + 3))
+      return true
+  return false
+}

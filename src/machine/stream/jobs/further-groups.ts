@@ -7,11 +7,12 @@ import { bytesOfWords, type EntryFields, readNotes } from '../delivery/notes.ts'
 import { finishedTo } from '../join-plan.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MAX_ID, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
-import { hasPassed, LETTER_BYTES_MAX, LETTERS_MAX, lostTrack, searchLetters } from './following.ts'
+import { LETTER_BYTES_MAX, LETTERS_MAX, lostTrack, searchLetters } from './following.ts'
 import { jobIdOf } from './format.ts'
 import type { JobSelector } from './job-queue.ts'
-import { inspectStreamAt } from './queue-keys.ts'
-import { decodeRecord, type JobLocation, recordKeyOf } from './record.ts'
+import type { JobLocation } from './job-record.ts'
+import { hasPassed, inspectStreamAt } from './queue-keys.ts'
+import { inspectRecord } from './records.ts'
 
 /** The latest redrives of a group in which a job is searched. */
 const REDRIVES_MAX = 16
@@ -70,7 +71,7 @@ function recorded(
   name: string,
   id: string,
 ): JobLocation | null {
-  const record = decodeRecord(key, state.inspect(recordKeyOf(key, id) ?? ''))
+  const record = inspectRecord(state, key, id)
   if (record === null || record.location === 'dead') return null
   const { location, entryId } = record
   if (location === 'later')

@@ -16,8 +16,10 @@ import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
 import { type JobState, jobIdOf, WORKERS } from './format.ts'
-import { keyAt, readRecord } from './queue-keys.ts'
-import { type JobLocation, type JobRecord, newRecord } from './record.ts'
+import type { JobLocation, JobRecord } from './job-record.ts'
+import { keyAt } from './queue-keys.ts'
+import { newRecord } from './record.ts'
+import { readRecord } from './records.ts'
 
 /** An `id` as latin1 text, or the location of an entry. */
 export type JobSelector = string | JobLocation

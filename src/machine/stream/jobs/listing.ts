@@ -4,10 +4,14 @@ import { figuresOf, lagCounter } from '../delivery/figures.ts'
 import { bytesOfWords } from '../delivery/notes.ts'
 import { storyBytes } from '../delivery/story.ts'
 import { finishedTo } from '../join-plan.ts'
-import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, formatId, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { type JobState, WORKERS } from './format.ts'
-import { type FoundJob, type JobQueue, locationText } from './job-queue.ts'
-import { type JobLocation, recordKeyOf } from './record.ts'
+import { endedJobOf, type FoundJob, type JobQueue, locationText } from './job-queue.ts'
+import type { JobLocation } from './job-record.ts'
+import { recordKeyOf } from './record.ts'
+import { isKnown } from './records.ts'
+import { JobTable } from './table/job-table.ts'
+import { recordAt, type TableRecord } from './table/table-record.ts'
 
 export const PAGE_JOBS_MAX = 1_000
 /** Entries or records that one page looks at. */
@@ -15,6 +19,9 @@ export const VISITS_MAX = 2_000
 export const KEYS_SCANNED_MAX = 20_000
 /** Of the jobs that a page looks at. The last one may exceed it. */
 export const PAGE_BYTES_MAX = 1024 * 1024
+
+/** What the cursor of done jobs begins with once it has come to the table. */
+export const TABLE_CURSOR = 'done:'
 
 export type Listed = JobState | 'recurring'
 
@@ -51,13 +58,16 @@ export class JobPage {
   readonly #listed: Listed
   readonly #budget: PageBudget
 
-  /** @param after the last entry that was looked at. For finished jobs, its time is a cursor of SCAN */
+  /** @param after the last entry that was looked at. For done jobs, it is in the table or a cursor of SCAN */
   constructor(queue: JobQueue, listed: Listed, after: JobLocation, count: number) {
     this.#queue = queue
     this.#listed = listed
     this.#budget = new PageBudget(count)
-    if (listed === 'done') this.#scanRecords(Number(after.entryId.ms))
-    else
+    if (listed === 'done') {
+      const isInTable = after.location === 'done'
+      if (!isInTable) this.#scanRecords(Number(after.entryId.ms))
+      if (this.next === null) this.#readTable(isInTable ? after.entryId : MIN_ID)
+    } else
       for (const location of candidatesOf(queue, listed, after)) {
         this.#visit(queue.find(location))
         if (!this.#budget.isSpent) continue
@@ -90,6 +100,32 @@ export class JobPage {
       this.#visit(queue.find(key.slice(prefix.length)))
     }
     if (end !== 0) this.next = String(end)
+  }
+
+  /** A record that is written again moves to the end, so this order misses none. */
+  #readTable(after: StreamId): void {
+    const { state, key, groupName } = this.#queue
+    const table = groupName === WORKERS ? JobTable.of(state, key) : null
+    if (table === null) return
+    const { stream, index } = table
+    const records: TableRecord[] = []
+    let bytes = 0
+    stream.foresee({ from: after, count: VISITS_MAX, bytesMax: PAGE_BYTES_MAX })
+    stream.after(after, cursor => {
+      bytes += cursor.end - cursor.at
+      return records.push(recordAt(cursor) as TableRecord) < VISITS_MAX && bytes < PAGE_BYTES_MAX
+    })
+    let last = after
+    for (const record of records) {
+      if (this.#budget.isSpent) break
+      const isDone =
+        record.location === 'done' &&
+        isKnown(state, key, index.shortened(record)) &&
+        index.isNewest(stream.runs, record)
+      this.#visit(isDone ? endedJobOf(record.id, record) : null)
+      last = record.place as StreamId
+    }
+    if (compareIds(last, stream.topId()) < 0) this.next = TABLE_CURSOR + formatId(last)
   }
 }
 

@@ -2,10 +2,12 @@
 // of several partitions and go on after any job.
 //
 // Dead letters are in that order already. Done jobs come first from those that the queue remembers (latest-done.ts).
-// Earlier ones come from a backward scan of the shard's keys, which sorts one *batch* of records at a time.
+// Earlier ones come from a backward scan of the shard's keys and of the queue's table, which sorts one *batch* of records
+// at a time.
 //
 //   cursor of dead jobs := dead:ID
-//   cursor of done jobs := end [. lowest key number . highest key number . end]      end := time.ID
+//   cursor of done jobs := end [. lowest key number . highest key number . end [. stretch]]      end := time.ID
+//   stretch             := r or c . ID . ID      (table/done-records.ts)
 
 import { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -17,14 +19,22 @@ import { type FoundJob, type JobQueue, locationText } from './job-queue.ts'
 import { compareEnds, type DoneJob, type JobEnd } from './latest-done.ts'
 import { KEYS_SCANNED_MAX, PAGE_BYTES_MAX, PageBudget, VISITS_MAX } from './listing.ts'
 import { decodeRecordHead, recordKeyOf } from './record.ts'
+import { doneRecordsIn, type Stretch, stretchAfter, WHOLE_TABLE } from './table/done-records.ts'
+import { JobTable } from './table/job-table.ts'
 
 /** Records that one batch sorts. Each page decodes all of them. */
 const BATCH_RECORDS_MAX = 5_000
-export const CURSOR_BYTES_MAX = 192
+export const CURSOR_BYTES_MAX = 256
 const NUMBER_MAX = Number.MAX_SAFE_INTEGER
 
-/** The keys with numbers from `low` up to but without `high`. Their jobs from `below` on were listed. */
-type Batch = { readonly low: number; readonly high: number; readonly below: JobEnd }
+/** The keys with numbers from `low` up to but without `high`, and records of the table. */
+type Batch = {
+  readonly low: number
+  readonly high: number
+  readonly stretch: Stretch | null
+  /** The jobs from here on were listed. */
+  readonly below: JobEnd
+}
 /** The jobs from `below` on were listed, or have ended since the first page. */
 type DoneCursor = { readonly below: JobEnd; readonly batch: Batch | null }
 export type NewestCursor =
@@ -41,7 +51,8 @@ export type NewestPage = {
   readonly restEndedBy: Ms
 }
 
-const DONE_CURSOR = /^(\d{1,15})\.(\d+-\d+)(?:\.(\d{1,16})\.(\d{1,16})\.(\d{1,15})\.(\d+-\d+))?$/
+const DONE_CURSOR =
+  /^(\d{1,15})\.(\d+-\d+)(?:\.(\d{1,16})\.(\d{1,16})\.(\d{1,15})\.(\d+-\d+)(?:\.([rc])\.(\d+-\d+)\.(\d+-\d+))?)?$/
 
 function endOf(time = '', id = ''): JobEnd | null {
   const entryId = parseId(Argv.of(id), 0)
@@ -55,16 +66,22 @@ export function parseNewestCursor(listed: 'dead' | 'done', text: string): Newest
     const from = text.startsWith('dead:') ? parseId(Argv.of(text.slice('dead:'.length)), 0) : null
     return from && { listed, from }
   }
-  const [, time, id, low, high, batchTime, batchId] = DONE_CURSOR.exec(text) ?? []
+  const [, time, id, low, high, batchTime, batchId, kind, from, to] = DONE_CURSOR.exec(text) ?? []
   const [below, inBatch] = [endOf(time, id), endOf(batchTime, batchId)]
   if (below === null || (low !== undefined && inBatch === null)) return null
-  const batch = inBatch && { low: Number(low), high: Number(high), below: inBatch }
+  const [first, last] = [endOf('0', from)?.entryId, endOf('0', to)?.entryId]
+  if (kind !== undefined && !(first && last)) return null
+  const stretch = first && last ? { ofCopies: kind === 'c', first, last } : null
+  const batch = inBatch && { low: Number(low), high: Number(high), stretch, below: inBatch }
   return { listed, from: { below, batch } }
 }
 
 function doneCursorText(below: JobEnd, batch: Batch | null = null): string {
   const endText = ({ endedAt, entryId }: JobEnd): string => `${endedAt}.${formatId(entryId)}`
   const rest = batch === null ? [] : [batch.low, batch.high, endText(batch.below)]
+  const stretch = batch?.stretch
+  if (stretch)
+    rest.push(stretch.ofCopies ? 'c' : 'r', formatId(stretch.first), formatId(stretch.last))
   return [endText(below), ...rest].join('.')
 }
 
@@ -139,14 +156,17 @@ function donePage(queue: JobQueue, from: DoneCursor, budget: PageBudget): Newest
   const bound = remembered.at(-1) ?? from.below
   const restEndedBy = Math.min(dropped?.endedAt ?? 0, bound.endedAt)
   if (budget.isSpent) return { ...page, next, restEndedBy }
-  const wanted = from.batch ?? { low: 0, high: NUMBER_MAX, below: bound }
+  const table = JobTable.of(queue.state, queue.key)
+  const wanted = from.batch ?? { low: 0, high: NUMBER_MAX, stretch: WHOLE_TABLE, below: bound }
   const { low, high, found } = scanBatch(queue, wanted)
+  const stretch = table && wanted.stretch && doneRecordsIn(table, wanted.stretch, found)
   const left = take(below(wanted.below, found), end =>
-    doneCursorText(bound, { low, high, below: end }),
+    doneCursorText(bound, { low, high, stretch, below: end }),
   )
   if (left !== null) return { ...page, next, restEndedBy: left.endedAt }
-  if (low === 0) return page
-  return { ...page, next: doneCursorText(bound, { low: 0, high: low, below: bound }), restEndedBy }
+  const rest = { low: 0, high: low, stretch: table && stretch && stretchAfter(table, stretch) }
+  if (low === 0 && rest.stretch === null) return page
+  return { ...page, next: doneCursorText(bound, { ...rest, below: bound }), restEndedBy }
 }
 
 /** The jobs that have ended before `end`, newest first. */

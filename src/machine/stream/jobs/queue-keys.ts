@@ -7,14 +7,10 @@ import type { Text } from '../../string/text.ts'
 import { companionOf, deadLetterKeyOf, laterKeyOf } from '../delivery/companions.ts'
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
 import { WORKERS } from './format.ts'
-import {
-  decodeRecord,
-  encodeRecord,
-  type JobLocation,
-  type JobRecord,
-  recordKeyOf,
-} from './record.ts'
+import type { JobLocation, JobRecord } from './job-record.ts'
+import { encodeRecord } from './record.ts'
 
 /** The key of the stream that has the queue's entries of `location`. @param name of `group` */
 export function keyAt(
@@ -42,11 +38,6 @@ export function inspectStreamAt(
   return value?.type === 'stream' ? value : null
 }
 
-export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
-  const key = id === '' ? null : recordKeyOf(queue, id)
-  return key === null ? null : decodeRecord(queue, state.peek(key))
-}
-
 /** @param key the record's own key @param from when its time to live begins. See also record-expiry.ts */
 export function writeRecord(
   state: Keyspace,
@@ -63,4 +54,10 @@ export function setText(state: Keyspace, key: string, value: Text, expiry: Ms): 
   state.replace(key, value)
   state.setExpiry(key, expiry)
   state.notify(EVENT.STRING, 'set', key)
+}
+
+/** Whether the group is past the entry `id`, in whichever way it ended. This moves the group's cursor. */
+export function hasPassed({ groups }: Stream, id: StreamId, name = WORKERS): boolean {
+  const group = groups.get(name)
+  return group !== undefined && compareIds(id, group.lastId) <= 0 && !group.refersTo(id)
 }

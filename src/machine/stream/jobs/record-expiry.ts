@@ -12,9 +12,8 @@ import { readNotes } from '../delivery/notes.ts'
 import { StoredRun } from '../extents/stored-run.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
-import { hasPassed } from './following.ts'
 import { jobIdOf } from './format.ts'
-import { inspectStreamAt } from './queue-keys.ts'
+import { hasPassed, inspectStreamAt } from './queue-keys.ts'
 import { isUnfinishedRecord, type OwnedRecord, ownedRecordOf, RENEWAL_MS_MIN } from './record.ts'
 
 /**
@@ -40,7 +39,7 @@ export function expiryInLoad(key: Key, expiry: Ms, now: Ms): Ms {
 }
 
 /** Whether the job of a record exists, as far as memory tells. */
-function presenceOf(state: Keyspace, { queue, id, record }: OwnedRecord): boolean | OnDisk {
+export function presenceOf(state: Keyspace, { queue, id, record }: OwnedRecord): boolean | OnDisk {
   const { location, entryId } = record
   const stream = inspectStreamAt(state, queue, location)
   if (stream === null || stream.length === 0 || compareIds(entryId, stream.firstId()) < 0)

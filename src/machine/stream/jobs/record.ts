@@ -1,11 +1,11 @@
-// The record of a job with an `id`: its location, its progress and its outcome. It is the string `{queue}:job:ID`.
+// The record of a job whose `id` is not in a table. It is the string `{queue}:job:ID`.
 //
 //   record := u8 'J', length of the queue's key, u8 location, ID, varint x 2, time x 3, text x 4    (as in `JobRecord`)
 //   time   := signed ms since the ID's time, plus 1 unless negative; 0: unknown
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
 
-import { Reader, varintBytes, Writer } from '../../../base/bytes.ts'
+import { Reader, Writer } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
@@ -15,33 +15,12 @@ import { companionOf } from '../delivery/companions.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import type { StreamId } from '../stream-id.ts'
 import { RESULT_BYTES_MAX } from './format.ts'
+import { type JobLocation, type JobRecord, LOCATIONS } from './job-record.ts'
 
 const MARK = 0x4a
-/** By their numbers in records. The first three are streams. */
-const LOCATIONS = ['queue', 'later', 'dead', 'done'] as const
 /** The shortest time by which the expiry of an unfinished record is put off (record-expiry.ts). */
 export const RENEWAL_MS_MIN: Ms = 1_000
 const RECORD_BYTES_MAX = RESULT_BYTES_MAX + 4096
-
-export type JobLocation = {
-  readonly location: (typeof LOCATIONS)[number]
-  readonly entryId: StreamId
-}
-
-/** Texts are latin1. What is not known is 0 or empty. The `error` of a finished job says why it has no result. */
-export type JobRecord = {
-  location: JobLocation['location']
-  entryId: StreamId
-  readonly rememberMs: Ms
-  deliveries: number
-  readonly addedAt: Ms
-  startedAt: Ms
-  endedAt: Ms
-  worker: string
-  progress: string
-  result: string
-  error: string
-}
 
 /** A record with the queue and the `id` that its key names. */
 export type OwnedRecord = {
@@ -151,26 +130,12 @@ function clamped(time: number | bigint): Ms {
 const writer = new Writer()
 
 export function encodeRecord(queue: string, record: JobRecord): Text {
-  writeRecordBytes(queue, record)
-  return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
-}
-
-/** The bytes of `record` before and after the sequence of its entry. Jobs of one batch differ only between them. */
-export function recordAround(queue: string, record: JobRecord): readonly [Buffer, Buffer] {
-  const end = writeRecordBytes(queue, record)
-  const before = writer.view(0, end - varintBytes(record.entryId.seq))
-  return [Buffer.from(before), Buffer.from(writer.view(end, writer.length))]
-}
-
-/** @returns where the ID ends */
-function writeRecordBytes(queue: string, record: JobRecord): number {
   const { entryId, location } = record
   writer.clear()
   writer.u8(MARK)
   writer.varint(queue.length)
   writer.u8(LOCATIONS.indexOf(location))
   writeId(writer, entryId)
-  const idEnd = writer.length
   writer.varint(record.rememberMs)
   writer.varint(record.deliveries)
   writeTime(record.addedAt, entryId)
@@ -180,7 +145,7 @@ function writeRecordBytes(queue: string, record: JobRecord): number {
   writer.latin1(record.progress)
   writer.latin1(record.result)
   writer.latin1(record.error)
-  return idEnd
+  return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
 }
 
 function writeTime(time: Ms, { ms }: StreamId): void {

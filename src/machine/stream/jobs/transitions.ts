@@ -18,7 +18,9 @@
 //
 // Nothing here asserts the state before an event, because XCLAIM and XGROUP SETID let clients produce any sequence.
 // Trims, XDEL and DEL are no events: the job is then unknown, and its `id` stays taken.
+// An add that uses the table writes its record itself (table/adding.ts).
 
+import { idIn } from '../../../base/id-series.ts'
 import {
   FAILURES_LEVEL,
   FENCE_LEVEL,
@@ -27,6 +29,7 @@ import {
 } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
+import { type BlockSlice, boundsIn } from '../block.ts'
 import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
 import { Renewals } from '../delivery/renewals.ts'
@@ -36,18 +39,14 @@ import { PENDING_COUNT } from '../groups/pending.ts'
 import { addSkips } from '../lineage.ts'
 import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
+import type { JobLocation, JobRecord } from './job-record.ts'
 import { doneJobBytes } from './latest-done.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import {
-  decodeRecord,
-  idKeyOf,
-  type JobLocation,
-  type JobRecord,
-  newRecord,
-  recordKeyOf,
-} from './record.ts'
+import { decodeRecord, idKeyOf, newRecord, recordKeyOf } from './record.ts'
+import { forgetInTable, mayHaveStrings, wakeWaiters } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
+import { JobTable } from './table/job-table.ts'
 import { Trail } from './trail.ts'
 
 /** Latin1 text. `error` says why there is no result. */
@@ -66,6 +65,14 @@ type Ack = Pending & {
   readonly worker: string
   /** Null: the ack has no result. */
   readonly sent: JobResult | null
+}
+/** The acks of `count` jobs that were delivered together, from the one under the cursor on. None has a result. */
+type Acks = Pending & {
+  readonly kind: 'acks'
+  readonly count: number
+  /** Those that have the field `id`. */
+  readonly withIds: readonly BlockSlice[]
+  readonly worker: string
 }
 /** The entry is under the cursor of the group, and its lease is about to begin again at `time`. */
 type Renewal = Pending & { readonly kind: 'renewal'; readonly time: Ms }
@@ -96,8 +103,7 @@ type EntryEvent =
   | Renewal
   | (Pending & { readonly kind: 'pause'; readonly until: Ms })
   | Ack
-  /** The acks of `count` jobs without an `id`, from the one under the cursor on. */
-  | (Pending & { readonly kind: 'acks'; readonly count: number })
+  | Acks
   | Death
   | Retry
   /** Follows the retries of one command, if the group's replay has yet to reach an entry that died. */
@@ -112,6 +118,9 @@ type OnStream = Pick<DeliveryStep, 'stream' | 'at'>
 const NO_RESULT: JobResult = { result: '', error: '' }
 const NOT_SENT: JobResult = { result: '', error: 'its worker has sent none' }
 const NO_MEMORY: JobResult = { result: '', error: 'memory was full' }
+
+/** On a full node, an ack writes no record once so much of the table waits for the disk. */
+const FULL_TABLE_BYTES = 32 * 1024 * 1024
 
 /** A slow job counts half after some 700 faster ones. */
 const SLOW_JOB_DECAY = 0.999
@@ -146,8 +155,7 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
       finish(step, event)
       break
     case 'acks':
-      noteDuration(step, event, event.count)
-      queueStateOf(step.stream).countDone(event.count)
+      finishAll(step, event)
       break
     case 'death':
       die(step, event)
@@ -198,7 +206,11 @@ function storeProgress(step: DeliveryStep, job: Pending, progress: string, from:
   const change = (record: JobRecord): void => {
     if (spares(step, progress.length - record.progress.length)) record.progress = progress
   }
-  if (entry !== null) update(step, entry, { location: 'queue', entryId }, change, from)
+  if (entry === null) return
+  const named = { location: 'queue', entryId } as const
+  // A string needs its new expiry in any case, but a record in the table lasts as long as its job.
+  const isNews = (record: JobRecord): boolean => record.progress !== progress
+  update(step, entry, named, change, { ...recordsOf(step), from, isNews })
 }
 
 function renew(step: OnStream, { group, entryId, time }: Renewal): void {
@@ -211,21 +223,49 @@ function renew(step: OnStream, { group, entryId, time }: Renewal): void {
 }
 
 function finish(step: DeliveryStep, ack: Ack): void {
-  const { group, entryId, entry, worker, sent } = ack
   noteDuration(step, ack, 1)
-  if (entry !== null)
-    update(step, entry, { location: 'queue', entryId }, (record, id) => {
-      const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
-      const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
-      noteEnd(step, group, record, attemptOf(worker, step.at.now, error))
-      record.location = 'done'
-      record.result = result
-      if (step.at.level < SHARED_QUEUES_LEVEL) return
-      const { latestDone } = queueStateOf(step.stream)
-      const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
-      latestDone.add(id, record.endedAt, entryId, mayGrow)
-    })
-  queueStateOf(step.stream).noteDone(entryId)
+  if (ack.entry !== null) noteDone(step, ack, ack.entry, recordsOf(step))
+  queueStateOf(step.stream).noteDone(ack.entryId)
+}
+
+function finishAll(step: DeliveryStep, acks: Acks): void {
+  const { group, count, withIds, worker } = acks
+  noteDuration(step, acks, count)
+  queueStateOf(step.stream).countDone(count)
+  if (withIds.length === 0) return
+  const { table } = recordsOf(step)
+  const records = { table, hasStrings: !table || mayHaveStrings(step.state, table, step.key) }
+  const startedAt = queueStateOf(step.stream).renewals.startedAt(group, acks.entryId)
+  for (const slice of withIds)
+    for (const [i, bounds] of boundsIn(slice).entries()) {
+      const ack = { group, entryId: idIn(slice, i), worker, sent: null }
+      noteDone(step, ack, { bytes: slice.bytes, bounds }, records, startedAt)
+    }
+}
+
+/** @param startedAt absent: the job is under the cursor of its group */
+function noteDone(
+  step: DeliveryStep,
+  { group, entryId, worker, sent }: Pick<Ack, 'group' | 'entryId' | 'worker' | 'sent'>,
+  entry: EntryFields,
+  records: Records,
+  startedAt?: Ms,
+): void {
+  const change = (record: JobRecord, id: string): void => {
+    const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
+    const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
+    noteEnd(step, group, record, attemptOf(worker, step.at.now, error), startedAt)
+    record.location = 'done'
+    record.result = result
+    if (step.at.level < SHARED_QUEUES_LEVEL) return
+    const { latestDone } = queueStateOf(step.stream)
+    const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
+    latestDone.add(id, record.endedAt, entryId, mayGrow)
+  }
+  const tailBytes = records.table?.stream.runs.tail.sealedBytes ?? 0
+  const isFull = step.state.shared.growth.isShort && tailBytes > FULL_TABLE_BYTES
+  const reached = isFull ? { ...records, table: null } : records
+  update(step, entry, { location: 'queue', entryId }, change, reached)
 }
 
 function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: Death): void {
@@ -258,26 +298,60 @@ function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId):
   return compareIds(stream.firstId(), diedAs) <= 0 && compareIds(diedAs, entryId) < 0
 }
 
-function forget({ state, key }: OnQueue, id: string): void {
+function forget({ state, key, at }: OnQueue, id: string): void {
   for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
     if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
+  const table = JobTable.of(state, key)
+  if (table === null) return
+  forgetInTable(table, table.find(id), at.now)
+  wakeWaiters(state, key, id)
+}
+
+/** Where the records of a queue are. */
+type Records = {
+  readonly table: JobTable | null
+  readonly hasStrings: boolean
+  /** When the record's time begins, if that is later than now. */
+  readonly from?: Ms
+  /** False: the change would leave this record of the table as it is. */
+  readonly isNews?: (record: JobRecord) => boolean
+}
+
+function recordsOf({ state, key }: OnQueue): Records {
+  return { table: JobTable.of(state, key), hasStrings: true }
+}
+
+function names(record: JobRecord | null, { location, entryId }: JobLocation): record is JobRecord {
+  return record?.location === location && equalIds(record.entryId, entryId)
 }
 
 /** Changes the record of the job `entry`, if it has one that names this location. */
 function update(
-  { state, key, at }: OnQueue,
+  queue: OnQueue,
   entry: EntryFields,
-  { location, entryId }: JobLocation,
+  named: JobLocation,
   change: (record: JobRecord, id: string) => void,
-  from: Ms = at.now,
+  records: Records | null = null,
 ): void {
+  const { state, key, at } = queue
   const id = jobIdOf(entry)
-  const recordKey = id === '' ? null : recordKeyOf(key, id)
-  if (recordKey === null) return
-  const record = decodeRecord(key, state.peek(recordKey))
-  if (record?.location !== location || !equalIds(record.entryId, entryId)) return
+  if (id === '') return
+  const { table, hasStrings, from = 0, isNews } = records ?? recordsOf(queue)
+  const recordKey = hasStrings ? recordKeyOf(key, id) : null
+  const string = recordKey === null ? null : decodeRecord(key, state.peek(recordKey))
+  if (names(string, named)) {
+    change(string, id)
+    writeRecord(state, key, recordKey as string, string, Math.max(from, at.now))
+    return
+  }
+  const record = table?.find(id, false, true) ?? null
+  if (record === null || record.isGone || !names(record, named) || isNews?.(record) === false)
+    return
   change(record, id)
-  writeRecord(state, key, recordKey, record, Math.max(from, at.now))
+  record.keptUntil = Math.max(from, at.now) + record.rememberMs
+  record.isCopy = false
+  table?.append(record, record, at.now)
+  if (record.location === 'done' || record.location === 'dead') wakeWaiters(state, key, id)
 }
 
 /** @returns null: the queue keeps no step of this entry, which is no job */
@@ -292,9 +366,10 @@ function noteEnd(
   group: Group,
   record: JobRecord,
   { consumer, reason }: DeliveryAttempt,
+  startedAt: Ms = queueStateOf(step.stream).renewals.startedAt(group, record.entryId),
 ): void {
   const hasRoom = spares(step, consumer.length + reason.length)
-  record.startedAt = queueStateOf(step.stream).renewals.startedAt(group, record.entryId)
+  record.startedAt = startedAt
   record.endedAt = step.at.now
   record.deliveries = Math.min(Number(group.pending.wide(PENDING_COUNT)), Number.MAX_SAFE_INTEGER)
   record.worker = hasRoom ? consumer : ''

@@ -23,6 +23,7 @@ import {
   ZERO,
 } from '../../replies/reply.ts'
 import { replyTooLarge } from '../../replies/reply-room.ts'
+import { idKeyIn } from '../../stream/jobs/table/id-keys.ts'
 import { contentOf, Text } from '../text.ts'
 import { store } from './set.ts'
 
@@ -59,7 +60,7 @@ export const stringCommands: readonly CommandSpec[] = [
   command('get', {
     parse: firstKey,
     query(state, key) {
-      const text = state.text(key)
+      const text = state.text(key) ?? idKeyIn(state, key)?.text
       return text instanceof Text ? text.reply() : (text ?? NULL)
     },
   }),

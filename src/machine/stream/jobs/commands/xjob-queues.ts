@@ -53,6 +53,7 @@ import {
   storedSettingsIn,
   utf8Of,
 } from '../queue-settings.ts'
+import { tableKeyOf } from '../table/table-key.ts'
 
 const KEYS_SCANNED_MAX = 20_000
 const PAGE_KEYS_MAX = 1_000
@@ -185,8 +186,8 @@ function drop(
 }
 
 /**
- * The stream comes first, together with the delayed jobs that would make it again. Streams that the queue shares with
- * another follow in a list of their own, if there are any.
+ * The stream comes first, together with its table and the delayed jobs that would make it again. Streams that the queue
+ * shares with another follow in a list of their own, if there are any.
  */
 function keysOf(
   state: Keyspace,
@@ -199,11 +200,12 @@ function keysOf(
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const keys = from === 0 && state.peek(key)?.type === 'stream' ? [key] : []
   const shared: string[] = []
-  const candidates = from === 0 && state.has(later) ? [later] : []
+  const foremost = [later, tableKeyOf(key) ?? later]
+  const candidates = from === 0 ? [...new Set(foremost)].filter(each => state.has(each)) : []
   let bytes = 0
   let rest = ''
   const end = state.scan(from, KEYS_SCANNED_MAX, each => {
-    if (rest !== '' || each === later || !each.startsWith(prefix)) return
+    if (rest !== '' || foremost.includes(each) || !each.startsWith(prefix)) return
     bytes += each.length
     if (candidates.length < PAGE_KEYS_MAX && bytes < PAGE_BYTES_MAX) candidates.push(each)
     else rest = each

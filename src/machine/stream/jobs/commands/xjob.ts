@@ -6,6 +6,7 @@ import {
   JOBS_LEVEL,
   type Level,
   SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
 } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Ms } from '../../../../base/types.ts'
@@ -22,6 +23,7 @@ import {
   integer,
   mapOf,
   NULL,
+  OK,
   ONE,
   type Reply,
   syntaxError,
@@ -39,7 +41,7 @@ import { parseId } from '../../id-text.ts'
 import { MIN_ID } from '../../stream-id.ts'
 import { removeJob, retryJob } from '../actions.ts'
 import { follow } from '../following.ts'
-import { GROUPS_MAX, JOB_STATES, WORKERS } from '../format.ts'
+import { GROUPS_MAX, JOB_STATES, jobIdOf, WORKERS } from '../format.ts'
 import { locateInGroup } from '../further-groups.ts'
 import {
   endedJobOf,
@@ -48,8 +50,9 @@ import {
   type JobSelector,
   locationText,
 } from '../job-queue.ts'
+import type { JobLocation } from '../job-record.ts'
 import { keepFinishedOf } from '../keeping.ts'
-import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX } from '../listing.ts'
+import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX, TABLE_CURSOR } from '../listing.ts'
 import {
   CURSOR_BYTES_MAX,
   type NewestCursor,
@@ -57,8 +60,13 @@ import {
   parseNewestCursor,
 } from '../newest-first.ts'
 import { hasUnlistedPartitions } from '../partition-list.ts'
-import { keyAt, readRecord } from '../queue-keys.ts'
-import { decodeRecord, idKeyOf, type JobLocation, recordKeyOf } from '../record.ts'
+import { keyAt } from '../queue-keys.ts'
+import { recordKeyOf } from '../record.ts'
+import { inspectRecord, isIdTaken, readRecord } from '../records.ts'
+import { shortenTable } from '../table/commands.ts'
+import { idFiguresOf } from '../table/figures.ts'
+import { storedTableOf } from '../table/forecasts.ts'
+import { tableKeyOf } from '../table/table-key.ts'
 import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 
@@ -117,6 +125,14 @@ function parseLocation(argv: Argv, i: number): JobLocation | null {
   return entryId && { location: location as JobLocation['location'], entryId }
 }
 
+/** A cursor of SCAN while strings are listed, and then a record of the table after `done:`. */
+function parseDoneCursor(argv: Argv): JobLocation | null {
+  const word = argv.length(4) > LOCATION_BYTES_MAX ? '' : argv.latin1(4)
+  if (!word.startsWith(TABLE_CURSOR)) return parseLocation(argv, 4)
+  const entryId = parseId(Argv.of(word.slice(TABLE_CURSOR.length)), 0)
+  return entryId && { location: 'done', entryId }
+}
+
 function parseName(argv: Argv, i: number): string | ErrorReply {
   return argv.length(i) === 0 || argv.length(i) > limits.keyBytesMax ? badId : argv.latin1(i)
 }
@@ -159,8 +175,7 @@ function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
   if (isError(selector)) return selector
   const job = queue.find(selector)
   // Once the `id` is free, a newer job in another partition may have it.
-  const isFree =
-    level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !state.has(idKeyOf(key, job.id) as string)
+  const isFree = level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !isIdTaken(state, key, job.id)
   return jobReply(job, at, isFree ? { 'id-free': ONE } : {})
 }
 
@@ -217,6 +232,11 @@ function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | nul
   }
 }
 
+function idFields({ state, key }: JobQueue): Record<string, number> {
+  const { count, memoryBytes, diskBytes } = idFiguresOf(state, key)
+  return { ids: count, 'ids-memory': memoryBytes, 'ids-disk': diskBytes }
+}
+
 function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   const { state, key, now } = queue
   const stream = queue.streamAt('queue')
@@ -236,6 +256,7 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
     timeout: stream?.queue?.timeoutOf(WORKERS),
     maxlen: keepFinishedOf(retention, at.clusterLevel ?? at.level),
     maxage: retention.maxAge,
+    ...((at.clusterLevel ?? at.level) >= TABLE_LEVEL && idFields(queue)),
   }
   const groups = (stream?.groups.managed ?? [])
     .flatMap(([name]) => (name === WORKERS ? [] : name))
@@ -283,8 +304,7 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   const { key, group: name = WORKERS } = named
   const job = currentOf(state, named, state.shared.level)
   if (isError(job)) return
-  const found =
-    typeof job === 'string' ? decodeRecord(key, state.inspect(recordKeyOf(key, job) ?? '')) : job
+  const found = typeof job === 'string' ? inspectRecord(state, key, job) : job
   if (found === null) return
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(name) : undefined
@@ -292,6 +312,10 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   if (found.location === 'later') foreseeCancel(state, own, found.entryId, at)
   else foreseeDeletion(state, own, found.entryId, at.now)
   foreseeDeletion(state, key, null, at.now)
+  if (typeof job === 'string' || name !== WORKERS || storedTableOf(state, key) === null) return
+  const stream = state.inspect(own)
+  const entry = stream?.type === 'stream' ? stream.get(found.entryId) : null
+  if (entry !== null) inspectRecord(state, key, jobIdOf(entry))
 }
 
 function writing(name: string, act: typeof retryJob): CommandSpec {
@@ -332,7 +356,12 @@ function wait(queue: JobQueue, args: WaitArgs, at: ApplyContext): Reply | Wait {
   // A read that was woken cannot wait for the disk, so only the first one looks for the entry.
   if (!hasWaited && queue.find(id) === null) return NULL
   args.hasWaited = true
-  return new Wait([recordKeyOf(key, id) as string], timeout)
+  queue.state.shared.awaitsJobs = true
+  // Only the deletion of a table wakes its key.
+  return new Wait(
+    [recordKeyOf(key, id), tableKeyOf(key)].filter(each => each !== null),
+    timeout,
+  )
 }
 
 function parseWait(argv: Argv): WaitArgs | ErrorReply {
@@ -340,6 +369,18 @@ function parseWait(argv: Argv): WaitArgs | ErrorReply {
   if (isError(id)) return id
   return isError(timeout) ? timeout : { key: argv.latin1(2), id, timeout }
 }
+
+const shorten = command('xjob|shorten', {
+  parse(argv) {
+    const ms = parseBetween(argv, 3, 'the time to remember', 1, limits.durationMsMax)
+    return isError(ms) ? ms : { key: argv.latin1(2), ms }
+  },
+  level: () => TABLE_LEVEL,
+  apply(state, args, at) {
+    const queue = at.level < TABLE_LEVEL ? notUpgraded : open(state, args, at)
+    return isError(queue) ? queue : (shortenTable(state, args.key, args.ms, at.now) ?? OK)
+  },
+})
 
 function parseList(argv: Argv): ListArgs | ErrorReply {
   const listed = LISTED.find(state => argv.is(3, state.toUpperCase()))
@@ -349,7 +390,7 @@ function parseList(argv: Argv): ListArgs | ErrorReply {
   if (listed === undefined) return badState
   if (isError(on)) return on
   if (!isNewest) {
-    const after = parseLocation(argv, 4)
+    const after = listed === 'done' ? parseDoneCursor(argv) : parseLocation(argv, 4)
     if (after === null) return badCursor
     return isError(count) ? count : { ...on, count, listed, after }
   }
@@ -407,9 +448,15 @@ const DEFINITION_HELP = [
   '    List the jobs that ended last first.',
 ]
 
+const TABLE_HELP = [
+  'SHORTEN <key> <milliseconds>',
+  '    Remember the present ids and results of a queue for at most this time.',
+]
+
 /** Scripts can ask for help, and must get the same on every replica. */
 function helpAt(level: Level): Reply {
-  return helpReply('XJOB', level < SHARED_QUEUES_LEVEL ? HELP : [...HELP, ...DEFINITION_HELP])
+  const definition = level < SHARED_QUEUES_LEVEL ? [] : DEFINITION_HELP
+  return helpReply('XJOB', [...HELP, ...definition, ...(level < TABLE_LEVEL ? [] : TABLE_HELP)])
 }
 
 export const xjob = container(
@@ -421,6 +468,7 @@ export const xjob = container(
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),
+    shorten,
     ...queueCommands,
     ...definitionCommands,
     command('xjob|help', { query: (_state, _args, at) => helpAt(at.clusterLevel ?? at.level) }),

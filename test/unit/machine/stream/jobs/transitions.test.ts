@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { LEVELS } from '../../../../../src/base/level.ts'
-import { readRecord } from '../../../../../src/machine/stream/jobs/queue-keys.ts'
+import { readRecord } from '../../../../../src/machine/stream/jobs/records.ts'
 import { mapOf } from '../../../../support/delivery/answers.ts'
 import { Leader } from '../../../../support/delivery/leader.ts'
 

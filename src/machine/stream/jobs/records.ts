@@ -1,0 +1,81 @@
+// The record of an id, which is either a string (record.ts) or in the queue's table (table/). The string comes first.
+
+import type { Ms } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { JobRecord } from './job-record.ts'
+import { decodeRecord, idKeyOf, recordKeyOf } from './record.ts'
+import { presenceOf } from './record-expiry.ts'
+import { JobTable } from './table/job-table.ts'
+import type { TableRecord } from './table/table-record.ts'
+
+export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
+  const key = id === '' ? null : recordKeyOf(queue, id)
+  return key === null ? null : (decodeRecord(queue, state.peek(key)) ?? knownIn(state, queue, id))
+}
+
+/** Like `readRecord`, but it never removes an expired key, so forecasts may use it. */
+export function inspectRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
+  const key = id === '' ? null : recordKeyOf(queue, id)
+  return key === null
+    ? null
+    : (decodeRecord(queue, state.inspect(key)) ?? knownIn(state, queue, id))
+}
+
+function knownIn(state: Keyspace, queue: string, id: string): TableRecord | null {
+  const record = JobTable.of(state, queue)?.find(id) ?? null
+  return record !== null && isKnown(state, queue, record) ? record : null
+}
+
+function exists(state: Keyspace, queue: string, record: TableRecord): boolean {
+  return record.location !== 'done' && presenceOf(state, { queue, id: record.id, record }) !== false
+}
+
+/** Whether the record still tells of its job. The sweep drops it some time after that has ended. */
+export function isKnown(state: Keyspace, queue: string, record: TableRecord): boolean {
+  if (record.isGone) return false
+  return record.keptUntil > state.shared.expiryNow || exists(state, queue, record)
+}
+
+/** Whether the record makes another job with its id a duplicate. */
+export function isTakenIn(state: Keyspace, queue: string, record: TableRecord): boolean {
+  const { takenUntil, isUnique, isGone, location } = record
+  if (takenUntil > state.shared.expiryNow) return true
+  return isUnique && !isGone && location !== 'dead' && exists(state, queue, record)
+}
+
+export function isIdTaken(state: Keyspace, queue: string, id: string): boolean {
+  if (state.has(idKeyOf(queue, id) as string)) return true
+  const record = JobTable.of(state, queue)?.find(id) ?? null
+  return record !== null && isTakenIn(state, queue, record)
+}
+
+/** Ends the time of an id at `until`, unless it ends earlier. */
+export function shortenId(state: Keyspace, queue: string, id: string, until: Ms): void {
+  const idKey = idKeyOf(queue, id) as string
+  if (state.expiry(idKey) > until) state.setExpiry(idKey, until)
+  const table = JobTable.of(state, queue)
+  const record = table?.find(id) ?? null
+  if (record === null || record.takenUntil <= until) return
+  record.takenUntil = until
+  table?.rewrite(record, state.shared.now)
+}
+
+/** Frees an id in the table, and forgets its job. @param record the newest of that id */
+export function forgetInTable(table: JobTable, record: TableRecord | null, now: Ms): void {
+  if (record === null || (record.isGone && record.takenUntil <= now)) return
+  const emptied = { isGone: true, takenUntil: 0, worker: '', progress: '', result: '', error: '' }
+  table.rewrite(Object.assign(record, emptied), now)
+}
+
+/** Lets the calls of XJOB WAIT for a job in the table run again. */
+export function wakeWaiters(state: Keyspace, queue: string, id: string): void {
+  if (state.shared.awaitsJobs) state.wake(recordKeyOf(queue, id) as string)
+}
+
+/** False: the slot of `queue` has no key beside its streams, so none of its ids is a string. */
+export function mayHaveStrings(state: Keyspace, table: JobTable, queue: string): boolean {
+  const prefix = (idKeyOf(queue, '') as string).slice(0, -'id:'.length)
+  const streams = [queue, `${prefix}later`, `${prefix}dead:workers`]
+  const known = streams.filter(key => state.recordOf(key) !== null).length
+  return state.store.slots.count(state.recordOf(table.key)?.slot ?? 0) > known + 1
+}

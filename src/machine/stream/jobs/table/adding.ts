@@ -1,0 +1,173 @@
+// Adds a job whose id goes into the table: `XADD … JOB ms TABLE`.
+
+import { type ApplyContext, type Forecasting, isError } from '../../../command.ts'
+import { deleteKey } from '../../../keys/commands/deletion.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
+import { array, fail, integer, ONE, type Reply, text, ZERO } from '../../../replies/reply.ts'
+import type { EntryFields } from '../../delivery/notes.ts'
+import { foreseeCancel, storedAt } from '../../extents/forecasts.ts'
+import { foreseeAlone } from '../../extents/removals.ts'
+import { removeEntry } from '../actions.ts'
+import { jobIdOf, WORKERS } from '../format.ts'
+import { JobQueue, locationText } from '../job-queue.ts'
+import type { JobLocation } from '../job-record.ts'
+import { type IdOptions, idOptionsOf, locationIn, type NewJob, periodsOf } from '../new-job.ts'
+import { keyAt } from '../queue-keys.ts'
+import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from '../record.ts'
+import { inspectRecord, isTakenIn } from '../records.ts'
+import { foreseeRecord, storedTableOf } from './forecasts.ts'
+import { JobTable } from './job-table.ts'
+import { tableKeyOf } from './table-key.ts'
+import { newTableRecord, type TableRecord } from './table-record.ts'
+
+const REPLACED = integer(2)
+
+const noTable = fail(
+  'WRONGTYPE the key of the table of ids, which ends with :@jobs or :@jobs2, holds something else',
+)
+
+const NO_OPTIONS: IdOptions = { isUnique: false, replaces: false, request: null }
+
+export class TableAdd {
+  readonly #state: Keyspace
+  readonly #job: NewJob
+  readonly #options: IdOptions
+  readonly #at: ApplyContext
+  #table: JobTable | null
+
+  constructor(state: Keyspace, job: NewJob, at: ApplyContext) {
+    this.#state = state
+    this.#job = job
+    this.#options = job.options ?? NO_OPTIONS
+    this.#at = at
+    this.#table = JobTable.of(state, job.key)
+  }
+
+  /**
+   * @param append adds the entry
+   * @returns the job's location, and 0 if it was added, 1 if it was found, or 2 if it has replaced another
+   */
+  run(append: () => Reply): Reply {
+    const { key, id, dueAt } = this.#job
+    const { request, replaces, isUnique } = this.#options
+    if (this.#table === null && this.#state.has(tableKeyOf(key) as string)) return noTable
+    const answered = request === null ? null : (this.#table?.find(request, true) ?? null)
+    if (answered !== null && answered.takenUntil > this.#at.now) return found(answered.first)
+    const former = this.#table?.find(id) ?? null
+    const queue = replaces || isUnique ? JobQueue.open(this.#state, key, this.#at.now) : null
+    if (isError(queue)) return queue
+    const job = queue?.find(id) ?? null
+    if (queue === null) {
+      const duplicate = this.#duplicateOf(former, answered)
+      if (duplicate !== null) return duplicate
+    } else if (!replaces && job !== null && job.state !== 'done' && job.state !== 'dead') {
+      const first = former !== null && !this.#hasStrings() ? former.first : job
+      this.#noteRequest(first, answered)
+      return found(first)
+    }
+    const added = append()
+    if (added.kind !== 'id') return added
+    const first: JobLocation = { location: dueAt === null ? 'queue' : 'later', entryId: added.id }
+    const isReplaced = replaces && job?.location === 'later'
+    if (isReplaced) removeEntry(queue as JobQueue, job, this.#at)
+    this.#write(first, former)
+    this.#noteRequest(first, answered)
+    return array([text(locationText(first)), isReplaced ? REPLACED : ZERO])
+  }
+
+  /** The reply if the id is taken, or null. */
+  #duplicateOf(former: TableRecord | null, answered: TableRecord | null): Reply | null {
+    const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
+    const first = state.text(idKeyOf(key, id) as string)
+    if (isError(first)) return first
+    if (first !== null && !this.#isOfTwin()) return array([locationIn(first), ONE])
+    if (former === null || !isTakenIn(state, key, former)) return null
+    // The caller relies on a period, so its repetition must add nothing after the job has ended.
+    if (former.takenUntil <= now) {
+      former.takenUntil = periodsOf(this.#job, this.#at).takenUntil
+      this.#table?.rewrite(former, now)
+    }
+    this.#noteRequest(former.first, answered)
+    return found(former.first)
+  }
+
+  #hasStrings(): boolean {
+    const { key, id } = this.#job
+    return decodeRecord(key, this.#state.peek(recordKeyOf(key, id) as string)) !== null
+  }
+
+  /** Whether the strings of the id belong to another queue with the same companions. */
+  #isOfTwin(): boolean {
+    const { key, id } = this.#job
+    const recordKey = recordKeyOf(key, id) as string
+    return (ownedRecordOf(recordKey, this.#state.peek(recordKey))?.queue ?? key) !== key
+  }
+
+  #write(first: JobLocation, former: TableRecord | null): void {
+    const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
+    const { isUnique, replaces } = this.#options
+    const { rememberMs, readyAt, takenUntil } = periodsOf(this.#job, this.#at)
+    const record = newTableRecord(id, first, rememberMs, now)
+    const idKey = idKeyOf(key, id) as string
+    const ownsIdKey = (isUnique || replaces) && state.has(idKey) && !this.#isOfTwin()
+    // An earlier add without the option keeps its period, for the same reason as in `#duplicateOf`.
+    const earlier = Math.max(former?.takenUntil ?? 0, ownsIdKey ? state.expiry(idKey) : 0)
+    record.isUnique = isUnique
+    record.takenUntil = Math.max(isUnique ? 0 : takenUntil, earlier > now ? earlier : 0)
+    record.keptUntil = readyAt + rememberMs
+    if (ownsIdKey) deleteKey(state, idKey)
+    if (this.#hasStrings()) deleteKey(state, recordKeyOf(key, id) as string)
+    this.#append(record, former)
+  }
+
+  #noteRequest(first: JobLocation, former: TableRecord | null): void {
+    const { request } = this.#options
+    if (request === null) return
+    const { rememberMs } = periodsOf(this.#job, this.#at)
+    const { location, entryId } = first
+    this.#append(
+      newTableRecord(request, { location, entryId }, rememberMs, this.#at.now, true),
+      former,
+    )
+  }
+
+  #append(record: TableRecord, former: TableRecord | null): void {
+    const at = this.#at
+    const key = tableKeyOf(this.#job.key) as string
+    this.#table ??= JobTable.create(this.#state, key, at, at.now + record.rememberMs)
+    this.#table.append(record, former, at.now)
+  }
+}
+
+function found(first: JobLocation): Reply {
+  return array([text(locationText(first)), ONE])
+}
+
+/** Asks for what the adds of these entries will read: records, and with options the entries that those name. */
+export function foreseeAdds(
+  state: Keyspace,
+  queue: string,
+  entries: Iterable<EntryFields>,
+  at: Forecasting,
+): void {
+  const table = storedTableOf(state, queue)
+  const decided: [string, IdOptions][] = []
+  for (const fields of entries) {
+    const id = jobIdOf(fields)
+    const options = idOptionsOf(fields)
+    if (isError(options)) continue
+    if (table !== null) foreseeRecord(table, id)
+    if (table !== null && options?.request) foreseeRecord(table, options.request)
+    if (options?.isUnique || options?.replaces) decided.push([id, options])
+  }
+  for (const [id, { replaces }] of decided) {
+    const record = inspectRecord(state, queue, id)
+    if (record === null || record.location === 'done') continue
+    const value = state.inspect(queue)
+    const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined
+    const key = keyAt(queue, group ?? null, record.location) ?? ''
+    const stream = storedAt(state, key)
+    if (replaces && record.location === 'later') foreseeCancel(state, key, record.entryId, at)
+    else if (stream !== null) foreseeAlone(stream.runs, record.entryId)
+  }
+}

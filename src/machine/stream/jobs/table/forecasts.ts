@@ -1,0 +1,134 @@
+// What writes will read of the extents of a table (extents/forecasts.ts).
+//
+// The id of a job is in its entry, and an attempt ends at the first entry that is not loaded. So a forecast asks for all
+// entries first, and calls these functions last.
+
+import type { Argv } from '../../../../base/argv.ts'
+import type { Ms } from '../../../../base/types.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
+import { laterKeyOf, targetKeysOf } from '../../delivery/companions.ts'
+import { readNotes } from '../../delivery/notes.ts'
+import { foreseeAlone } from '../../extents/removals.ts'
+import { StoredRun } from '../../extents/stored-run.ts'
+import type { Stream } from '../../stream.ts'
+import { compareIds, type StreamId } from '../../stream-id.ts'
+import { jobIdOf, WORKERS } from '../format.ts'
+import { JobTable } from './job-table.ts'
+import { tableKeyOf } from './table-key.ts'
+
+/** The table of `queue`, if it has extents. */
+export function storedTableOf(state: Keyspace, queue: string): JobTable | null {
+  const { longStreams } = state.table
+  if (longStreams.stored.size === 0 || !longStreams.hasExtents(tableKeyOf(queue) ?? '')) return null
+  const table = JobTable.of(state, queue)
+  return table !== null && table.stream.storedBytes > 0 ? table : null
+}
+
+/** Asks for the blocks that `JobTable.find` reads. A new id almost never needs one. */
+export function foreseeRecord({ index, stream }: JobTable, id: string): void {
+  for (const generation of index.generations)
+    for (const seq of generation.candidatesOf(id))
+      foreseeAlone(stream.runs, { ms: generation.ms, seq })
+}
+
+/** Asks for the records that jobs need to move. Those of a backlog are neighbours, so later ones are loaded ahead. */
+class RecordsAhead {
+  readonly #table: JobTable
+  /** The block that was asked for last. */
+  #block: readonly [StreamId, StreamId] | null = null
+  #isFirst = true
+
+  constructor(table: JobTable) {
+    this.#table = table
+  }
+
+  add(id: string): void {
+    const { index } = this.#table
+    if (id === '') return
+    for (const generation of index.generations)
+      for (const seq of generation.candidatesOf(id))
+        if (!index.isLost(generation.ms, seq)) this.#foresee({ ms: generation.ms, seq })
+  }
+
+  #foresee(place: StreamId): void {
+    const { stream, index } = this.#table
+    const block = this.#block
+    if (block !== null && compareIds(block[0], place) <= 0 && compareIds(place, block[1]) <= 0)
+      return
+    const run = stream.runs.at(stream.runs.find(place))
+    if (!(run instanceof StoredRun)) {
+      this.#block = [run.first, run.limit]
+      return
+    }
+    // Such a read may cover the next block too, which must not be a lost one.
+    if (this.#isFirst && index.lost.length === 0) stream.foresee({ from: place, count: 1 })
+    this.#isFirst = false
+    const i = foreseeAlone(stream.runs, place)
+    if (i >= 0) this.#block = run.boundsAt(i)
+  }
+}
+
+function streamAt(state: Keyspace, key: string | null): Stream | null {
+  const value = key === null ? null : state.inspect(key)
+  return value?.type === 'stream' ? value : null
+}
+
+/** For entries of `queue` that move or end if they are pending in `workers`. */
+export function foreseePendingJobs(
+  state: Keyspace,
+  queue: string,
+  entryIds: () => Iterable<StreamId>,
+): void {
+  const table = storedTableOf(state, queue)
+  const stream = table && streamAt(state, queue)
+  const pending = stream?.groups.get(WORKERS)?.pending
+  if (!table || !stream || pending === undefined) return
+  const ahead = new RecordsAhead(table)
+  for (const entryId of entryIds()) {
+    const entry = pending.seek(entryId) ? stream.get(entryId) : null
+    if (entry !== null) ahead.add(jobIdOf(entry))
+  }
+}
+
+/** For the jobs of `queue` whose leases have ended. */
+export function foreseeEndedLeases(state: Keyspace, queue: string, now: Ms, most: number): void {
+  foreseePendingJobs(state, queue, () => {
+    const group = streamAt(state, queue)?.groups.get(WORKERS)
+    const lease = group?.management?.settings.lease ?? 0
+    if (group === undefined || lease === 0) return []
+    return Array.from(group.order.leases(0, now - lease, most), ({ id }) => id)
+  })
+}
+
+/** For entries of the companion stream `key` that return to `queue`. */
+export function foreseeReturningJobs(
+  state: Keyspace,
+  queue: string,
+  key: string | null,
+  entryIds: (stream: Stream) => Iterable<StreamId>,
+): void {
+  const table = storedTableOf(state, queue)
+  const stream = table && streamAt(state, key)
+  if (!table || !stream) return
+  const ahead = new RecordsAhead(table)
+  for (const entryId of entryIds(stream)) {
+    const entry = stream.get(entryId)
+    const noted = entry && readNotes(entry)
+    if (noted?.notes.get('@key') === queue) ahead.add(jobIdOf(noted.own))
+  }
+}
+
+/** For entries that leave the stream of delayed entries at `key`. */
+export function foreseeArrivingJobs(
+  state: Keyspace,
+  key: string,
+  entryIds: (later: Stream) => Iterable<StreamId>,
+): void {
+  for (const queue of targetKeysOf(key))
+    foreseeReturningJobs(state, queue, laterKeyOf(queue), entryIds)
+}
+
+/** Whether word 2 names the group whose entries are jobs. */
+export function isOnWorkers(argv: Argv): boolean {
+  return argv.count > 2 && argv.length(2) === WORKERS.length && argv.latin1(2) === WORKERS
+}

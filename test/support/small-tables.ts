@@ -1,0 +1,18 @@
+// Makes tables of ids collide, split, roll over and sweep with a few records. It applies to all machines of the process.
+
+import { generationLimits } from '../../src/machine/stream/jobs/table/generation.ts'
+import { rowLimits } from '../../src/machine/stream/jobs/table/hash-rows.ts'
+import { sweepLimits } from '../../src/machine/stream/jobs/table/sweep.ts'
+
+const ALL = [generationLimits, rowLimits, sweepLimits]
+const USUAL = ALL.map(limits => ({ ...limits }))
+
+/** @returns what undoes it */
+export function useSmallTables({ hashes = 64, records = 256 } = {}): () => void {
+  Object.assign(generationLimits, { hashes, records })
+  Object.assign(rowLimits, { changesMin: 4, pieceRows: 8 })
+  Object.assign(sweepLimits, { stepRecords: 16, garbageMin: 8 })
+  return () => {
+    for (const [i, limits] of ALL.entries()) Object.assign(limits, USUAL[i])
+  }
+}
