@@ -25,6 +25,8 @@ import slotcast.v1.Work.WorkOpen;
 final class WorkCall {
   private static final Log LOG = new Log(Worker.class);
   private static final long FIRST_FRAME_MS = 10_000;
+  /** Asking for frames wakes a thread of gRPC, so it is done for several at once. */
+  private static final int FRAMES_ASKED = 8;
   private static final long WARN_AFTER_MS = 10_000;
   private static final long WARN_EVERY_MS = 60_000;
   /** A large job on a slow link looks like silence too. So each silence doubles the patience for a while. */
@@ -81,6 +83,7 @@ final class WorkCall {
     private final Node node;
     private final ClientCall<JobServiceWorkRequest, JobServiceWorkResponse> call;
     private long patienceMs = FIRST_FRAME_MS;
+    private int frames;
     private boolean isPinged;
     private boolean isDraining;
 
@@ -88,7 +91,7 @@ final class WorkCall {
       this.node = node;
       call = node.newCall(JobServiceGrpc.getWorkMethod(), CallOptions.DEFAULT.withExecutor(inbox));
       call.start(this, new Metadata());
-      call.request(2);
+      call.request(2 * FRAMES_ASKED);
       var first = JobServiceWorkRequest.newBuilder().setOpen(open);
       held.resume(first.getOpenBuilder());
       send(first, drains);
@@ -98,7 +101,8 @@ final class WorkCall {
     @Override
     public void onMessage(JobServiceWorkResponse frame) {
       if (link != this) return;
-      call.request(1);
+      frames = (frames + 1) % FRAMES_ASKED;
+      if (frames == 0) call.request(FRAMES_ASKED);
       if (frame.hasPing()) {
         isPinged = true;
         patienceMs = Errors.millis(frame.getPing());

@@ -40,6 +40,8 @@ public final class Worker implements AutoCloseable {
   /** Progress waits this long for a newer value, since each one that is sent is a write. */
   private static final long PROGRESS_DELAY_MS = 50;
   private static final long ONE_THREAD_MS = 1;
+  /** On a busy machine, that thread may wait this long for a core. More threads would only wait with it. */
+  private static final long FIRST_JOB_MS = 10;
   private static final long LINGER_MS = 2;
   private static final long BUSY_EXECUTOR_MS = 100;
   private static final long WARN_EVERY_MS = 60_000;
@@ -222,8 +224,13 @@ public final class Worker implements AutoCloseable {
       }
     };
     if (sharesThread) {
+      Attempt<?> first = unbegun.peek();
       submit(runner, unbegun);
-      if (isAlone || left.await(ONE_THREAD_MS, TimeUnit.MILLISECONDS)) return;
+      long waited = 0;
+      do {
+        if (isAlone || left.await(ONE_THREAD_MS, TimeUnit.MILLISECONDS)) return;
+        waited += ONE_THREAD_MS;
+      } while (unbegun.peek() == first && waited < FIRST_JOB_MS);
       count = unbegun.size();
     }
     for (; count > 0 && !unbegun.isEmpty(); count--) submit(runner, unbegun);
