@@ -130,6 +130,8 @@ public final class OutboxShop {
         "at most 64", options().traceContext(many), "its own", options().traceContext(Map.of("id", "a")))
         .forEach((why, options) -> refuses(rows, db, DATA, options, why));
     refuses(rows, db, DATA, options().at(Instant.parse("+10000-01-01T00:00:00Z")), "year 10000");
+    refuses(rows, db, DATA, options().replace(true), "replace needs the option id");
+    refuses(rows, db, DATA, options().id("a").unique("always"), "only the value unfinished");
     refuses(rows, db, DATA, options().traceContext(Map.of("", "a")), "no name");
     refuses(client.queue("a{}b", Object.class), db, DATA, options(), "hash tag");
     refuses(rows, db, Double.NaN, options(), "JSON");

@@ -91,6 +91,13 @@ class JobQueueTest {
     stuck.forEach(CompletableFuture::join);
   }
 
+  @Test
+  void anAddAsksForTheTable() {
+    queue.add("a");
+    queue.addMany(jobs(2, "b"));
+    assertEquals(List.of(true, true), adds.stream().map(JobServiceAddRequest::getUseTable).toList());
+  }
+
   /** The node chooses the partition of a job without an order by its sequence. */
   @Test
   void theJobsOfAQueueWithPartitionsGetConsecutiveSequences() {
