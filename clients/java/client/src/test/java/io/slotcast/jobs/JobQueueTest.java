@@ -10,7 +10,14 @@ import io.grpc.stub.StreamObserver;
 import io.slotcast.FakeNode;
 import io.slotcast.Slotcast;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -96,6 +103,24 @@ class JobQueueTest {
     queue.add("a");
     queue.addMany(jobs(2, "b"));
     assertEquals(List.of(true, true), adds.stream().map(JobServiceAddRequest::getUseTable).toList());
+  }
+
+  private static <I> I proxyOf(Class<I> type, InvocationHandler handler) {
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+
+  /** The cluster is too old for them, but it is the relay that has to know that. */
+  @Test
+  void aRowOfTheOutboxHasUniqueAndReplace() throws SQLException {
+    var values = new ArrayList<Object>();
+    var statement = proxyOf(PreparedStatement.class, (self, method, args) -> {
+      if (method.getName().equals("setString")) values.add(args[1]);
+      return 1;
+    });
+    var db = proxyOf(Connection.class, (self, method, args) -> args == null ? false : statement);
+    queue.addInTransaction(db, "a", AddOptions.builder().id("x").unique("unfinished").replace(true).build());
+    assertEquals(
+        Arrays.asList("mail", "\"a\"", "x", null, null, "{\"unique\":\"unfinished\",\"replace\":true}"), values);
   }
 
   /** The node chooses the partition of a job without an order by its sequence. */
