@@ -15,7 +15,7 @@ from ._errors import (
 )
 from ._failure import Cause, FailedAttempt, Failure
 from ._job import DeadLetter, Propagator
-from ._job_info import JobInfo, JobState, PartitionInfo, QueueInfo
+from ._job_info import IdsInfo, JobInfo, JobState, PartitionInfo, QueueInfo
 from ._middleware import Adding, Handling, Middleware
 from ._new_job import NewJob
 from ._router import Added
@@ -42,6 +42,7 @@ __all__ = [
     "FailedAttempt",
     "Failure",
     "Handling",
+    "IdsInfo",
     "InDoubtError",
     "Job",
     "JobError",

@@ -141,11 +141,14 @@ class Adder:
             self._calls.end(self, error)
 
     async def add(self, job: NewJob, number: int) -> str:
+        return (await self.add_one(job, number)).entry_id
+
+    async def add_one(self, job: NewJob, number: int) -> Added:
         is_next = self._calls.enter(self, number)
         with self:
             if not is_next:
                 await self._calls.start(number)
-            return await self.add_one(self.prepare(job))
+            return await self.store(self.prepare(job))
 
     async def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob], number: int) -> list[Added]:
         self._calls.check_loop()
@@ -154,7 +157,7 @@ class Adder:
             await (self._add_arriving(jobs) if isinstance(jobs, AsyncIterable) else self._add_all(jobs))
         return self.added
 
-    async def add_one(self, job: Addition) -> str:
+    async def store(self, job: Addition) -> Added:
         link, routers = self._link, self._link.routers
         link.cluster.check_open()
         if job.needs or (job.order and routers.is_taken(self._key, job.order)):
@@ -176,7 +179,7 @@ class Adder:
         if isinstance(outcome, Exception):
             raise outcome
         assert isinstance(outcome, Added)
-        return outcome.entry_id
+        return outcome
 
     async def _add_all(self, jobs: Iterable[NewJob]) -> None:
         """Later calls wait for the orders that are known to come: all of a list, or else those of the first chunk."""
@@ -318,18 +321,23 @@ class Adder:
         prefix = "" if job.delay is None and job.at is None and job.every is None else LATER
         addition = Addition(self._caller, (*options, b"*"), fields, self._link.lanes.loop.create_future())
         addition.id, addition.order = encode(job.id) if job.id else None, encode(job.order) if job.order else None
+        if job.replace:  # the node does the same, and the last of such calls must win
+            addition.order = addition.order or addition.id
+        addition.has_id = addition.id is not None
         addition.prefix, addition.spread_by = prefix, addition.order or addition.id
         if job.every:
             addition.spread_by = addition.order or options[1]
             addition.as_schedule = message_of(job, fields[1], *options[1:3])
-        addition.needs = version_needed(job)
+        if (needs := version_needed(job)) and needs[0] > (self._link.cluster.version or 0):
+            addition.needs = needs
         return addition
 
 
 def _orders_of(jobs: Sequence[NewJob]) -> set[bytes]:
     """Leaves out a bad order, whose job fails when it is read."""
     orders = set()
-    for order in {job.order for job in jobs if isinstance(job, NewJob) and isinstance(job.order, str | bytes)}:
+    given = (job.order or (job.id if job.replace is True else None) for job in jobs if isinstance(job, NewJob))
+    for order in {order for order in given if isinstance(order, str | bytes)}:
         with contextlib.suppress(ValueError):
             orders.add(encode(order))
     return orders

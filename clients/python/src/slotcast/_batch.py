@@ -13,6 +13,7 @@ from ._session import Attempt
 
 ENTRIES_MAX = 512
 BATCH_VERSION = 15
+TABLE_VERSION = 16
 
 Head = tuple[bytes, ...]
 """The words of XADD between its key and its fields."""
@@ -24,6 +25,8 @@ class Entry:
     __slots__ = ("expires", "fields", "head", "outcome", "size")
     unstored = 1
     order: bytes | None = None
+    has_id = False
+    """It is a job with an `id`, so its head has JOB."""
     is_patient = False
     """Its deadline starts again whenever its lane makes progress."""
 
@@ -49,21 +52,25 @@ class Entry:
 class Batch:
     """Has one mark, under which only its AFTER may change."""
 
-    __slots__ = ("_is_many", "_producer", "attempt", "entries", "is_ordered", "mark", "progress", "size")
+    __slots__ = ("_head", "_is_many", "_producer", "attempt", "entries", "is_ordered", "mark", "progress", "size")
 
     def __init__(
-        self, entries: list[Entry], size: int, progress: Progress, producer: Producer, is_ordered: bool, is_first: bool
+        self, entries: list[Entry], size: int, progress: Progress, producer: Producer, version: int, is_first: bool
     ) -> None:
         self.entries = entries
         self.size = size
         self.progress = progress
-        self.is_ordered = is_ordered
+        self.is_ordered = version >= BATCH_VERSION
         """The cluster has XADDMANY, so a later batch can name this one."""
         self.attempt: Attempt | None = None
-        self._is_many = is_ordered and (len(entries) > 1 or not is_first)
+        self._is_many = self.is_ordered and (len(entries) > 1 or not is_first)
         self._producer = producer
+        self._head = head = entries[0].head
+        if entries[0].has_id and version >= TABLE_VERSION:
+            at = head.index(b"JOB") + 2
+            self._head = (*head[:at], b"TABLE", *head[at:])
         # The reply for a job with an id takes more room. A KiB counts as an entry, to bound the bytes in flight.
-        load = max(len(entries) * (2 if b"JOB" in entries[0].head else 1), size // 1024)
+        load = max(len(entries) * (2 if entries[0].has_id else 1), size // 1024)
         self.mark = progress.mark = producer.take(min(load, WRITE_LOAD_MAX))
 
     @property
@@ -72,7 +79,7 @@ class Batch:
         return not self.progress.doubt_since and not (self.attempt and self.attempt.sent_at)
 
     def argv(self, key: bytes, before: "Batch | None") -> list[bytes]:
-        head = self.entries[0].head
+        head = self._head
         if not self._is_many:
             return [b"XADD", key, *head, *self.entries[0].fields]
         after = (b"AFTER", b"%d" % before.mark.sequence) if before else ()
@@ -87,7 +94,8 @@ class Batch:
 
     def is_early(self, outcome: object) -> bool:
         """Whether the refusal comes from a node that has yet to learn of the cluster's version."""
-        return self._is_many and isinstance(outcome, ReplyError) and outcome.reason == "NOT_UPGRADED"
+        is_new = self._is_many or self._head != self.entries[0].head
+        return is_new and isinstance(outcome, ReplyError) and outcome.reason == "NOT_UPGRADED"
 
     def stop(self) -> None:
         """It will not be sent again under its mark."""

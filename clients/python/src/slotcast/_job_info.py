@@ -11,7 +11,7 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from . import _json
 from ._errors import JobError
 from ._failure import FailedAttempt, Failure, read_failure
-from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobIds
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
 from ._settings import GROUP, QueueSettings, Rate
 
@@ -60,6 +60,17 @@ class PartitionInfo:
 
 
 @dataclass(frozen=True, kw_only=True)
+class IdsInfo:
+    """The ids that a queue remembers, and what they cost on each replica."""
+
+    count: int
+    memory_bytes: int
+    disk_bytes: int
+    strings: int
+    """How many of them are strings, which take far more memory than ids in the table. It may be an estimate."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class QueueInfo:
     counts: dict[str, int]
     """For each state, and for `schedules`."""
@@ -74,6 +85,8 @@ class QueueInfo:
     """Empty for a plain queue."""
     dead_of_groups: dict[str, int] = field(default_factory=dict)
     """How many dead jobs each of `groups` has."""
+    ids: IdsInfo | None = field(default=None, compare=False)
+    """None below cluster version 16. Comparisons leave it out."""
 
 
 def read_job(job: Job) -> JobInfo:
@@ -137,7 +150,12 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         groups=list(stored.groups),
         partitions=[PartitionInfo(key=each.key, counts=_counts(each.counts)) for each in queue.partitions],
         dead_of_groups=dict(queue.dead_of_groups),
+        ids=_ids(queue.ids) if queue.HasField("ids") else None,
     )
+
+
+def _ids(ids: JobIds) -> IdsInfo:
+    return IdsInfo(count=ids.count, memory_bytes=ids.memory_bytes, disk_bytes=ids.disk_bytes, strings=ids.strings)
 
 
 def _failure(job: Job) -> Failure | None:

@@ -4,6 +4,7 @@ A lane runs on callbacks and has one timer for all deadlines, so that an entry c
 """
 
 import asyncio
+import copy
 import functools
 import itertools
 import math
@@ -76,6 +77,7 @@ class Lane:
         self._session: Session | None = None
         self._owns_session = False
         self._is_flush_due = False
+        self._asks_version = False
         # Only so many of the oldest batches may be sent. A failure makes it 1, and each outcome adds 1.
         self._reach = WINDOW
         self._cause = Cause()
@@ -202,13 +204,35 @@ class Lane:
                 return False
             if not (session := self._session_for(first.size, 0)):
                 return False
+            if version is None and first.has_id:
+                self._ask_version(session)
+                return True
             entries, size = self._cut(waiting, ENTRIES_MAX if is_ordered else 1)
-            batch = Batch(entries, size, Progress(self._slot, self._cause), self._producer, is_ordered, not before)
+            batch = Batch(entries, size, Progress(self._slot, self._cause), self._producer, version or 0, not before)
             batches.append(batch)
             if not is_ordered:
                 busy.add(first.order)
             self._send(batch, before, session)
         return False
+
+    def _ask_version(self, session: Session) -> None:
+        """The version decides whether an id goes into the table. Each answer tells it, even a refusal."""
+        if not self._asks_version:
+            self._asks_version = True
+            session.send([b"PING"], 0, None, self._take_version, math.inf)
+
+    def _take_version(self, result: CallResult | Exception) -> None:
+        self._asks_version = False
+        if isinstance(result, Retry):
+            self._cause.note(result)
+            return self._slow_down(result, True)
+        if isinstance(result, Exception):  # such as a refused login
+            for _ in range(len(self._waiting)):
+                if (entry := self._waiting.popleft()).head:
+                    entry.end(copy.copy(result))
+                else:
+                    self._waiting.append(entry)
+        self._flush_soon()
 
     def _cut(self, waiting: deque[Entry], most: int) -> tuple[list[Entry], int]:
         """Takes the first waiting entry, and those that can share its batch. Returns their size too."""

@@ -55,7 +55,7 @@ class Middleware:
     """A subclass overrides one method or both, usually with `contextlib.contextmanager`. It cannot swallow an error."""
 
     def adding(self, adding: Adding, /) -> AbstractContextManager[object]:
-        """Surrounds each job of `add`, `add_many`, `add_in_transaction` and `run`, in the caller's thread or task.
+        """Surrounds each job that is added, also by `add_in_transaction` and `run`, in the caller's thread or task.
 
         An error as it is entered refuses the job. An error as it is left is only logged, since the job has been sent.
         """

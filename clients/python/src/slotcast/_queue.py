@@ -66,11 +66,24 @@ class Queue(Generic[Data]):
         A job with an `id` that the queue remembers is not added again. Jobs with the same `order` run one at a time.
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
         `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
+        With `unique="unfinished"`, the `id` is free again once its job has ended. With `replace`, the job takes the
+        place of a delayed one with its `id`.
         """
         try:
             check_keywords("add", AddKeywords, misplaced, options)
             adder = self._adder()
             return adder.add(adder.capture(NewJob(data, **options)), next(self._link.calls.numbers))
+        except Exception as error:
+            return raising(error)
+
+    @eager
+    @showing_keywords(AddKeywords)
+    def add_one(self, /, data: object, *misplaced: Never, **options: Unpack[AddKeywords]) -> Pending[Added]:
+        """Like `add`, but it also tells whether the job was a `duplicate`, or has `replaced` another."""
+        try:
+            check_keywords("add_one", AddKeywords, misplaced, options)
+            adder = self._adder()
+            return adder.add_one(adder.capture(NewJob(data, **options)), next(self._link.calls.numbers))
         except Exception as error:
             return raising(error)
 
@@ -222,7 +235,7 @@ class Queue(Generic[Data]):
         return (await self._ask("Delete", request, wire.JobServiceDeleteResponse)).deleted
 
     async def describe(self) -> QueueInfo:
-        """The settings, and the numbers of jobs by state."""
+        """The settings, the numbers of jobs by state, and what the ids cost."""
         request = wire.JobServiceDescribeRequest(queue=self._text)
         return read_queue(await self._ask("Describe", request, wire.JobServiceDescribeResponse))
 
@@ -282,6 +295,7 @@ class Queue(Generic[Data]):
     def _insertion(self, data: object, misplaced: Any, options: Any) -> Insertion:
         check_keywords("add_in_transaction", AddKeywords, misplaced, options)
         if options.get("id") is None and options.get("every") is None:
+            _refuse_random_id(options)
             options["id"] = str(uuid.uuid4())
         adder, of_queue = self._adder(), {"rememberIdsMs": self._remember_ms, "partitions": self._locator.declared}
         return Insertion(self._link.middleware, self._text, of_queue, adder, adder.capture(NewJob(data, **options)))
@@ -289,14 +303,15 @@ class Queue(Generic[Data]):
     def _begin_run(self, data: object, misplaced: Any, wait: Duration, options: Any) -> tuple[NewJob, Adder]:
         """Returns the job, and an adder that has its `id` remembered for longer than the wait."""
         check_keywords("run", RunKeywords, misplaced, options)
-        id = options.pop("id", None)
+        if (id := options.pop("id", None)) is None:
+            _refuse_random_id(options)
         remember_ms = milliseconds(wait, "wait") + _RUN_REMEMBERED_MS
         is_own_enough = id is not None and remember_ms < (self._remember_ms or REMEMBER_DEFAULT)
         id = str(uuid.uuid4()) if id is None else text_name(id, "id")
         return NewJob(data, id=id, keep_result=True, **options), self._adder(None if is_own_enough else remember_ms)
 
     async def _run(self, adder: Adder, job: NewJob, number: int, wait: Duration) -> Any:
-        await adder.add(job, number)
+        await adder.add_one(job, number)
         return await self.wait(str(job.id), wait)
 
     async def _cancel(self, entry_id: str) -> bool:
@@ -364,3 +379,10 @@ class Queue(Generic[Data]):
     async def _remove(self, job: JobSelector, group: str | None = None) -> bool:
         request = wire.JobServiceRemoveRequest(queue=self._text, job=job, group=group)
         return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed
+
+
+def _refuse_random_id(options: dict[str, Any]) -> None:
+    """No other job would ever have such an id, so these options would silently do nothing."""
+    for name in ("unique", "replace"):
+        if options.get(name):
+            raise ValueError(f"{name} needs an id")

@@ -23,6 +23,8 @@ from ._schedules import add_schedule
 _RELOCATIONS_MAX = 3
 # Seconds. A lookup that has begun with a job ends first, since its error names the cause.
 _LOOKUP_GRACE = 0.25
+# The second item of the reply for a job with an id, where 0 is an added job.
+_DUPLICATE, _REPLACED = 1, 2
 _TOO_OLD = "adding jobs needs cluster version 14, which release 0.4 has. See `slotcast ctl upgrade`"
 
 
@@ -34,10 +36,12 @@ class _Pair(NamedTuple):
 
 
 class Added(_Pair):
-    """A job of `add_many`, which `get`, `wait`, `retry` and `remove` take."""
+    """A job of `add_one` or `add_many`, which `get`, `wait`, `retry` and `remove` take."""
 
     id: str | None = None
     """The `id` that it was given. It is no item of the tuple, which programs unpack as a pair."""
+    replaced: bool = False
+    """With `replace`: it has taken the place of a delayed job with its `id`. It is no item of the tuple either."""
 
 
 @dataclass(slots=True)
@@ -72,7 +76,7 @@ class Addition(Entry):
     relocations = 0
     as_schedule: NewJob | None = None
     needs: tuple[int, str] | None = None
-    """The cluster version that one of its options needs, and the name of that option."""
+    """The cluster version that one of its options needs and that is not known yet, and the name of that option."""
     timer: asyncio.TimerHandle | None = None
 
     def __init__(self, caller: Caller, head: Head, fields: list[bytes], outcome: asyncio.Future[object]) -> None:
@@ -100,11 +104,13 @@ class Addition(Entry):
         self.lane_key, self.head, self.suffix = layout.keys[index], (b"NOMKSTREAM", *self.plain_head), f"@{index}"
 
     def succeed(self, value: object) -> None:
-        entry_id, duplicate = value if isinstance(value, list) else (f"{self.prefix}{value}", 0)
-        added = Added(entry_id + self.suffix, bool(duplicate))
+        entry_id, found = value if isinstance(value, list) else (f"{self.prefix}{value}", 0)
+        added = Added(entry_id + self.suffix, found == _DUPLICATE)
         if self.id is not None:
             added.id = decode(self.id)
-        if self.siblings and not duplicate:
+        if found == _REPLACED:
+            added.replaced = True
+        if self.siblings and not added.duplicate:
             self.siblings.newest_stored = max(self.siblings.newest_stored, self.number)
         self.outcome.set_result(added)
 

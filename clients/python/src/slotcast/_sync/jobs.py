@@ -77,9 +77,12 @@ class Queue(Face[_queue.Queue[Data]]):
     @like(_queue.Queue[Any].add)
     def add(self, /, data: object, *misplaced: object, **options: Any) -> str:
         check_keywords("add", AddKeywords, misplaced, options)
-        with self._core._adder() as adder:
-            entry_id: str = call(adder.add_one, adder.prepare(NewJob(data, **options)))
-            return entry_id
+        return self._add(NewJob(data, **options)).entry_id
+
+    @like(_queue.Queue[Any].add_one)
+    def add_one(self, /, data: object, *misplaced: object, **options: Any) -> Added:
+        check_keywords("add_one", AddKeywords, misplaced, options)
+        return self._add(NewJob(data, **options))
 
     @like(_queue.Queue[Any].add_in_transaction)
     def add_in_transaction(
@@ -92,7 +95,7 @@ class Queue(Face[_queue.Queue[Data]]):
     def run(self, /, data: object, *misplaced: object, wait: Duration = 30, **options: Any) -> Any:
         job, adder = self._core._begin_run(data, misplaced, wait, options)
         with adder:
-            call(adder.add_one, adder.prepare(job))
+            call(adder.store, adder.prepare(job))
         return call(self._core.wait, job.id, wait)
 
     def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
@@ -132,6 +135,11 @@ class Queue(Face[_queue.Queue[Data]]):
         instead of the log `slotcast`. Each `group` gets every job, but only `workers` decides its state.
         """
         return start_worker([self._core], handler, on_failure, concurrency, group, settings)
+
+    def _add(self, job: NewJob) -> Added:
+        with self._core._adder() as adder:
+            added: Added = call(adder.store, adder.prepare(job))
+            return added
 
 
 def start_worker(
