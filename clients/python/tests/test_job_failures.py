@@ -22,6 +22,7 @@ def entry(entry_id: bytes) -> Outcome:
 @pytest.mark.parametrize("refusal", ["ERR not before all nodes are upgraded", "ERR in any words"])
 async def test_a_cluster_that_is_too_old_for_a_job_is_named(refusal: str) -> None:
     async with fake_node() as node, connect(node.address) as client:
+        await client.command("PING")
         node.outcomes = [error(refusal), error(refusal), error("ERR other"), error("ERR other")]
         for options in list[Any]([{"id": "a"}, {"every": ("a", 1), "skip_if_waiting": True}]):
             with pytest.raises(ReplyError, match=f"{refusal}.*cluster version 14") as raised:
