@@ -89,12 +89,21 @@ export function jobOf(
     new JsonText(json),
     options,
   )
+  const marked = others.unique || others.replace ? withMark(job, row) : job
   return {
     row,
-    job: fields === undefined ? job : withFields(job, fields),
+    job: fields === undefined ? marked : withFields(marked, fields),
     partitions,
     hadPartitions,
   }
+}
+
+/**
+ * With `unique` or `replace` the id does not tell that a row was sent before, so the queue remembers the row's key too.
+ * The position alone would not do, since a sequence can be reset.
+ */
+function withMark(job: PreparedJob, { position, insertedAt }: Row): PreparedJob {
+  return { ...job, fields: [...job.fields, 'id-request', `${position}@${insertedAt}`] }
 }
 
 function checkPartitions(queue: string, count: number): void {

@@ -482,6 +482,11 @@ fullTest(
       }
       await press(page, 'Add a job')
       assert.match(await confirm(page, { Data: '7', Order: 'a' }), /^Added the job \S+@0\./)
+      for (const outcome of [/^Added the job later:/, /^Replaced the delayed job/]) {
+        await press(page, 'Add a job')
+        const job = { Data: '8', Id: 'b', 'If the id is known': 'replace', Delay: '1 h' }
+        assert.match(await confirm(page, job), outcome)
+      }
       await page.getByRole('button', { name: 'Show the partitions' }).click()
       await settles(
         () => cells(section(page, 'Partitions'), 'Stream', 'Waiting', 'Running'),

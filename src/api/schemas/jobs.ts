@@ -170,6 +170,10 @@ const OPTIONS = Object.fromEntries(
 const NewJob = z.strictObject({
   data: z.string(AS_TEXT).refine(parses, AS_TEXT).describe('JSON text, which is stored as it is.'),
   ...OPTIONS,
+  unique: z
+    .literal('unfinished')
+    .optional()
+    .describe(OPTIONS.unique.description as string),
   delayMs: Count.optional(),
   at: UnixMs.optional(),
   every: z
@@ -188,7 +192,8 @@ export const AddedJobs = z.object({
     .array(
       z.object({
         entry: z.string().nullable(),
-        duplicate: z.boolean(),
+        duplicate: z.boolean().describe('It was not added, because its `id` is taken.'),
+        replaced: z.boolean().describe('It has taken the place of a delayed job with its `id`.'),
         error: z.string().nullable(),
       }),
     )

@@ -43,6 +43,8 @@ export type ControlFlags = AccessFlags & {
   readonly force?: boolean
   readonly by?: 'id' | 'entry' | 'schedule'
   readonly keepResult?: boolean
+  readonly unique?: string
+  readonly replace?: boolean
   readonly id?: string
   readonly order?: string
   readonly delay?: string

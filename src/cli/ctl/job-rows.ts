@@ -48,6 +48,8 @@ export const JOB_SECTION: Section = {
       ['--delay <time>', 'the job arrives after this time'],
       ['--time-limit <time>', 'an attempt fails after this time'],
       ['--keep-result', "store the handler's result; needs --id"],
+      ['--unique <while>', 'with `unfinished`, the id is taken only until its job has ended'],
+      ['--replace', 'replace a delayed job with this id, or else add a new one'],
     ],
     [
       'wait-job <queue> <id>',

@@ -4,12 +4,16 @@ import { type Call, copyOf, isBytes, type Word } from '../session/call.ts'
 import type { Timed } from '../session/deadlines.ts'
 import { PackedFields } from './packed-fields.ts'
 
+/** What XADD JOB has done, in the order of the numbers in its reply. Any other append is `added`. */
+export const EFFECTS = ['added', 'duplicate', 'replaced'] as const
+export type Effect = (typeof EFFECTS)[number]
+
 /** Gets the outcome of an append, once. */
 export interface Receiver {
   /** It looks for partitions after WRONGTYPE, and then adds the entry again. */
   readonly isJob?: boolean
   /** @param id null: XADD has added nothing, because of NOMKSTREAM or ACK */
-  stored(id: string | null, isDuplicate: boolean): void
+  stored(id: string | null, effect: Effect): void
   failed(error: Error): void
 }
 

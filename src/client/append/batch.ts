@@ -5,7 +5,7 @@ import { ProtocolError, ReplyError } from '../errors.ts'
 import { Call, type CallBatch, type Word } from '../session/call.ts'
 import { ErrorValue, type Value } from '../session/value.ts'
 import { WINDOW_WEIGHT } from '../session/window.ts'
-import type { Append } from './append.ts'
+import { type Append, EFFECTS, type Effect } from './append.ts'
 import { writePacked, writeWords } from './packed-fields.ts'
 
 export const BATCH_ENTRIES_MAX = 512
@@ -16,7 +16,10 @@ const WEIGHT_BYTES = 1024
 const LARGE_BATCHES = 8
 
 /** Gets the outcome of each append: an ID, null or an error. */
-type Settle = (append: Append, outcome: string | null | Error, isDuplicate: boolean) => void
+type Settle = (append: Append, outcome: string | null | Error, effect: Effect) => void
+
+/** Whether the cluster is known to keep the ids of jobs in tables. */
+export type Cluster = { readonly hasTable: boolean }
 
 /** The lane of a batch, as it is before the batch joins it. */
 type Place = {
@@ -24,6 +27,7 @@ type Place = {
   readonly slot: number
   readonly newest: Batch | null
   readonly dedupes: number
+  readonly cluster: Cluster
 }
 
 export class Batch implements CallBatch {
@@ -37,18 +41,21 @@ export class Batch implements CallBatch {
   /** The entries of the last attempt. Those whose callers have left stay while the batch may have been applied. */
   appends: readonly Append[]
   callers: number
+  usesTable = false
   bytes: number
   // These link the batches of the lane that have no result.
   earlier: Batch | null
   later: Batch | null = null
   readonly #key: Word
   readonly #head: readonly Word[]
+  readonly #cluster: Cluster
   #wasWritten = false
 
   constructor(lane: Place, appends: readonly Append[], bytes: number, canChain: boolean) {
     const { head, order } = appends[0] as Append
     this.#key = lane.key
     this.#head = head
+    this.#cluster = lane.cluster
     this.order = order
     this.appends = appends
     this.callers = appends.length
@@ -97,9 +104,21 @@ export class Batch implements CallBatch {
     const after = earlier === null ? [] : ['AFTER', earlier.call.sequence]
     // A lone entry may be too large for one word.
     const form = count > 1 ? 'PACKED' : (this.appends[0] as Append).names.words.length
+    const head = this.#headOfAttempt()
     call.args = this.isMany
-      ? ['XADDMANY', key, count, ...after, ...this.#head, form]
-      : ['XADD', key, ...this.#head]
+      ? ['XADDMANY', key, count, ...after, ...head, form]
+      : ['XADD', key, ...head]
+  }
+
+  /**
+   * A call is sent only once a node has told the map, so even the first one knows the cluster's version here. A shard
+   * recognizes a repetition by its mark, with or without the word TABLE.
+   */
+  #headOfAttempt(): readonly Word[] {
+    const head = this.#head
+    const at = head[0] === 'NOMKSTREAM' ? 1 : 0
+    this.usesTable = head[at] === 'JOB' && this.#cluster.hasTable
+    return this.usesTable ? [...head.slice(0, at + 2), 'TABLE', ...head.slice(at + 2)] : head
   }
 
   writeEntries(writer: ProtobufWriter): void {
@@ -114,19 +133,19 @@ export class Batch implements CallBatch {
     let next = 0
     for (let i = 0; i + 1 < runs.length; i += 2) {
       const end = Math.min(next + Number(runs[i]), appends.length)
-      const [first, duplicate] = Array.isArray(runs[i + 1]) ? runs[i + 1] : [runs[i + 1], 0]
+      const [first, code] = Array.isArray(runs[i + 1]) ? runs[i + 1] : [runs[i + 1], 0]
       const outcome = outcomeOf(first)
-      const isDuplicate = duplicate === 1
+      const effect = EFFECTS[Number(code)] ?? 'added'
       if (typeof outcome !== 'string' || end === next + 1) {
-        for (; next < end; next += 1) settle(appends[next] as Append, outcome, isDuplicate)
+        for (; next < end; next += 1) settle(appends[next] as Append, outcome, effect)
         continue
       }
       const time = outcome.slice(0, outcome.lastIndexOf('-') + 1)
       for (let number = Number(outcome.slice(time.length)); next < end; next += 1, number += 1)
-        settle(appends[next] as Append, time + number, isDuplicate)
+        settle(appends[next] as Append, time + number, effect)
     }
     for (; next < appends.length; next += 1)
-      settle(appends[next] as Append, new ProtocolError('a batch has too few replies'), false)
+      settle(appends[next] as Append, new ProtocolError('a batch has too few replies'), 'added')
   }
 }
 

@@ -5,7 +5,7 @@ import { slotOfKey } from '../key-slot.ts'
 import { Call, type Word } from '../session/call.ts'
 import { Fifo } from '../session/fifo.ts'
 import type { Append } from './append.ts'
-import { BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Batch } from './batch.ts'
+import { BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Batch, type Cluster } from './batch.ts'
 
 export const UNKNOWN_VERSION = -1
 /**
@@ -19,6 +19,7 @@ export class Lane {
   readonly name: string
   readonly key: Word
   readonly slot: number
+  readonly cluster: Cluster
   /** Another command on the key waits here if an append before it has to. */
   readonly waiting = new Fifo<Append | Call>()
   oldest: Batch | null = null
@@ -34,8 +35,9 @@ export class Lane {
   /** The `order` of each job that was sent without a link to the one before it. */
   #orders: Set<string> | null = null
 
-  constructor(name: string, key: Word) {
+  constructor(name: string, key: Word, cluster: Cluster) {
     this.name = name
+    this.cluster = cluster
     this.key = typeof key === 'object' ? Buffer.from(key) : key
     this.slot = slotOfKey(key)
   }

@@ -5,14 +5,14 @@
 
 import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
-import { BATCH_LEVEL } from '../../base/level.ts'
+import { TABLE_LEVEL } from '../../base/level.ts'
 import { wrongAppend } from '../arguments.ts'
 import { AbortedError, ClosedError, ReplyError, type SlotcastError } from '../errors.ts'
 import { Call, NO_SLOT, unproven, type Word } from '../session/call.ts'
 import { Deadlines } from '../session/deadlines.ts'
 import { atEndOfTurn, endTurnWith } from '../session/end-of-turn.ts'
 import type { Value } from '../session/value.ts'
-import { Append, type Appender, type AppendLimits, type Receiver } from './append.ts'
+import { Append, type Appender, type AppendLimits, type Effect, type Receiver } from './append.ts'
 import type { Batch } from './batch.ts'
 import { Lane, UNKNOWN_VERSION } from './lane.ts'
 
@@ -20,6 +20,7 @@ import { Lane, UNKNOWN_VERSION } from './lane.ts'
 export interface LaneHost {
   /** Calls without a result, including the appends. */
   readonly open: number
+  readonly cache: { readonly clusterVersion: number }
   /** Makes the client ready for another call. @returns why it takes none */
   accept(signal: AbortSignal | null): SlotcastError | null
   /** Numbers a call, and sends it. */
@@ -105,7 +106,11 @@ export class Lanes implements Appender {
 
   /** Whether a node can still tell a version that changes how appends are sent. */
   get needsVersion(): boolean {
-    return this.clusterVersion < BATCH_LEVEL
+    return this.clusterVersion < TABLE_LEVEL
+  }
+
+  get hasTable(): boolean {
+    return Math.max(this.clusterVersion, this.#host.cache.clusterVersion) >= TABLE_LEVEL
   }
 
   onVersion(version: number): void {
@@ -119,7 +124,7 @@ export class Lanes implements Appender {
     for (const lane of this.#lanes.values())
       for (const each of lane.waiting.drain()) {
         if (each instanceof Call) this.#host.fail(each, new ClosedError())
-        else this.#settle(each, new ClosedError(), false)
+        else this.#settle(each, new ClosedError())
       }
   }
 
@@ -130,7 +135,7 @@ export class Lanes implements Appender {
     const name = nameOf(key)
     let lane = this.#lanes.get(name)
     if (lane === undefined) {
-      lane = new Lane(name, key)
+      lane = new Lane(name, key, this)
       this.#lanes.set(name, lane)
       this.#keyLengthMax = Math.max(this.#keyLengthMax, name.length)
     }
@@ -165,7 +170,7 @@ export class Lanes implements Appender {
     const { call } = batch
     call.resolve = reply => this.#answered(lane, batch, reply)
     call.reject = error => {
-      for (const append of batch.appends) this.#settle(append, error, false)
+      for (const append of batch.appends) this.#settle(append, error)
       this.#remove(lane, batch, false)
       if (error instanceof ReplyError && error.code === 'WRONGTYPE') this.#missName(lane, error)
     }
@@ -249,12 +254,12 @@ export class Lanes implements Appender {
   /** The caller of `append` waits no longer. */
   #leave(append: Append, outcome: Error | null): void {
     const { call } = append
-    this.#settle(append, outcome, false)
+    this.#settle(append, outcome)
     if (call === null) this.#schedule(this.#lanes.get(append.laneName) as Lane)
     else if (call.batch?.callers === 0) this.#host.fail(call, outcome ?? new AbortedError())
   }
 
-  readonly #settle = (append: Append, outcome: string | null | Error, isDuplicate: boolean) => {
+  readonly #settle = (append: Append, outcome: string | null | Error, effect: Effect = 'added') => {
     if (append.isSettled) return
     append.isSettled = true
     this.open -= 1
@@ -264,7 +269,7 @@ export class Lanes implements Appender {
     if (outcome !== null && typeof outcome !== 'string') append.receiver.failed(outcome)
     else {
       if (append.progress !== null) append.progress.at = this.#answeredAt
-      append.receiver.stored(outcome, isDuplicate)
+      append.receiver.stored(outcome, effect)
     }
   }
 }

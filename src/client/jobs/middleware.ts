@@ -10,7 +10,7 @@ import type { AddedJob, OutgoingJob } from './new-job.ts'
  * `host:port` that the client was given.
  */
 export type Middleware = {
-  /** Runs for each job of `add`, `addMany`, `addInTransaction` and `run`. It may set `job.fields` before `next`. */
+  /** Runs for each job that is added, also by `addInTransaction` and `run`. It may set `job.fields` before `next`. */
   add?(job: OutgoingJob, next: () => Promise<AddedJob>, address?: string): unknown
   /** Runs around each attempt. `next` resolves with the handler's result. */
   handle?(job: Job<unknown>, next: () => Promise<unknown>, address?: string): unknown

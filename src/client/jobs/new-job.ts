@@ -1,5 +1,6 @@
 // A job to add: its options, and its arguments of XADD.
 
+import { randomUUID } from 'node:crypto'
 import {
   type EntryOptions,
   FURTHER_FIELDS_MAX,
@@ -31,8 +32,10 @@ export const JOBS_VERSION = OOM_RETRY_LEVEL
 
 const TRACE_FIELDS = ['traceparent', 'tracestate', 'baggage']
 
-type JobOptions = EntryOptions &
+type JobOptions = Omit<EntryOptions, 'unique'> &
   Pick<AppendOptions, 'delayMs' | 'at' | 'every'> & {
+    /** The `id` is taken only while its job is delayed, waiting or running. */
+    readonly unique?: 'unfinished'
     /** Leaves out an arrival while the last one waits. Only with `every`. */
     readonly skipIfWaiting?: boolean
   }
@@ -47,6 +50,8 @@ export type AddedJob = {
   readonly entryId: string
   /** It was not added, because the queue remembers its `id`. */
   readonly duplicate: boolean
+  /** It has taken the place of a delayed job. Only a job with the option `replace` has this. */
+  readonly replaced?: boolean
 }
 
 /** A job that is being added, as middleware sees it. */
@@ -72,7 +77,9 @@ export type Destination = {
 export type PreparedJob = {
   readonly to: Destination
   readonly id: string | undefined
+  /** The given one, or the default of `replace`. */
   readonly order: string | undefined
+  readonly replaces: boolean
   /** The text that decides its partition, if any. */
   readonly partitionBy: string | undefined
   /** What its ID begins with. */
@@ -116,9 +123,12 @@ export const ENTRY_NAMES = Object.fromEntries(JOB_OPTIONS.map(({ key }) => [key,
 
 /** Takes all that is stored from `data` and `options` at once, since the caller may change them. @throws UsageError */
 export function prepare(to: Destination, data: unknown, options: JobOptions): PreparedJob {
-  const { id, order, delayMs, at, every } = options
+  const { id, replace = false, order = replace ? id : undefined, delayMs, at, every } = options
   const fields: Word[] = ['data', '']
   const newest = addOptionWords(fields, options)
+  // The cluster checks this too, but would refuse a whole batch, and the row of a transaction only after its commit.
+  if (options.unique !== undefined && options.unique !== 'unfinished')
+    throw new UsageError("unique must be 'unfinished'")
   checkRecurrence(options)
   const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
   fields[1] = json
@@ -131,6 +141,7 @@ export function prepare(to: Destination, data: unknown, options: JobOptions): Pr
     to,
     id,
     order,
+    replaces: replace,
     partitionBy: every?.name ?? order ?? id,
     prefix: isLater ? LATER : '',
     head,
@@ -140,6 +151,13 @@ export function prepare(to: Destination, data: unknown, options: JobOptions): Pr
     schedule: every === undefined ? null : scheduleMessageOf(json, every, options),
     outgoing,
   }
+}
+
+/** @returns the given `id`, or a random one @throws UsageError if an option would then do nothing */
+export function idOrRandom({ id, unique, replace }: JobOptions): string {
+  if (id === undefined && (unique || replace))
+    throw new UsageError(`${unique ? 'unique' : 'replace'} needs an id`)
+  return id === undefined ? randomUUID() : id
 }
 
 /** Checks the options that are fields of the entry, and adds them. @returns as `PreparedJob.newest` */

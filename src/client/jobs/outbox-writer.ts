@@ -1,6 +1,5 @@
 // Writes jobs as rows of an outbox table, on the caller's own connection to PostgreSQL (docs/outbox.md).
 
-import { randomUUID } from 'node:crypto'
 import { JOB_OPTIONS, OWN_FIELDS } from '../../base/job-options.ts'
 import { limits } from '../../base/limits.ts'
 import { PARTITIONS_MAX } from '../../base/partitions.ts'
@@ -13,6 +12,7 @@ import {
   type AddedJob,
   type AddOptions,
   type Destination,
+  idOrRandom,
   type OutgoingJob,
   type PreparedJob,
   prepare,
@@ -61,7 +61,8 @@ export class OutboxWriter {
     const { maxQueued } = this.#settings
     const line = this.#line
     if (line.length >= maxQueued) throw new QueueFullError(maxQueued)
-    const { id = randomUUID(), deadlineMs = this.#settings.deadlineMs, signal, every } = options
+    const id = idOrRandom(options)
+    const { deadlineMs = this.#settings.deadlineMs, signal, every } = options
     const job = prepare({ ...to, hasMiddleware: true }, data, every ? options : { ...options, id })
     const checked = to.schema && validate(job.fields[1] as string, to.schema)
     const wasOpen = statusOf(db) === 'T'
@@ -110,8 +111,8 @@ function statusOf(db: Transaction): unknown {
 
 /** Refuses what would abort the transaction, and sizes and times that the relay would reject. @throws UsageError */
 function rowOf(job: PreparedJob, id: string): Record<string, string | null> {
-  const { to, order, fields } = job
-  const { at = null, every } = (job.outgoing as OutgoingJob).options
+  const { to, fields } = job
+  const { at = null, every, order } = (job.outgoing as OutgoingJob).options
   for (const [what, text] of Object.entries({ 'the name of a queue': to.name, id, order }))
     if (text?.includes('\0'))
       throw new UsageError(`${what} has a NUL character, which PostgreSQL cannot store`)

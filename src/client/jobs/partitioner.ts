@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
 import { entryIn } from '../../base/partitions.ts'
-import type { Append, Appender, AppendLimits, Receiver } from '../append/append.ts'
+import type { Append, Appender, AppendLimits, Effect, Receiver } from '../append/append.ts'
 import { AbortedError, ClosedError, DeadlineError, QueueFullError, ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
 import type { Word } from '../session/call.ts'
@@ -19,7 +19,7 @@ const LOOK_UPS_MAX = 3
 const PLAIN_IN_PARTITION = ['NOMKSTREAM', ...PLAIN_HEAD]
 
 type Limits = Pick<ClientSettings, 'deadlineMs' | 'maxQueued'>
-type Answered = (add: Add, outcome: string | null | Error, isDuplicate: boolean) => void
+type Answered = (add: Add, outcome: string | null | Error, effect?: Effect) => void
 
 /** Gets the outcome of each job that it has added, once. */
 export interface JobCaller {
@@ -62,12 +62,12 @@ export class Add implements Receiver {
     return true
   }
 
-  stored(id: string | null, isDuplicate: boolean): void {
-    this.#answered(this, id, isDuplicate)
+  stored(id: string | null, effect: Effect): void {
+    this.#answered(this, id, effect)
   }
 
   failed(error: Error): void {
-    this.#answered(this, error, false)
+    this.#answered(this, error)
   }
 
   end(outcome: AddedJob | Error): void {
@@ -202,7 +202,7 @@ export class Partitioner {
     add.endsAt ||= add.append?.deadlineAt ?? 0
   }
 
-  readonly #answered: Answered = (add, outcome, duplicate) => {
+  readonly #answered: Answered = (add, outcome, effect) => {
     const route = add.route as Route
     const { job } = add
     const key = route.keys[route.index]
@@ -210,7 +210,8 @@ export class Partitioner {
       // The reply to JOB has the prefix already, since a duplicate may have another one.
       const entry = job.id === undefined ? job.prefix + outcome : outcome
       const entryId = entryIn(key === undefined ? null : route.index, entry)
-      add.end({ id: job.id ?? entryId, entryId, duplicate })
+      const added = { id: job.id ?? entryId, entryId, duplicate: effect === 'duplicate' }
+      add.end(job.replaces ? { ...added, replaced: effect === 'replaced' } : added)
     } else if (outcome === null)
       this.#hold(route, add, { partitions: job.to.partitions, missing: key })
     else if (key === undefined && isWrongType(outcome))

@@ -1,6 +1,5 @@
 // A queue of jobs: a stream with the group `workers` (docs/jobs.md), or one for each partition (docs/partitions.md).
 
-import { randomUUID } from 'node:crypto'
 import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
@@ -37,6 +36,7 @@ import {
   type AddOptions,
   type Destination,
   ENTRY_NAMES,
+  idOrRandom,
   JOB_HINTS,
   LATER,
   type NewJob,
@@ -108,6 +108,7 @@ const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
 const { keepResult: _, ...ONCE } = { ...ENTRY_NAMES, delayMs: true, at: true } as const
 const JOB = { ...ONCE, ...ENTRY_NAMES, every: true, skipIfWaiting: true } as const
 const ADD_NAMES = new OptionNames<AddOptions>('add', { ...JOB, ...CALL }, JOB_HINTS)
+const ADD_ONE_NAMES = new OptionNames<AddOptions>('addOne', { ...JOB, ...CALL }, JOB_HINTS)
 const TRANSACTION_NAMES = new OptionNames<TransactionOptions>(
   'addInTransaction',
   { ...JOB, table: true, ...CALL },
@@ -205,6 +206,12 @@ export class Queue<Data = unknown, Input = Data> {
     return (await this.#host.adder.add(prepare(this.#destination, data, options), options)).entryId
   }
 
+  /** Like `add`, but it also tells whether the job was a duplicate, or has replaced another. */
+  async addOne(data: Input, options: AddOptions = {}): Promise<AddedJob> {
+    ADD_ONE_NAMES.check(options, typeof data === 'string' ? NAMELESS : undefined)
+    return await this.#host.adder.add(prepare(this.#destination, data, options), options)
+  }
+
   /**
    * Inserts a job into the outbox table with one statement on `db`, so that it commits or rolls back with the caller's
    * transaction. It never talks to the cluster. Await it before the transaction ends.
@@ -248,7 +255,8 @@ export class Queue<Data = unknown, Input = Data> {
   /** Adds a job, and returns its handler's result. @throws JobError; the errors of `add` */
   async run<Result = unknown>(data: Input, given: RunOptions = {}): Promise<Result> {
     const options = RUN_NAMES.take(given)
-    const { id = randomUUID(), waitMs = RUN_WAIT_MS } = options
+    const id = idOrRandom(options)
+    const { waitMs = RUN_WAIT_MS } = options
     checkWhole('waitMs', waitMs)
     const own = options.id === undefined && { rememberIdsMs: waitMs + RUN_SPARE_MS }
     const job = prepare({ ...this.#destination, ...own }, data, {

@@ -52,6 +52,14 @@ export type QueueDescription = {
   readonly counts: Counts
   /** How many dead jobs each further group has. Nodes before 0.5 tell none. */
   readonly deadOfGroups?: Readonly<Record<string, number>>
+  /** The ids that the queue remembers, and what they cost on each replica. Null below cluster version 16. */
+  readonly ids?: {
+    readonly count: number
+    readonly memoryBytes: number
+    readonly diskBytes: number
+    /** How many of them are strings, which take far more memory. It may be an estimate. */
+    readonly strings: number
+  } | null
   /** Null until a worker or `configure` has set up the queue. */
   readonly settings: Required<QueueSettings> | null
   /** By their numbers; empty if the queue has none. */
@@ -112,8 +120,18 @@ export function descriptionOf(response: JobServiceDescribeResponse): Required<Qu
   return {
     counts: countsOf(response.counts),
     deadOfGroups: Object.fromEntries(dead),
+    ids: response.ids ? idsOf(response.ids) : null,
     settings: response.settings ? settingsIn(response.settings) : null,
     partitions: response.partitions.map(({ key, counts }) => ({ key, counts: countsOf(counts) })),
+  }
+}
+
+function idsOf(ids: wire.JobIds): Required<QueueDescription>['ids'] {
+  return {
+    count: Number(ids.count),
+    memoryBytes: Number(ids.memoryBytes),
+    diskBytes: Number(ids.diskBytes),
+    strings: Number(ids.strings),
   }
 }
 

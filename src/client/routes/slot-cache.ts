@@ -18,6 +18,8 @@ export class SlotCache {
   #bySlot: Shard[] = new Array(SLOT_COUNT).fill(UNKNOWN)
   #addresses: readonly string[] = []
   #ownerChanges = 0
+  /** That of the last map; 0: it has none. */
+  clusterVersion = 0
 
   /** Rises whenever a slot may have got another shard. */
   get ownerChanges(): number {
@@ -59,6 +61,7 @@ export class SlotCache {
     const isSame = topology.clusterId === this.#clusterId
     if (isSame && epoch < this.#epoch) return false
     this.#clusterId = topology.clusterId
+    this.clusterVersion = topology.clusterVersion
     const addresses = new Map(topology.nodes.map(node => [node.nodeId, addressOf(node.grpc)]))
     this.#addresses = [...addresses.values()].filter(address => address !== '')
     if (

@@ -48,6 +48,8 @@ export interface CallBatch {
   readonly bytes: number
   /** It is sent as XADDMANY, and the shard applies it only after the batch before it. */
   readonly isMany: boolean
+  /** Its last attempt had the word TABLE. */
+  readonly usesTable: boolean
   /** false: it has to wait for the batch before it. */
   readonly mayLeave: boolean
   /** When its last caller gives up. */

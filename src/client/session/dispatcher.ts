@@ -350,7 +350,7 @@ export class Dispatcher implements NodeHost, LaneHost {
       // The node may be cut off, and then cannot name its successor.
       if (code === 'CLUSTERDOWN') this.topology.refresh()
       this.#again(call, msOf(retryDelay))
-    } else if (reason === 'NOT_UPGRADED' && call.batch?.isMany === true) {
+    } else if (reason === 'NOT_UPGRADED' && (call.batch?.isMany || call.batch?.usesTable)) {
       // Another node has told the version, so the map of this one lags.
       this.#again(call, 0)
     } else {

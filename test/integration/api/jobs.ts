@@ -36,6 +36,16 @@ test('a job is added, dies, is retried, awaited and removed', async () => {
   assert.deepEqual(counts, { delayed: 0, waiting: 0, running: 0, done: 1, dead: 0, schedules: 1 })
   assert.deepEqual(await api.ask('removeJob', job), { removed: true })
   assert.match(await api.refusal('getJob', job), /^404 /)
+  const later = { id: 'b', data: '1', delayMs: 3_600_000 }
+  const again = [later, { ...later, unique: 'unfinished' as const }, { ...later, replace: true }]
+  const outcomes = (await api.ask('addJobs', { params, body: { jobs: again } })).jobs
+  assert.deepEqual(
+    outcomes.map(({ duplicate, replaced }) => `${duplicate} ${replaced}`),
+    ['false false', 'true false', 'false true'],
+  )
+  await api.ask('addJobs', { params, body: { jobs: [{ ...later, id: 'c' }] } })
+  assert.deepEqual(await redis('KEYS {pdf}:id:*'), [])
+  for (const name of ['b', 'c']) await api.ask('removeJob', { params: { ...params, job: name } })
   assert.match(
     await api.refusal('addJobs', { params, body: { jobs: [{ data: '{' }] } }),
     /^400 jobs.0.data: expected JSON/,

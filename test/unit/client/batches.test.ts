@@ -468,3 +468,24 @@ scenario('addMany waits for as long as a quota asks', async ({ client, take, set
   const { outcomes, cause } = await run.catch(error => error)
   assert.deepEqual([outcomes, cause.code], [[], 'ABORTED'])
 })
+
+scenario('ids go into the table from the upgrade on, also in a repetition', async scene => {
+  const { client, node, take, settle } = scene
+  const queue = client.queue('q', { rememberIdsMs: 5 })
+  await assert.rejects(queue.add(1, { id: 'a', replace: true }), { reason: 'NOT_UPGRADED' })
+  const added = queue.addOne(1, { id: 'a' })
+  const [before] = await take(1)
+  assert.equal(before.text, 'XADD q JOB 5 * data 1 id a')
+  node.version = 16
+  await settle()
+  before.refuse(IN_DOUBT)
+  const [after] = await take(1)
+  assert.deepEqual(
+    [after.text, after.sequence],
+    ['XADD q JOB 5 TABLE * data 1 id a', before.sequence],
+  )
+  // This node has not heard of the upgrade yet.
+  after.refuse({ code: 'ERR', text: 'ERR not before', reason: 'NOT_UPGRADED' })
+  ;(await take(1))[0].reply(['1-0', 1])
+  assert.deepEqual(await added, { id: 'a', entryId: '1-0', duplicate: true })
+})

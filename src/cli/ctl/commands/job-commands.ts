@@ -3,8 +3,9 @@
 import { isUtf8 } from 'node:buffer'
 import { missingNames } from '../../../api/partial.ts'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
-import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
 import { counted } from '../../../base/readable.ts'
+import { ClusterServiceService } from '../../../gen/slotcast/v1/cluster_service.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceGetRequest,
@@ -219,8 +220,19 @@ async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise
     refuse(`${shown(json)} is not JSON, such as '{"to": "ann"}' or '"text"'`)
   }
   const { id, order = '', delay, timeLimit, keepResult = false } = flags
+  const { unique = '', replace = false } = flags
   if (id === '') refuse('--id must not be empty')
-  const job = NewJob.create({ data: Buffer.from(json), id: parseText(id ?? ''), order, keepResult })
+  if (flags.unique !== undefined && unique !== 'unfinished') refuse('--unique must be unfinished')
+  if (unique || replace) {
+    // An older node would ignore the option.
+    const { topology } = await cluster.request(ClusterServiceService.getTopology, {})
+    if ((topology?.clusterVersion ?? 0) < TABLE_LEVEL)
+      refuse(
+        `--unique and --replace need cluster version ${TABLE_LEVEL}: see \`${flags.invocation} upgrade\``,
+      )
+  }
+  const options = { id: parseText(id ?? ''), order, keepResult, unique, replace }
+  const job = NewJob.create({ data: Buffer.from(json), ...options })
   if (delay !== undefined) job.when = { $case: 'delay', value: parseDuration('--delay', delay) }
   if (timeLimit !== undefined) job.timeout = parseDuration('--time-limit', timeLimit)
   const request = {
@@ -229,12 +241,15 @@ async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise
     remember: undefined,
     producer: nextMark(),
     wasPartitioned: false,
+    useTable: true,
   }
-  const { entry, duplicate, error } = (await cluster.request(service.add, request)).jobs[0] ?? {}
+  const [added] = (await cluster.request(service.add, request)).jobs
+  const { entry, duplicate, replaced, error } = added ?? {}
   if (error !== undefined) refuse(safeText(error.text.replace(/^ERR /, '')))
-  show(flags, { entry, duplicate }, () =>
-    duplicate ? `Not added: the queue remembers this id, from ${entry}.` : `${entry}`,
-  )
+  show(flags, { entry, duplicate, replaced }, () => {
+    if (duplicate) return `Not added: the queue remembers this id, from ${entry}.`
+    return replaced ? `Replaced the delayed job, which is now ${entry}.` : `${entry}`
+  })
 }
 
 async function waitForJob(on: OnQueue, name: string): Promise<void> {

@@ -11,6 +11,11 @@ import { shortName } from '../../text/bytes.ts'
 import { counted, entries, exactDuration, moment, parsePosition } from '../../text/format.ts'
 
 const TIME_FORMS = '0 for the beginning, a time such as 14:30, or an age such as 5 min'
+const IF_KNOWN = [
+  ['', 'Add nothing'],
+  ['unique', 'Add the job if the earlier one has ended'],
+  ['replace', 'Replace a delayed job, or else add the job'],
+] as const
 
 export function QueueTools({ stream }: { stream: Stream }): VNode {
   const { may, key } = stream
@@ -107,6 +112,8 @@ export function addJob(key: Bytes): Action {
           label="Id"
           hint="A job with an id that the queue remembers is not added again."
         />
+        <Field name="taken" label="If the id is known" options={IF_KNOWN} />
+        <Field name="delay" label="Delay" hint="Such as 30 s or 5 min." />
       </>
     ),
     verb: 'Add',
@@ -115,10 +122,14 @@ export function addJob(key: Bytes): Action {
         data: answers.text('data'),
         order: answers.raw('order') || undefined,
         id: answers.raw('job') || undefined,
+        delayMs: answers.duration('delay') || undefined,
+        unique: answers.raw('taken') === 'unique' ? ('unfinished' as const) : undefined,
+        replace: answers.raw('taken') === 'replace' || undefined,
       }
       const [added] = (await call('addJobs', { key }, { body: { jobs: [job] } })).jobs
-      return added?.duplicate
-        ? 'Not added: the queue remembers this id.'
+      if (added?.duplicate) return 'Not added: the queue remembers this id.'
+      return added?.replaced
+        ? `Replaced the delayed job, which is now ${added.entry}.`
         : `Added the job ${added?.entry}.`
     },
   }

@@ -168,7 +168,7 @@ export const jobHandlers = {
 
   async addJobs({ commands, params, body }) {
     const given = body.jobs.map(job => ({ ...job, data: Buffer.from(job.data) }))
-    const request = { ...body, queue: utf8(params.key), jobs: given }
+    const request = { ...body, queue: utf8(params.key), jobs: given, useTable: true }
     const added = await commands.changeJobs<AddedJob[]>((jobs, caller, done) =>
       jobs.add(caller, request, done),
     )
@@ -178,7 +178,7 @@ export const jobHandlers = {
     return {
       jobs: added.map(each =>
         isError(each)
-          ? { entry: null, duplicate: false, error: each.text }
+          ? { entry: null, duplicate: false, replaced: false, error: each.text }
           : { ...each, error: null },
       ),
     }
