@@ -84,7 +84,7 @@ groups:
   - name: slotcast-resources
     rules:
       - alert: SlotcastNodeSick
-        expr: max by (cluster, name, kind, cure) (slotcast_node_problem) == 1
+        expr: max by (cluster, name, kind, cure) (slotcast_node_problem{kind!="ids"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -113,6 +113,17 @@ groups:
           action: If flushes are slow too, fix the disks. If a node uses a whole core, add nodes. Otherwise look at the slow log and the network.
           runbook: docs/monitoring.md#slotcastslowwrites
 
+      - alert: SlotcastIdsFillMemory
+        expr: |
+          topk by (cluster) (1, sum by (cluster, stream, database) (slotcast_queue_ids_memory_bytes))
+          and on (cluster) (slotcast_node_problem{kind="ids"} == 1)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Ids of jobs are filling a node's memory. Those of the queue {{ $labels.stream }} take {{ $value | humanize1024 }}B."
+          action: Run `slotcast ctl shorten-ids`, and let the producers remember ids for less time. If the ids are strings, upgrade the library that adds them.
+          runbook: docs/monitoring.md#slotcastidsfillmemory
+
       - alert: SlotcastMemoryLow
         # The lowest value leaves out most garbage. Earlier builds have no ratio.
         expr: |
@@ -132,7 +143,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The memory of {{ $value }} nodes is full. Their shards refuse commands that add data."
-          action: Trim or delete streams now. Reads, acknowledgements and deletions still work.
+          action: Trim or delete streams now, or shorten the ids that `slotcast ctl health` names. Reads, acknowledgements and deletions still work.
           runbook: docs/monitoring.md#slotcastmemoryfull
 
       - alert: SlotcastDiskLow

@@ -99,6 +99,7 @@ export const OPERATIONS = {
     body: jobs.RetryDead,
     response: jobs.RetriedDead,
   },
+  shortenJobIds: { params: key, body: jobs.ShortenIds, response: Empty },
   listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },
   addJobs: { params: key, body: jobs.NewJobs, response: jobs.AddedJobs },
   getJob: { params: job, query: jobs.JobQuery, response: jobs.Job },

@@ -52,6 +52,7 @@ export const ROUTES = {
   configureJobQueue: route('PATCH', `${STREAM}/queue`, 'Creates a queue, and stores settings that the defaults of workers leave alone'),
   deleteJobQueue: route('DELETE', `${STREAM}/queue`, 'Deletes a queue with its partitions, jobs, dead letters and ids'),
   retryDeadJobs: route('POST', `${STREAM}/queue/retry`, 'Retries dead jobs in steps, each job at most once, from cluster version 15 on'),
+  shortenJobIds: route('POST', `${STREAM}/queue/shorten`, 'Shortens the time of the ids and results that a queue has now, from cluster version 16 on'),
   listJobs: route('GET', `${STREAM}/jobs`, 'Lists jobs by state, or schedules, with long values truncated'),
   addJobs: route('POST', `${STREAM}/jobs`, 'Adds jobs in their order'),
   getJob: route('GET', JOB, 'Returns a job with its data, progress, result, failure and attempts'),

@@ -11,7 +11,8 @@ export const CURES = {
   paused:
     'Free or enlarge its volume, or let workers drain the backlog. It then catches up by itself. Until then, stop no other node (docs/sizing.md)',
   'memory-full':
-    'Commands that add data get OOM. Drain or delete what INFO memory shows, or add memory (docs/sizing.md)',
+    'Commands that add data get OOM. Drain or delete what INFO memory shows, shorten the time of ids with `slotcast ctl shorten-ids`, or add memory (docs/sizing.md)',
+  ids: 'Run `slotcast ctl shorten-ids QUEUE TIME`, and let the producers remember ids for less time. Ids that are strings take 40 times the memory: upgrade the library that adds them, or add TABLE to XADD (docs/troubleshooting.md)',
   'small-memory':
     'Give it as much memory as the others (node.memory_bytes), or delete data. Stopping it lets the others resume (docs/sizing.md)',
   slow: 'Check its disk and the load on its machine, or replace the node (docs/recovery.md)',

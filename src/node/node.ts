@@ -5,12 +5,13 @@
 // channels.ts hands them data from peers, and after-turn.ts lets them work at the end of each turn.
 
 import { Faults, fatalClock } from '../base/faults.ts'
-import { PACED_REPLAYS_LEVEL } from '../base/level.ts'
+import { PACED_REPLAYS_LEVEL, TABLE_LEVEL } from '../base/level.ts'
 import type { NodeStatus } from '../base/node-status.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
 import { META_SHARD, type NodeId, type ShardId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
+import { IdLoad } from '../broker/memory/id-load.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
 import { OomReplies } from '../broker/memory/oom-replies.ts'
 import { producerShare } from '../broker/memory/producer-share.ts'
@@ -103,6 +104,7 @@ export class Node {
   readonly #members: NodeMembers
   readonly #memory: NodeMemory
   readonly #smallNodes: SmallNodes
+  readonly #idLoad: IdLoad
   readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
   readonly #slowApplies: SlowApplyLogger
@@ -147,6 +149,7 @@ export class Node {
     // What serves clients.
     this.#memory = this.#makeMemory(settings)
     this.#smallNodes = this.#makeSmallNodes()
+    this.#idLoad = new IdLoad(this.#ports.clock, settings, () => this.#replicas.shards.values())
     this.broker = this.#makeBroker(settings)
     this.broker.forwarder.peers.links = {
       levelsOf: this.control.levelsOf,
@@ -542,6 +545,9 @@ export class Node {
       stopNotice: () => this.stopWait.notice,
       warnings: {
         'memory-full': () => [this.#fullCause ?? []].flat(),
+        // Earlier builds would take this warning for a sickness, which holds up their upgrade.
+        ids: () =>
+          this.map().level < TABLE_LEVEL ? [] : this.#idLoad.warnings(this.#memory.isFull(null)),
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
         applying: () =>
@@ -609,7 +615,9 @@ export class Node {
     if (cause === null) return null
     const { census, settings } = this.broker
     const limit =
-      this.extents.closers.reachedLimit ?? tooManyStreams(census(), settings.memoryBytesMax)
+      this.extents.closers.reachedLimit ??
+      tooManyStreams(census(), settings.memoryBytesMax) ??
+      this.#idLoad.cause
     return limit === null ? cause : `${cause}, and ${limit}`
   }
 

@@ -34,6 +34,10 @@ const BUG = `process.on('SIGUSR2', () => { throw new TypeError('a planted bug') 
 /** Streams of shard 1, each with a group g. */
 type Streams = Readonly<Record<'slow' | 'stuck' | 'failing', string>>
 
+function addWithId({ ask }: Story, id: string): Promise<unknown> {
+  return ask('mail', 'XADD', 'mail', 'JOB', 3_600_000, '*', 'data', 1, 'id', id)
+}
+
 /** The cluster is idle at first, and then busy on all shards. */
 async function healthy(story: Story): Promise<Streams> {
   const { cluster, prometheus, ask } = story
@@ -50,6 +54,7 @@ async function healthy(story: Story): Promise<Streams> {
     await story.tell(number, 'CONFIG', 'SET', 'stuck-after-ms', '5000')
   await story.watched()
   await ask('list', 'RPUSH', 'list', 'x')
+  await addWithId(story, 'a')
   for (const key of [...keys, streams.slow])
     story.loop(20, async () => {
       await story.add(key)
@@ -143,8 +148,10 @@ async function fullMemoryAndDeadNodes(story: Story): Promise<void> {
   await prometheus.awaitData(
     'sum(up{job="slotcast"}) == 3 unless on () ALERTS{alertname="SlotcastNodeDown"}',
   )
-  await story.begin('MemoryLow', 'MemoryFull')
+  await story.begin('IdsFillMemory', 'MemoryLow', 'MemoryFull')
   await cluster.node(3).kill()
+  for (let i = 0; i < 400; i += 1) await addWithId(story, String(i).padEnd(60_000, 'x'))
+  await story.fires('IdsFillMemory', { stream: 'mail' })
   const large = 'x'.repeat(MiB)
   // A list, because a stream would move to disk.
   const push = () => story.ask('large', 'RPUSH', 'large', large)

@@ -381,6 +381,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     maybe('HELD', fc.constantFrom('0', '63'), fc.constantFrom('0', '0', '63')),
   ),
   'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
+  'xjob|expire': words(stream, digit, digit),
   'xjob|remove': words(stream, job, ofGroup),
   'xjob|retry': words(stream, job, ofGroup),
   xnack: words(

@@ -91,8 +91,23 @@ export const QueueQuery = z.object({
 
 const Counts = z.record(Listed, Count).describe('`done` includes jobs that are forgotten.')
 
+export const JobIds = z
+  .object({
+    count: Count.describe('The ids that the queue remembers, including those that are strings.'),
+    memoryBytes: Count.describe('On each replica.'),
+    diskBytes: Count.describe('On each replica.'),
+    strings: Count.describe('Those that are strings, which take far more memory. An estimate.'),
+  })
+  .meta({ id: 'JobIds' })
+export type JobIds = z.infer<typeof JobIds>
+
+export const ShortenIds = z.strictObject({
+  rememberMs: Count.describe('The jobs are treated as if they had been added with this time.'),
+})
+
 export const JobQueue = z.object({
   counts: Counts,
+  ids: JobIds.nullable().describe('Null below cluster version 16.'),
   deadOfGroups: z
     .record(z.string(), Count)
     .nullable()

@@ -2,6 +2,7 @@
 
 import * as z from 'zod'
 import { Bytes, Count, Missing, pageSize, UnixMs } from './common.ts'
+import { JobIds } from './jobs.ts'
 
 const Rate = z.number().nullable().describe('Entries per second; null until it is measured.')
 
@@ -85,6 +86,7 @@ const QueueJobs = z
     rate: z.number().describe('The attempts that begin per second.'),
     workers: Count.describe('Those that have a job, wait for one, or were heard in the last 10 s.'),
     paused: z.boolean(),
+    ids: JobIds.optional().describe('Absent if a node has an older build.'),
   })
   .meta({ id: 'QueueJobs' })
 

@@ -53,11 +53,12 @@ export function diagnose(
   return [...problems, ...lackOfMetaVoters(map), ...sickNodes(view)]
 }
 
-/** What the nodes say of themselves, except for what `shortages` reports. */
+/** What the nodes say of themselves, except for what shortages.ts reports. */
 function sickNodes({ statuses }: ClusterView): ClusterProblem[] {
   return [...(statuses ?? [])]
     .sort(([a], [b]) => a - b)
     .flatMap(([, status]) => status.problems.filter(problem => !isShortage(problem, status)))
+    .filter(({ kind }) => kind !== 'ids')
     .map(({ text, cure }) => ({ text, advice: cure }))
 }
 

@@ -12,11 +12,11 @@ import { diagnose } from './diagnosis.ts'
 import type { AdminOperation, Operate } from './operation.ts'
 import type { ClusterProblem } from './problem.ts'
 import { sharedMachines } from './shared-machines.ts'
-import { shortages } from './shortages.ts'
+import { idWarnings, shortages } from './shortages.ts'
 import { duePlan, isMoving } from './work.ts'
 
 export const showHealth: Operate = operation => {
-  const { map, ports } = operation
+  const { map, cluster, ports } = operation
   const awaited = problemsOf(operation)
   const problems = [...awaited, ...refusalsOf(operation)]
   return record({
@@ -24,7 +24,7 @@ export const showHealth: Operate = operation => {
     problems: listOf(problems),
     notes: array([...backupNotes(ports), ...notesOf(map)].map(text)),
     settled: Number(awaited.length === 0),
-    warnings: listOf(sharedMachines(map)),
+    warnings: listOf([...idWarnings(cluster.view()), ...sharedMachines(map)]),
   })
 }
 

@@ -33,6 +33,19 @@ export function shortages(
   return [...announced, ...otherFullDisks(map, view), ...otherFullShards(map, view, isMemoryFull)]
 }
 
+/** The nodes whose memory the ids of jobs are filling. They still serve, so these are only warnings. */
+export function idWarnings({ statuses }: ClusterView): readonly ClusterProblem[] {
+  const all = [...(statuses ?? [])]
+    .sort(([a], [b]) => a - b)
+    .flatMap(([, { problems }]) => problems.filter(({ kind }) => kind === 'ids'))
+  // Replicas tell much the same, so the cure comes only once.
+  return all.map(({ kind, text, cure }, i) => ({
+    kind,
+    text,
+    advice: i === all.length - 1 ? cure : '',
+  }))
+}
+
 /** Earlier builds announce only their free bytes, and the earliest one figure for both memory and disk space. */
 function otherFullDisks(map: SlotMap, view: ClusterView): readonly ClusterProblem[] {
   if (map.level < EXTENTS_LEVEL) return []

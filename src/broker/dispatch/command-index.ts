@@ -20,6 +20,7 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
   ['flushall', 1],
   ['flushdb', 1],
   ['swapdb', 3],
+  ['xjob|shorten', 4],
 ])
 
 /** What a replay sends beside its reads, and what monitoring asks. A container stands for its subcommands. */

@@ -396,6 +396,7 @@ export class Dispatcher {
       const refusal = this.#gate.adds(session, position, bytes)
       if (refusal !== null) return refusal
     }
+    this.#audit(request)
     this.#show(request)
     if (command.writes) return this.#propose(request, shard, grows)
     return command.announces ? this.#announce(request) : this.#read(request, shard, false)

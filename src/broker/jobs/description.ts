@@ -1,6 +1,7 @@
 // The counts and settings of a queue, over all its streams.
 
 import { isError } from '../../machine/command.ts'
+import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { JOB_STATES, type JobState } from '../../machine/stream/jobs/format.ts'
 import type { QueueSettings } from '../../machine/stream/jobs/queue-settings.ts'
@@ -12,9 +13,6 @@ import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 
 type Figures = ReadonlyMap<string, Reply>
 export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
-
-/** See `JobIds` in job.proto. */
-export type JobIds = Readonly<Record<'count' | 'memoryBytes' | 'diskBytes' | 'strings', number>>
 
 export type QueueDescription = {
   readonly counts: JobCounts
@@ -77,10 +75,10 @@ function countsIn(all: readonly Figures[]): JobCounts {
 function idsIn(all: readonly Figures[]): JobIds | null {
   if (!all.some(each => each.has('ids'))) return null
   return {
-    count: sumIn(all, 'ids'),
-    memoryBytes: sumIn(all, 'ids-memory'),
+    count: sumIn(all, 'ids') + sumIn(all, 'id-strings'),
+    memoryBytes: sumIn(all, 'ids-memory') + sumIn(all, 'id-strings-memory'),
     diskBytes: sumIn(all, 'ids-disk'),
-    strings: 0,
+    strings: sumIn(all, 'id-strings'),
   }
 }
 

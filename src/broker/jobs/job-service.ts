@@ -3,10 +3,10 @@
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import {
   BATCH_LEVEL,
-  FENCE_LEVEL,
   JOBS_LEVEL,
   PARTITIONS_LEVEL,
   SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
@@ -248,7 +248,7 @@ export class JobService {
     const { rememberMs } = request
     const fault =
       rangeFault('the time to remember in ms', rememberMs, 1) ??
-      levelFault(this.#level, FENCE_LEVEL)
+      levelFault(this.#level, TABLE_LEVEL)
     return this.#onAskedLayout(caller, request, fault, done, (commands, layout, end) =>
       shortenIds(commands, layout, rememberMs, end),
     )

@@ -4,6 +4,8 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { type KeyRecord, NOWHERE } from '../../machine/keys/key-record.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { ValueByType } from '../../machine/keys/value-types.ts'
+import { queueOfTable } from '../../machine/stream/jobs/table/table-key.ts'
+import { Stream } from '../../machine/stream/stream.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import { isCounted, listedCount, type Member, memberOf } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
@@ -13,10 +15,19 @@ export type Counts = { streams: number; lists: number }
 export type QueueValue = ValueByType['stream' | 'list']
 export type QueueRecord = KeyRecord & { readonly value: QueueValue }
 
-/** Whether it is a stream or a list that no move hides. */
+/** An imported table gets its index only later, and a key must count the same when it comes and when it goes. */
+function isTable({ key, value }: KeyRecord): boolean {
+  return value instanceof Stream && (value.jobIndex !== null || queueOfTable(key) !== null)
+}
+
+/** Whether it is a stream or a list that no move hides, and no table of ids. */
 export function isQueue(keyspace: Keyspace, record: KeyRecord): record is QueueRecord {
   const { type } = record.value
-  return (type === 'stream' || type === 'list') && !keyspace.states.hides(record.slot)
+  return (
+    (type === 'stream' || type === 'list') &&
+    !keyspace.states.hides(record.slot) &&
+    !isTable(record)
+  )
 }
 
 export function queueAt(keyspace: Keyspace, key: string): QueueValue | null {

@@ -3,11 +3,13 @@
 import { qualifiedKey } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
+import { addIds, idsOf } from '../../machine/queue-monitor/job-ids.ts'
 import { readerOf } from '../../machine/stream/commands/xreadgroup.ts'
 import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { readNotes } from '../../machine/stream/delivery/notes.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { JobQueue } from '../../machine/stream/jobs/job-queue.ts'
+import { WALKED_MAX } from '../../machine/stream/jobs/legacy/string-figures.ts'
 import { countsOf } from '../../machine/stream/jobs/listing.ts'
 import type { QueueRecord } from './census.ts'
 import { sumOf } from './report.ts'
@@ -19,6 +21,9 @@ import { likenessOf } from './unworked-queues.ts'
 
 /** A worker that has no job and does not wait for one still counts for so long, since it may be between two reads. */
 const WORKER_SILENCE_MS: Ms = 10_000
+
+/** The work of `idsOf`, in the units of slices.ts. */
+export const IDS_UNITS = 5 * WALKED_MAX
 
 export const NO_JOBS: JobFigures = {
   ...{ waiting: 0, running: 0, delayed: 0, dead: 0, furtherDead: 0 },
@@ -74,6 +79,11 @@ export function jobFiguresOf(key: string, tracker: ShardTracker, now: Ms): JobFi
   }
 }
 
+/** The ids take longer to count, so only the rows of a page get them. */
+export function withIds(jobs: JobFigures, key: string, tracker: ShardTracker): JobFigures {
+  return { ...jobs, ids: idsOf(tracker.keyspace, key) }
+}
+
 /** The figures of two partitions together. A worker is a consumer in every partition that it reads. */
 export function addJobFigures(a: JobFigures, b: JobFigures): JobFigures {
   return {
@@ -85,5 +95,6 @@ export function addJobFigures(a: JobFigures, b: JobFigures): JobFigures {
     rate: rounded(a.rate + b.rate),
     workers: Math.max(a.workers, b.workers),
     paused: a.paused || b.paused,
+    ...(a.ids && b.ids && { ids: addIds(a.ids, b.ids) }),
   }
 }

@@ -4,12 +4,15 @@ import { isUtf8 } from 'node:buffer'
 import { crc32c } from '../../base/crc32c.ts'
 import { bareKey, type Database, databaseOf, qualifiedKey } from '../../base/database.ts'
 import type { Labels } from '../../base/metrics.ts'
+import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
+import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
 import { figuresOf, type GroupFigures, roughNextId } from '../../machine/stream/delivery/figures.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { type QueueValue, queueAt } from './census.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import { byActivity, notableGroups, type RankedKey } from './notable.ts'
+import { type QueueIds, queuesWithIds } from './notable-ids.ts'
 import { itemsUpTo, notablePartitions } from './notable-partitions.ts'
 import { memberOf } from './partition-keys.ts'
 import type { ShardTracker } from './shard-tracker.ts'
@@ -34,6 +37,7 @@ type Choice = {
   readonly groups: readonly TrackedGroup[]
   /** The chosen keys, each qualified with its database. */
   readonly keys: readonly string[]
+  readonly ids: readonly QueueIds[]
 }
 
 type GroupSample = {
@@ -50,6 +54,7 @@ type Scrape = {
   readonly stuck: number
   readonly groups: readonly GroupSample[]
   readonly queues: readonly { readonly labels: Labels; readonly value: QueueValue }[]
+  readonly ids: readonly { readonly labels: Labels; readonly ids: JobIds }[]
 }
 
 /** Name, help, and the value of a sample; undefined: it has none. */
@@ -123,6 +128,25 @@ const OF_QUEUES: readonly Family<Scrape['queues'][number]>[] = [
   ],
 ]
 
+const OF_IDS: readonly Family<Scrape['ids'][number]>[] = [
+  ['queue_ids', 'Ids of jobs that a queue remembers, including strings.', ({ ids }) => ids.count],
+  [
+    'queue_id_strings',
+    'Ids of a queue that are strings, which take far more memory. An estimate.',
+    ({ ids }) => ids.strings,
+  ],
+  [
+    'queue_ids_memory_bytes',
+    'Memory that the ids of a queue take on each replica.',
+    ({ ids }) => ids.memoryBytes,
+  ],
+  [
+    'queue_ids_disk_bytes',
+    'Disk space that the table of ids of a queue takes on each replica.',
+    ({ ids }) => ids.diskBytes,
+  ],
+]
+
 /** A name (latin1) as text. One that is cut or is no UTF-8 ends with its checksum, so that labels stay distinct. */
 function labelOf(name: string): string {
   if (name.length <= LABEL_MAX && /^[ -~]*$/.test(name)) return name
@@ -141,6 +165,13 @@ function keyLabels(key: string, value: QueueValue): Labels {
   return { stream: labelOf(rest === '' ? queue : `{${queue}}${rest}`), partition: String(index) }
 }
 
+function queueLabels(key: string): Labels {
+  const partition = partitionOfKey(key)
+  return partition?.rest === ''
+    ? { stream: labelOf(partition.queue), partition: String(partition.index) }
+    : { stream: labelOf(key) }
+}
+
 /** Database 0 has none, so the series of a cluster are as without databases. */
 function databaseLabel(database: Database): Labels {
   return database === 0 ? {} : { database: String(database) }
@@ -148,7 +179,7 @@ function databaseLabel(database: Database): Labels {
 
 class Scraper {
   readonly #context: QueueMetricsContext
-  #choice: Choice = { stuck: 0, omitted: 0, groups: [], keys: [] }
+  #choice: Choice = { stuck: 0, omitted: 0, groups: [], keys: [], ids: [] }
   #isChoosing = false
 
   constructor(context: QueueMetricsContext) {
@@ -160,7 +191,7 @@ class Scraper {
     const trackers = queues.trackers()
     if (!this.#isChoosing) this.#begin(trackers)
     const now = Math.floor(ports.clock.now())
-    const { stuck, omitted, groups, keys } = this.#choice
+    const { stuck, omitted, groups, keys, ids } = this.#choice
     const trackerOf = (database: Database, key: string): ShardTracker | undefined =>
       trackers.find(
         ({ keyspace }) => keyspace.number === database && queueAt(keyspace, key) !== null,
@@ -168,6 +199,10 @@ class Scraper {
     return {
       stuck,
       omitted,
+      ids: ids.map(({ database, key, ids }) => ({
+        labels: { ...queueLabels(key), ...databaseLabel(database) },
+        ids,
+      })),
       groups: groups.flatMap(row => {
         const { database, key, name, group } = row
         const tracker = trackerOf(database, key)
@@ -227,11 +262,14 @@ class Scraper {
     const members = itemsUpTo(partitions.streams, seriesMax).map(({ tracker, key }) =>
       qualifiedKey(tracker.keyspace.number, key),
     )
+    const chosen = [...new Set([...keys, ...members])]
+    const ids = yield* queuesWithIds(trackers, chosen, seriesMax, slicer)
     this.#choice = {
       stuck: stuck + partitions.stuck,
       omitted: partitions.groups.total - rows.length + partitions.streams.total - members.length,
       groups: [...groups, ...rows],
-      keys: [...new Set([...keys, ...members])],
+      keys: chosen,
+      ids,
     }
   }
 }
@@ -268,6 +306,7 @@ export function exposeQueues(context: QueueMetricsContext): void {
   for (const [name, ...rest] of OF_GROUPS)
     expose([`group_${name}`, ...rest], ({ groups }) => groups)
   for (const family of OF_QUEUES) expose(family, ({ queues }) => queues)
+  for (const family of OF_IDS) expose(family, ({ ids }) => ids)
   metrics.gauge({
     name: 'partition_series_omitted',
     help: 'Streams and groups of partitions for which node.queues.series_max leaves no room.',

@@ -7,11 +7,12 @@ import { isError } from '../../machine/command.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
 import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
-import { decodeRecord, recordKeyOf } from '../../machine/stream/jobs/record.ts'
+import { inspectRecord } from '../../machine/stream/jobs/records.ts'
+import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
 import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
-import { jobFiguresOf, jobQueueOf, NO_JOBS } from './job-figures.ts'
+import { IDS_UNITS, jobFiguresOf, jobQueueOf, NO_JOBS, withIds } from './job-figures.ts'
 import { type KeyVisibility, matchCost } from './key-visibility.ts'
 import { eachMember } from './members.ts'
 import { completeJobQueues } from './older-job-queues.ts'
@@ -166,16 +167,22 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
 
 function jobRowOf(candidate: Candidate, sort: Sort, partContext: PartContext): Queue {
   const { key, record, tracker, jobs = jobFiguresOf(key, tracker, partContext.now) } = candidate
-  return { ...rowOf(candidate, sort, partContext), ...(key !== record.key && ONLY_SIZE), jobs }
+  return {
+    ...rowOf(candidate, sort, partContext),
+    ...(key !== record.key && ONLY_SIZE),
+    jobs: withIds(jobs, key, tracker),
+  }
 }
 
 /** A queue that has only delayed jobs has no stream yet, so the stream where they wait stands for it. */
 function knowsJob({ keyspace }: ShardTracker, key: string, id: string | null): boolean {
   if (id === null) return true
   const queues = new Set([key, key.replace(/^\{([^}]+)\}:later$|:later$/, '$1')])
-  return [...queues].some(
-    queue => decodeRecord(queue, keyspace.inspect(recordKeyOf(queue, id) ?? '')) !== null,
-  )
+  return [...queues].some(queue => {
+    const knows = (): boolean => inspectRecord(keyspace, queue, id) !== null
+    // A report cannot wait for the disk, and a lookup goes there only if the hash of the id is in the table.
+    return JobTable.of(keyspace, queue)?.stream.orElse(knows, true) ?? knows()
+  })
 }
 
 function* eachNamed(
@@ -212,11 +219,12 @@ function* sharesOf(
     if (record === null || !isQueue(tracker.keyspace, record)) return
     const plain = plainRowOf(record, tracker, partContext)
     const hasJobs = type === 'jobs' && member.rest === ''
-    const row = hasJobs ? { ...plain, jobs: jobFiguresOf(key, tracker, partContext.now) } : plain
+    const jobs = hasJobs && withIds(jobFiguresOf(key, tracker, partContext.now), key, tracker)
+    const row = jobs ? { ...plain, jobs } : plain
     const isUnlisted = holderOfName(member, partContext) !== null
     shares.add(shareOfMember(row, member, knowsJob(tracker, key, job), isUnlisted))
     const cost = SHARE_UNITS + measureCost(record, tracker) + matchCost(job ?? '', ROW_UNITS)
-    if (partContext.slicer.spend(cost)) yield
+    if (partContext.slicer.spend(cost + (hasJobs ? IDS_UNITS : 0))) yield
   })
   return { queueShares: shares.all(), groupShares: yield* groupSharesOf(partContext, selection) }
 }
@@ -281,7 +289,8 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   for (const candidate of top.first()) {
     if (!room.take(candidate.key)) return { ...part, next: CUT }
     queues.push((isOfJobs ? jobRowOf : rowOf)(candidate, sort, partContext))
-    if (slicer.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
+    const cost = ROW_UNITS * measureCost(candidate.record, candidate.tracker)
+    if (slicer.spend(cost + (isOfJobs ? IDS_UNITS : 0))) yield
   }
   return { ...part, next: null }
 }

@@ -92,7 +92,7 @@ const PLAIN_QUEUE = recordOf({
   node: TEXT,
 })
 /** All but `furtherDead` are about the group `workers`. */
-const JOB_FIGURES = recordOf({
+const JOB_COUNTS = recordOf({
   waiting: WHOLE,
   running: WHOLE,
   delayed: WHOLE,
@@ -102,6 +102,9 @@ const JOB_FIGURES = recordOf({
   workers: WHOLE,
   paused: FLAG,
 })
+const JOB_IDS = recordOf({ count: WHOLE, memoryBytes: WHOLE, diskBytes: WHOLE, strings: WHOLE })
+/** `ids` is absent in the part of a node with an older build. */
+const JOB_FIGURES = withOptional(JOB_COUNTS, { ids: JOB_IDS })
 export type JobFigures = ShapeValue<typeof JOB_FIGURES>
 export const QUEUE = withOptional(PLAIN_QUEUE, {
   ...OF_PARTITIONED,

@@ -11,7 +11,7 @@ export const JOB_QUEUES_SECTION: Section = {
   rows: [
     [
       'queues [pattern]',
-      "queues of jobs: waiting, running, delayed and dead jobs, rate and workers\n\nExample: slotcast ctl queues 'mail*' --sort dead",
+      "queues of jobs: waiting, running, delayed and dead jobs, rate, workers and ids\n\nExample: slotcast ctl queues 'mail*' --sort dead",
       [
         '--sort <figure>',
         'largest first (default: name)',
@@ -28,7 +28,7 @@ export const JOB_SECTION: Section = {
   rows: [
     [
       'jobs <queue> [state]',
-      'the counts and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules. Dead and done jobs come newest first.\nExits with 10 if the counts lack partitions that do not answer.',
+      'the counts, ids and settings of a queue, or its jobs in one state\n\nThe states are delayed, waiting, running, done, dead and schedules. Dead and done jobs come newest first.\nExits with 10 if the counts lack partitions that do not answer.',
       ['--count <n>', 'how many (default: 100)'],
       ['--after <cursor>', 'the cursor that the previous page printed'],
       ['--partitions', 'also the counts and the key of each partition'],
@@ -81,6 +81,11 @@ export const JOB_SECTION: Section = {
       ['--time-limit <time>', 'an attempt fails after this time; off: no limit'],
       ['--pause', 'begin no jobs until --resume'],
       ['--resume', 'resume a paused queue'],
+    ],
+    [
+      'shorten-ids <queue> <time>',
+      'shorten the time of the ids and results that a queue has now, also on a full node\n\nAn id is then free that long after its add. Later jobs have the time that their producer gives them.\nExample: slotcast ctl shorten-ids mail 1h',
+      ['--yes', 'do not ask'],
     ],
     [
       'delete-queue <queue>',

@@ -35,6 +35,7 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
       retryJob: noJob,
       removeJob: noJob,
     },
+    shortenJobIds: { ...absent, body: { rememberMs: 1_000 } },
     waitForJob: { ...job, query: { timeoutMs: 0 } },
     listJobs: { ...stream, query: { state: 'waiting' } },
     addJobs: { ...stream, body: { jobs: [{ data: '1' }] } },

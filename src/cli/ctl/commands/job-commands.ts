@@ -42,7 +42,7 @@ const MORE_PAGES_MAX = 3
 const NEWEST = 'newest:'
 /** A wait asks again after this time, so that a node that hangs is noticed. */
 const WAIT_SLICE_MS = 4_000
-/** A deletion visits every id and record. */
+/** A deletion visits every id that is a string, and so does a shortening. */
 const DELETE_MS = 600_000
 
 const LISTS = new Map<string, JobServiceListRequest['which']>([
@@ -64,6 +64,7 @@ export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   'retry-job': onQueue(retryJob),
   'remove-job': onQueue(removeJob),
   'configure-queue': onQueue(on => storeSettings(on).then(() => describeQueue(on))),
+  'shorten-ids': onQueue(shortenIds),
   'delete-queue': onQueue(deleteQueue),
 }
 
@@ -360,6 +361,29 @@ export async function storeSettings(on: OnQueue): Promise<void> {
   if (Object.values({ ...settings, groups, partitions }).every(value => value === undefined))
     refuse('configure-queue needs a setting: --help lists them')
   await on.cluster.request(service.configure, { queue: on.queue, settings, partitions })
+}
+
+async function shortenIds(on: OnQueue, time: string): Promise<void> {
+  const { flags, cluster, queue } = on
+  const remember = parseDuration('the time', time)
+  if (!flags.yes)
+    await confirm(
+      `${shownName(queue)} would forget ids and results after ${time}, and a job with such an id could be added again`,
+      'nothing was changed',
+    )
+  const { address } = cluster
+  await call(address, service.shorten, { queue, remember }, DELETE_MS).catch(error => {
+    if (codeOf(error) === STATUS.UNIMPLEMENTED)
+      refuse(`this needs cluster version ${TABLE_LEVEL}: see \`${flags.invocation} upgrade\``)
+    const failure = asOperational(address, error)
+    if (isTransient(error)) refuse(`${failure.message}. Run it again to shorten the rest`)
+    throw failure
+  })
+  show(
+    flags,
+    {},
+    () => `The present ids of ${shownName(queue)} expire ${time} after their add at the latest.`,
+  )
 }
 
 /** What a deletion takes, as far as the queue tells: one that is half deleted does not. */

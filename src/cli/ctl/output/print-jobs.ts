@@ -1,6 +1,7 @@
 // Jobs and their queues in the output of `slotcast ctl`. The facts are what `--json` prints, as in the JSON API.
 
 import { runningMsOf } from '../../../api/display.ts'
+import { spellBytes } from '../../../base/readable.ts'
 import { type Job, jobStateToJSON } from '../../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../../gen/slotcast/v1/job_service.ts'
 import { isoTime } from '../dead-letter.ts'
@@ -112,12 +113,14 @@ export function printJobs(jobs: readonly Job[]): string {
 
 export function jobQueueFacts({
   counts,
+  ids,
   deadOfGroups,
   settings,
   partitions,
 }: JobServiceDescribeResponse) {
   const figures = {
     counts,
+    ids: ids ?? null,
     deadOfGroups,
     partitions: partitions.map(({ key, counts, error }) => ({
       key,
@@ -153,6 +156,7 @@ export function printJobQueue(facts: QueueFacts, withPartitions: boolean): strin
     ...Object.entries<bigint>({ ...counts }).map(line),
     ...(dead.length === 0 ? [] : ['Dead jobs of further groups']),
     ...dead.map(([group, count]) => line([`${shownName(group)} `, count])),
+    ...idLines(facts),
     ...settingsLines(facts),
     ...(withPartitions ? ['', printPartitions(facts)] : []),
   ].join('\n')
@@ -173,6 +177,17 @@ function printPartitions({ counts: total, partitions, missing }: QueueFacts): st
     head,
     rows.map(row => row.slice(0, head.length)),
   )
+}
+
+function idLines({ ids }: QueueFacts): string[] {
+  if (!ids?.count) return []
+  const rows: Row[] = [
+    ['remembered', ids.count],
+    ['memory', spellBytes(Number(ids.memoryBytes))],
+    ['disk', spellBytes(Number(ids.diskBytes))],
+  ]
+  if (ids.strings > 0n) rows.push(['as strings', ids.strings])
+  return ['Ids', ...rows.map(line)]
 }
 
 function settingsLines({ settings, partitions, missing }: QueueFacts): string[] {

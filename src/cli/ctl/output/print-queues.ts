@@ -34,6 +34,7 @@ export function jobQueueRowFacts({ key, jobs, partitions, missingPartitions, unl
 export function printJobQueues(queues: readonly Queue[]): string {
   const hasFurther = queues.some(({ jobs }) => jobs?.furtherDead)
   const hasPartitions = queues.some(({ partitions }) => partitions > 0)
+  const hasIds = queues.some(({ jobs }) => jobs?.ids?.count)
   const rows = queues.map(queue => {
     const jobs = queue.jobs ?? QueueJobs.create()
     return [
@@ -42,13 +43,20 @@ export function printJobQueues(queues: readonly Queue[]): string {
       ...(hasFurther ? [`${jobs.furtherDead}`] : []),
       rateText(jobs.rate),
       `${jobs.workers}`,
+      ...(hasIds ? idCells(jobs) : []),
       jobQueueState(queue, jobs),
       ...(hasPartitions ? [partitionsText(queue) ?? '-'] : []),
     ]
   })
   const dead = hasFurther ? 'DEAD> DEAD-IN-GROUPS>' : 'DEAD>'
-  const head = `NAME WAITING> RUNNING> DELAYED> ${dead} JOBS/S> WORKERS> STATE`
+  const ids = hasIds ? ' IDS> ID-MEMORY> ID-DISK>' : ''
+  const head = `NAME WAITING> RUNNING> DELAYED> ${dead} JOBS/S> WORKERS>${ids} STATE`
   return columns([...head.split(' '), ...(hasPartitions ? ['PARTITIONS'] : [])], rows)
+}
+
+function idCells({ ids }: QueueJobs): string[] {
+  if (!ids?.count) return [ids ? '0' : '?', '-', '-']
+  return [`${ids.count}`, bytesText(ids.memoryBytes), bytesText(ids.diskBytes)]
 }
 
 function jobQueueState(queue: Queue, { paused, dead, furtherDead }: QueueJobs): string {

@@ -16,7 +16,7 @@ import { useQueues } from '../../state/queues.ts'
 import { pathWith, queuePath, route, setParameters } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { shortName } from '../../text/bytes.ts'
-import { count, rate } from '../../text/format.ts'
+import { count, rate, size } from '../../text/format.ts'
 import { patternOf } from '../../text/pattern.ts'
 import { createQueue } from './queue-actions.tsx'
 
@@ -119,6 +119,7 @@ function stateOf(queue: Queue): VNode {
 
 function columnsOf(queues: readonly Queue[]): (Column<Queue> | false)[] {
   const isMinor = true
+  const hasIds = queues.some(({ jobs }) => jobs?.ids?.count)
   return [
     {
       title: 'Name',
@@ -136,6 +137,12 @@ function columnsOf(queues: readonly Queue[]): (Column<Queue> | false)[] {
       isMinor,
       hint: 'Without further groups',
     }),
+    hasIds && figure('Ids', ({ jobs }) => count(jobs?.ids?.count), { isMinor }),
+    hasIds &&
+      figure('Id memory', ({ jobs }) => size(jobs?.ids?.memoryBytes), {
+        isMinor,
+        hint: 'What the ids take on each replica',
+      }),
     queues.some(({ partitions }) => partitions) &&
       figure('Partitions', partitionsText, { isMinor }),
   ]

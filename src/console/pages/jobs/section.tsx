@@ -12,6 +12,7 @@ import { pathWith, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { count, exactDuration } from '../../text/format.ts'
 import { DeadJobs, deadCountOf } from './dead.tsx'
+import { Ids } from './ids.tsx'
 import { JobDetail } from './job.tsx'
 import { JobList } from './list.tsx'
 import { Partitions } from './partitions.tsx'
@@ -121,6 +122,7 @@ export function JobSections({ queue, of, first }: Props): VNode {
         {id === '' && listed === 'dead' && <DeadJobs queue={queue} of={of} />}
         {id === '' && listed !== 'dead' && <JobList queue={queue} of={of} state={listed} />}
       </Section>
+      <Ids queue={queue} of={of} />
       {partitions.length > 0 && <Partitions partitions={partitions} />}
     </>
   )

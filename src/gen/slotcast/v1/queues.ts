@@ -8,6 +8,7 @@
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Duration } from "../../google/protobuf/duration.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { JobIds } from "./job.ts";
 
 export const protobufPackage = "slotcast.v1";
 
@@ -94,6 +95,8 @@ export interface QueueJobs {
   workers: bigint;
   /** Whether the queue, or one of its partitions, is paused. */
   paused: boolean;
+  /** Unset if a node with a part of the queue has an older build. */
+  ids: JobIds | undefined;
 }
 
 /** Something that is wrong with a group. */
@@ -751,7 +754,17 @@ export const Queue: MessageFns<Queue> = {
 };
 
 function createBaseQueueJobs(): QueueJobs {
-  return { waiting: 0n, running: 0n, delayed: 0n, dead: 0n, furtherDead: 0n, rate: 0, workers: 0n, paused: false };
+  return {
+    waiting: 0n,
+    running: 0n,
+    delayed: 0n,
+    dead: 0n,
+    furtherDead: 0n,
+    rate: 0,
+    workers: 0n,
+    paused: false,
+    ids: undefined,
+  };
 }
 
 export const QueueJobs: MessageFns<QueueJobs> = {
@@ -797,6 +810,9 @@ export const QueueJobs: MessageFns<QueueJobs> = {
     }
     if (message.paused !== false) {
       writer.uint32(64).bool(message.paused);
+    }
+    if (message.ids !== undefined) {
+      JobIds.encode(message.ids, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -878,6 +894,14 @@ export const QueueJobs: MessageFns<QueueJobs> = {
             message.paused = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.ids = JobIds.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -904,6 +928,7 @@ export const QueueJobs: MessageFns<QueueJobs> = {
       rate: isSet(object.rate) ? globalThis.Number(object.rate) : 0,
       workers: isSet(object.workers) ? BigInt(object.workers) : 0n,
       paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : false,
+      ids: isSet(object.ids) ? JobIds.fromJSON(object.ids) : undefined,
     };
   },
 
@@ -933,6 +958,9 @@ export const QueueJobs: MessageFns<QueueJobs> = {
     if (message.paused !== false) {
       obj.paused = message.paused;
     }
+    if (message.ids !== undefined) {
+      obj.ids = JobIds.toJSON(message.ids);
+    }
     return obj;
   },
 
@@ -951,6 +979,7 @@ export const QueueJobs: MessageFns<QueueJobs> = {
     message.rate = object.rate ?? 0;
     message.workers = (object.workers !== undefined && object.workers !== null) ? BigInt(object.workers) : 0n;
     message.paused = object.paused ?? false;
+    message.ids = (object.ids !== undefined && object.ids !== null) ? JobIds.fromPartial(object.ids) : undefined;
     return message;
   },
 };

@@ -84,6 +84,9 @@ xjob|discard 3 1.0.0 write noscript no_multi, key 2 RW DELETE
   Deletes a partition that has never had a job.
 xjob|drop 4 1.0.0 write noscript no_multi, key 2 RW DELETE
   Begins or ends the deletion of a partitioned queue.
+xjob|expire -5 1.0.0 write noscript no_multi, key 2 RW DELETE
+  Shortens the time of some ids of a queue that are strings.
+  O(N) where N is the number of ids, at most 1000.
 xjob|get -5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns the state, progress and result of a job.
 xjob|help 2 1.0.0 loading stale

@@ -40,6 +40,7 @@ function queueOf({ jobs, deadLetters, ...queue }: reports.Queue): messages.Queue
     jobs: jobs && {
       ...jobs,
       ...counts(jobs, 'waiting', 'running', 'delayed', 'dead', 'furtherDead', 'workers'),
+      ids: jobs.ids && counts(jobs.ids, 'count', 'memoryBytes', 'diskBytes', 'strings'),
     },
     diskBytes: BigInt(queue.diskBytes ?? 0),
     writeRate: queue.writeRate ?? undefined,

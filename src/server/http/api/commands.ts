@@ -2,7 +2,12 @@
 
 import type { Arg, Value } from '../../../api/value.ts'
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL, PARTITIONS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import {
+  JOBS_LEVEL,
+  PARTITIONS_LEVEL,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+} from '../../../base/level.ts'
 import type { Ms, NodeId } from '../../../base/types.ts'
 import type { Cancel, ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
 import { unanswered } from '../../../broker/forwarding/refusals.ts'
@@ -82,6 +87,10 @@ export class Commands {
 
   get sharesQueues(): boolean {
     return this.broker.map().level >= SHARED_QUEUES_LEVEL
+  }
+
+  get hasTables(): boolean {
+    return this.broker.map().level >= TABLE_LEVEL
   }
 
   get hasPartitions(): boolean {

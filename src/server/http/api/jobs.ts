@@ -22,7 +22,7 @@ import { missingIn } from './partitions.ts'
 import { bytesOf, cut } from './replies.ts'
 import { demandRights, mayUnder } from './rights.ts'
 
-/** A deletion visits every id and record. The console waits a little longer. */
+/** A deletion visits every id that is a string, and so does a shortening. The console waits a little longer. */
 const DELETE_MS: Ms = 55_000
 /** For the broker to give up on partitions. */
 const PARTIAL_MS: Ms = 7_000
@@ -121,6 +121,7 @@ export const jobHandlers = {
     )
     return {
       counts: found.counts,
+      ids: found.ids,
       deadOfGroups: commands.sharesQueues ? Object.fromEntries(found.deadOfGroups) : null,
       settings: settingsIn(found),
       partitions: found.partitions.map(({ key, counts, error }) => ({
@@ -140,6 +141,15 @@ export const jobHandlers = {
   },
 
   deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
+
+  async shortenJobIds({ commands, params, body }) {
+    const request = { ...body, queue: utf8(params.key) }
+    await commands.changeJobs<null>(
+      (jobs, caller, done) => jobs.shorten(caller, request, done),
+      DELETE_MS,
+    )
+    return {}
+  },
 
   async retryDeadJobs({ commands, params, query: { group }, body: { after = '' } }) {
     const request = { queue: utf8(params.key), group, count: RETRIED_PER_STEP, pageToken: after }

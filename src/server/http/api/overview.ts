@@ -59,7 +59,7 @@ export async function overviewOf(commands: Commands): Promise<Overview> {
   const facts = {
     problems: health?.problems ?? null,
     notes: health && [
-      ...health.warnings.map(({ text, advice }) => `${text}. ${advice}`),
+      ...health.warnings.map(({ text, advice }) => (advice ? `${text}. ${advice}` : text)),
       ...health.notes,
     ],
     findings: found?.findings ?? null,

@@ -30,6 +30,12 @@ const JOB_NEEDS = {
   configureJobQueue: all('XJOB DESCRIBE KEY', 'XGROUP CREATE KEY g 0', CFGSET, 'XCFGSET KEY PIN'),
   deleteJobQueue: all('XJOB PARTITIONS KEY', 'XJOB KEYS KEY 0', 'XJOB DROP KEY END', 'UNLINK KEY'),
   retryDeadJobs: all('XGROUP REDRIVE KEY g'),
+  shortenJobIds: all(
+    'XJOB PARTITIONS KEY',
+    'XJOB SHORTEN KEY 1',
+    'XJOB KEYS KEY 0',
+    'XJOB EXPIRE KEY 1 j',
+  ),
   listJobs: all('XJOB LIST KEY dead 0 1'),
   addJobs: all(XADD),
   getJob: all('XJOB GET KEY ID j'),
@@ -140,6 +146,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   if (id in JOB_NEEDS && !commands.hasJobs) return false
   if (id === 'deleteJobQueue' && !commands.hasPartitions) return false
   if (id === 'retryDeadJobs' && !commands.sharesQueues) return false
+  if (id === 'shortenJobIds' && !commands.hasTables) return false
   return lacking(commands, id, key) === null
 }
 

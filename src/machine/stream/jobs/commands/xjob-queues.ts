@@ -30,6 +30,7 @@ import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
 import { nameReply } from '../../commands/group-lookup.ts'
 import { companionOf, laterKeyOf, noCompanion } from '../../delivery/companions.ts'
 import { conversionFault, lastingSettingsOf, removePlainQueue } from '../conversion.ts'
+import { expireCommand } from '../legacy/shortening.ts'
 import { Ownership } from '../ownership.ts'
 import {
   badPartitionedName,
@@ -204,12 +205,17 @@ function keysOf(
   const candidates = from === 0 ? [...new Set(foremost)].filter(each => state.has(each)) : []
   let bytes = 0
   let rest = ''
-  const end = state.scan(from, KEYS_SCANNED_MAX, each => {
+  const visit = (each: string): void => {
     if (rest !== '' || foremost.includes(each) || !each.startsWith(prefix)) return
     bytes += each.length
     if (candidates.length < PAGE_KEYS_MAX && bytes < PAGE_BYTES_MAX) candidates.push(each)
     else rest = each
-  })
+  }
+  let end = from
+  for (let scanned = 0; scanned < KEYS_SCANNED_MAX && rest === ''; scanned += PAGE_KEYS_MAX) {
+    end = state.scan(end, PAGE_KEYS_MAX, visit)
+    if (end === 0) break
+  }
   const ownership = new Ownership(state, key)
   for (const each of candidates) {
     const owner = ownership.ownerOf(each, each.slice(prefix.length))
@@ -247,4 +253,5 @@ export const queueCommands: readonly CommandSpec[] = [
     level,
     query: keysOf,
   }),
+  expireCommand,
 ]

@@ -52,6 +52,7 @@ import {
 } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { keepFinishedOf } from '../keeping.ts'
+import { stringFiguresOf } from '../legacy/string-figures.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX, TABLE_CURSOR } from '../listing.ts'
 import {
   CURSOR_BYTES_MAX,
@@ -234,7 +235,14 @@ function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | nul
 
 function idFields({ state, key }: JobQueue): Record<string, number> {
   const { count, memoryBytes, diskBytes } = idFiguresOf(state, key)
-  return { ids: count, 'ids-memory': memoryBytes, 'ids-disk': diskBytes }
+  const strings = stringFiguresOf(state, key)
+  return {
+    ids: count,
+    'ids-memory': memoryBytes,
+    'ids-disk': diskBytes,
+    'id-strings': strings.count,
+    'id-strings-memory': strings.memoryBytes,
+  }
 }
 
 function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
@@ -449,6 +457,8 @@ const DEFINITION_HELP = [
 ]
 
 const TABLE_HELP = [
+  'EXPIRE <key> <milliseconds> <id> [<id> ...]',
+  '    Remember these ids, which are strings, and their results for at most this time.',
   'SHORTEN <key> <milliseconds>',
   '    Remember the present ids and results of a queue for at most this time.',
 ]
