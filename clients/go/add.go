@@ -19,6 +19,9 @@ const laterPrefix = "later:"
 
 const useRemove = "use Remove for a job that has arrived or runs, or to name a job by its own ID"
 
+// Unfinished is for the Unique of [AddOptions].
+const Unfinished = "unfinished"
+
 // AddMany has at most two steps of jobs under way, so that other calls for its queue get a turn.
 const addManyStep = 2048
 
@@ -40,26 +43,35 @@ type Added struct {
 	EntryID   string // as from Add
 	Duplicate bool   // the queue remembers its ID, and EntryID is that of the first job
 	Err       error  // why it was not added. With ErrInDoubt it may have been.
+	Replaced  bool   // it has taken the place of a delayed job with its ID, by the option Replace
 }
 
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
 // changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
-func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (_ string, err error) {
+func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
+	added, err := q.AddOne(ctx, data, options)
+	return added.EntryID, err
+}
+
+// AddOne is like [Queue.Add], but also tells whether the job was a duplicate, or has replaced another.
+func (q *Queue[T]) AddOne(ctx context.Context, data T, options *AddOptions) (_ Added, err error) {
 	wave, err := q.beginAdds(1)
 	if err != nil {
-		return "", err
+		return Added{Err: err}, err
 	}
 	defer func() { wave.end(1, err) }()
 	p, o := q.client.borrowPending(ctx), orZero(options)
 	if err := q.prepare(p, data, o); err != nil {
-		return "", err
+		return Added{Err: err}, err
 	}
 	if !q.wrapsAdds() {
-		return q.client.await(q.name, p)
+		job := p.job // the call is reused once it has ended
+		added := job.outcome(q.client.await(q.name, p))
+		return added, added.Err
 	}
 	w := q.wrap(p, data, o)
 	w.run()
-	return w.added.EntryID, w.added.Err
+	return w.added, w.added.Err
 }
 
 func (q *Queue[T]) beginAdds(count int) (*wave, error) {
@@ -161,8 +173,7 @@ func (q *Queue[T]) submitMany(all []*pending, added []Added, wave *wave) (starte
 		if ended == started {
 			break
 		}
-		id, failure := all[ended].wait()
-		added[ended], all[ended] = Added{id, all[ended].job.isDuplicate, failure}, nil
+		added[ended], all[ended] = all[ended].job.outcome(all[ended].wait()), nil
 	}
 	return started
 }

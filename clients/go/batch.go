@@ -26,6 +26,8 @@ const (
 
 var xadd, xaddMany, afterWord, noMkStream = []byte("XADD"), []byte("XADDMANY"), []byte("AFTER"), []byte("NOMKSTREAM")
 
+var tableWord, ping = []byte("TABLE"), [][]byte{[]byte("PING")}
+
 // A batch gives its buffer back only with a reply, which proves that no session is still encoding it.
 var packBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -38,20 +40,22 @@ type batch struct {
 	isChained bool   // the cluster keeps it behind its predecessor; otherwise it is one plain XADD
 	order     string // that it keeps busy in its lane, if any
 
-	producer *producer
-	mark     *pb.Producer
-	form     form
-	packed   *[]byte   // the entries of the last attempt, from packBuffers
-	attempt  *exchange // nil between attempts
-	attempts int
-	retryAt  time.Time
+	producer  *producer
+	mark      *pb.Producer
+	form      form
+	usesTable bool      // is decided with the form
+	packed    *[]byte   // the entries of the last attempt, from packBuffers
+	attempt   *exchange // nil between attempts
+	isAsking  bool      // the attempt only finds out the cluster version
+	attempts  int
+	retryAt   time.Time
 }
 
 // newBatch weighs an entry as 1, or as 2 if its reply can be a duplicate's, and a KiB as 1. So a call near the limits
 // of a command has its window to itself, and goes as the XADD that was checked.
 func newBatch(l *lane, calls []*pending, size int, isChained bool) *batch {
 	weight := len(calls)
-	if job := calls[0].job; job != nil && job.isTracked {
+	if calls[0].isTracked() {
 		weight *= 2
 	}
 	weight = max(weight, (len(l.key)+sizeOf(calls[0].head)+size)>>10)
@@ -79,8 +83,12 @@ func (b *batch) command(after uint64) [][]byte {
 		if b.form = many; len(b.calls) == 1 && after == 0 {
 			b.form = single
 		}
+		b.usesTable = b.calls[0].isTracked() && b.cluster.version.isAtLeast(tableVersion)
 	}
 	head := b.calls[0].head
+	if b.usesTable {
+		head = slices.Concat(head[:2], [][]byte{tableWord}, head[2:]) // it follows JOB and the time
+	}
 	argv := append(make([][]byte, 0, 8+len(head)+len(b.calls[0].fields)), xadd, []byte(b.lane.key))
 	if b.form == many {
 		argv[0], argv = xaddMany, append(argv, decimal(uint64(len(b.calls))))
@@ -164,10 +172,10 @@ func (b *batch) settle(reply any, version uint32) {
 func (b *batch) settleRun(calls []*pending, reply any, version uint32) {
 	l := b.lane
 	refusal, _ := reply.(*ReplyError)
-	first, isDuplicate := as[string](reply), false
+	first, effect := as[string](reply), int64(0)
 	pair := as[[]any](reply)
 	if len(pair) == 2 {
-		first, isDuplicate = as[string](pair[0]), pair[1] == int64(1)
+		first, effect = as[string](pair[0]), as[int64](pair[1])
 	}
 	dash := strings.LastIndexByte(first, '-') + 1
 	number, _ := strconv.ParseUint(first[dash:], 10, 64)
@@ -190,7 +198,7 @@ func (b *batch) settleRun(calls []*pending, reply any, version uint32) {
 			if id += l.suffix; job.isDelayed && pair == nil {
 				id = laterPrefix + id
 			}
-			if job.isDuplicate = isDuplicate; job.order != "" && b.isChained {
+			if job.effect = effect; job.order != "" && b.isChained {
 				l.orderedSerial = max(l.orderedSerial, p.serial)
 			}
 			job.queue.noteCheck(nil)

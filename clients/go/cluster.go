@@ -25,6 +25,8 @@ const (
 	epochTime = 3 * time.Second
 	// XADDMANY needs this cluster version.
 	batchesVersion = 15
+	// From this one on, a queue keeps the IDs of its jobs in a table.
+	tableVersion = 16
 )
 
 // cluster knows the nodes, and who leads which slot.
@@ -48,8 +50,22 @@ type cluster struct {
 	epochAt time.Time
 }
 
-// clusterVersion is the highest that a session has told. Nodes of release 0.4 and older tell 0.
-type clusterVersion struct{ plusOne atomic.Int64 }
+// clusterVersion is the highest that a node has told. Sessions of release 0.4 and older tell 0.
+type clusterVersion struct {
+	plusOne atomic.Int64
+	hasMap  atomic.Bool
+}
+
+// learnFromMap takes 0 from the nodes of release 0.5 and older, which only shows that there is no table.
+func (v *clusterVersion) learnFromMap(told uint32) {
+	if told > 0 {
+		v.learn(told)
+	}
+	v.hasMap.Store(true)
+}
+
+// decidesTable tells whether it is known if the cluster has tables of IDs.
+func (v *clusterVersion) decidesTable() bool { return v.hasMap.Load() || v.isKnown() }
 
 func (v *clusterVersion) learn(told uint32) {
 	for known := v.plusOne.Load(); known <= int64(told); known = v.plusOne.Load() {

@@ -80,4 +80,5 @@ func (c *cluster) start(seed string, topology *pb.Topology) {
 	}
 	c.mu.Unlock()
 	c.learnMembers(topology)
+	c.version.learnFromMap(topology.GetClusterVersion())
 }

@@ -181,9 +181,13 @@ func (l *lane) send(b *batch, index int, now time.Time) error {
 	if index > 0 && b.isChained {
 		after = l.batches[index-1].mark.Sequence
 	}
-	b.attempts++
 	b.attempt = &exchange{doubtSince: b.doubtSince, ended: func(e *exchange) { l.answered(b, e, after != 0) }}
-	b.attempt.call.Argv, b.attempt.call.Producer = b.command(after), b.mark
+	if b.isAsking = b.calls[0].isTracked() && !b.cluster.version.decidesTable(); b.isAsking {
+		b.attempt.call.Argv = ping // any answer tells the version, even a refusal
+	} else {
+		b.attempts++
+		b.attempt.call.Argv, b.attempt.call.Producer = b.command(after), b.mark
+	}
 	n.sharedSession().submit(b.attempt)
 	return nil
 }
@@ -199,8 +203,11 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 	b.attempt = nil
 	now := time.Now()
 	defer l.pump(now)
+	if b.isAsking && e.result != nil {
+		return
+	}
 	refusal, _ := err.(*ReplyError)
-	if refusal != nil && refusal.Reason == "NOT_UPGRADED" && b.form == many {
+	if refusal != nil && refusal.Reason == "NOT_UPGRADED" && (b.form == many || b.usesTable) {
 		refusal.retryDelay = time.Millisecond // the node's map lags behind the version that another has told
 	}
 	if err == nil || isOutcome(err) {
@@ -221,7 +228,7 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 		l.limit = 1
 		return
 	}
-	wait, final := b.failed(context.Background(), e.session.node, inDoubt, err)
+	wait, final := b.failed(context.Background(), e.session.node, inDoubt && !b.isAsking, err)
 	if final != nil {
 		l.fail(b, final)
 		return
@@ -302,7 +309,8 @@ func (l *lane) sweepBatches(now time.Time) {
 	// Marks rise along the lane, so a batch can get a new one only if all later batches can.
 	for i, mayRenumber := len(l.batches)-1, true; i >= first; i-- {
 		b := l.batches[i]
-		if b.attempt != nil && b.attempt.recall() {
+		if b.attempt != nil && (b.attempt.recall() || b.isAsking) {
+			b.attempt.withdraw()
 			b.attempt = nil
 		}
 		var late, left []*pending

@@ -217,7 +217,9 @@ func TestEachJobOfABatchHasItsOwnOutcome(t *testing.T) {
 	s.expect("2 XADDMANY q 1 AFTER 1 DELAY 1000 * 1 data 4").reply([]any{1, "2-0"})
 	first.reply([]any{2, []any{"1-0", 0}, 1, fails("ERR", "bad"), 1, []any{"1-0", 1}})
 	equal(t, next(t, ended).Error(), "jobs[2]: ERR bad")
-	equal(t, added, []Added{{"1-0", false, nil}, {"1-1", false, nil}, {Err: added[2].Err}, {"1-0", true, nil}, {"later:2-0", false, nil}})
+	equal(t, added, []Added{
+		{EntryID: "1-0"}, {EntryID: "1-1"}, {Err: added[2].Err}, {EntryID: "1-0", Duplicate: true}, {EntryID: "later:2-0"},
+	})
 }
 
 func TestAddManyStaysInItsWindowAndStopsAfterAFailure(t *testing.T) {

@@ -22,8 +22,8 @@ var (
 // Each function calls next once, and returns its error or another one. A second call does nothing and returns an error.
 // Returning nil without a call fails the add or the attempt, and so does a panic, as a [*PanicError].
 type Middleware struct {
-	// Add runs for each valid job of Add, AddAsync, AddMany, AddInTransaction and Run. Its next returns once the job is
-	// stored or has failed, and returning nil does not hide that failure.
+	// Add runs for each valid job of Add, AddOne, AddAsync, AddMany, AddInTransaction and Run. Its next returns once the
+	// job is stored or has failed, and returning nil does not hide that failure.
 	//
 	// For AddAsync and AddMany it runs in a goroutine of its own. The caller waits until next is called, so the jobs
 	// keep their order.
@@ -44,6 +44,7 @@ type Adding struct {
 	// These are set once next has succeeded.
 	EntryID   string
 	Duplicate bool
+	Replaced  bool
 }
 
 // Handling is one attempt of a job. Changing it has no effect on the handler.

@@ -41,7 +41,14 @@ type addition struct {
 	bounce  error // why its key has not taken it, until a node has named the queue's keys
 	bounces int
 
-	isDuplicate bool
+	effect int64 // from the reply
+}
+
+// The effects of an add, other than a new job.
+const effectDuplicate, effectReplaced = 1, 2
+
+func (a *addition) outcome(entryID string, err error) Added {
+	return Added{EntryID: entryID, Duplicate: a.effect == effectDuplicate, Replaced: a.effect == effectReplaced, Err: err}
 }
 
 // prepare checks a job, and encodes it into a call.
@@ -77,6 +84,9 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 		}
 	}
 	p.job = &addition{queue: q, order: o.Order, isDelayed: arrival != nil, isTracked: o.ID != ""}
+	if o.Replace {
+		p.job.order = cmp.Or(o.Order, o.ID) // as the broker has it
+	}
 	p.job.isRecent, p.job.schedule = o.ID != "" || o.SkipIfWaiting, q.scheduleOf(payload, &o)
 	if key := cmp.Or(o.Order, o.ID, o.Every.Name); key != "" {
 		p.job.turn, p.job.hasTurn = crc32.ChecksumIEEE([]byte(key)), true
@@ -93,6 +103,11 @@ func (q *Queue[T]) payloadOf(data T) ([]byte, error) {
 		return nil, invalid("JSON cannot hold the data: %w", err)
 	}
 	return payload, nil
+}
+
+// checkOwnID is for calls that make up a missing ID, which no other job could ever have.
+func (o AddOptions) checkOwnID() error {
+	return (&AddOptions{ID: o.ID, Unique: o.Unique, Replace: o.Replace}).checkFields()
 }
 
 // explain names the cluster version if that may be why a job is refused. A node of release 0.3 takes an option that it

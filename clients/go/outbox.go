@@ -33,7 +33,7 @@ func (q *Queue[T]) AddInTransaction(ctx context.Context, tx any, data T, options
 		o.ID = id
 	}
 	exec, err := executorOf(tx)
-	if err := cmp.Or(q.err, err); err != nil {
+	if err := cmp.Or(q.err, err, orZero(options).checkOwnID()); err != nil {
 		return "", err
 	}
 	row, err := q.rowOf(id, data, o)
@@ -114,6 +114,8 @@ func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 		return nil, invalid("OutboxTable must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
 	case q.options.Partitions > partitionsMax:
 		return nil, invalid("a queue has at most %d Partitions", partitionsMax)
+	case o.Unique != "" && o.Unique != Unfinished:
+		return nil, invalid("Unique is %.40q, and can only be %q", o.Unique, Unfinished)
 	case o.At.UTC().Year() >= 10000:
 		return nil, invalid("At must be before the year 10000")
 	}

@@ -154,6 +154,8 @@ func (p *pending) isCalledOff() bool {
 	return p.job != nil && p.job.failed != nil && p.job.failed.Load()
 }
 
+func (p *pending) isTracked() bool { return p.job != nil && p.job.isTracked }
+
 func (p *pending) order() string {
 	if p.job == nil {
 		return ""

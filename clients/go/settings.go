@@ -48,6 +48,14 @@ type QueueInfo struct {
 	Settings     *QueueSettings  // nil until a worker or Configure has set the queue up
 	Partitions   []PartitionInfo // nil for a plain queue
 	DeadOfGroups map[string]int  // how many dead jobs each further group has
+	IDs          *JobIDs         // nil below cluster version 16
+}
+
+// JobIDs are the IDs that a queue remembers, and what they cost on each replica.
+type JobIDs struct {
+	Count                  int64
+	MemoryBytes, DiskBytes int64
+	Strings                int64 // so many of them are keys, which take far more memory. It may be an estimate.
 }
 
 // JobCounts are the numbers of jobs by state.
@@ -81,6 +89,9 @@ func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
 	}
 	for group, dead := range response.DeadOfGroups {
 		info.DeadOfGroups[group] = int(dead)
+	}
+	if ids := response.Ids; ids != nil {
+		info.IDs = &JobIDs{int64(ids.Count), int64(ids.MemoryBytes), int64(ids.DiskBytes), int64(ids.Strings)}
 	}
 	if s := response.Settings; s != nil {
 		info.Settings = &QueueSettings{

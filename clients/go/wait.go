@@ -26,7 +26,7 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 	if o.Every != (Schedule{}) {
 		return invalid("Run cannot wait for a job with Every")
 	}
-	if err := cmp.Or(checkResult(result), checkNames(&pb.JobServiceWaitRequest{Queue: q.name, Id: o.ID})); err != nil {
+	if err := cmp.Or(checkResult(result), o.checkOwnID(), checkNames(&pb.JobServiceWaitRequest{Queue: q.name, Id: o.ID})); err != nil {
 		return err
 	}
 	if deadline, ok := ctx.Deadline(); ok && o.ID == "" {

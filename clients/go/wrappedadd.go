@@ -84,13 +84,13 @@ func (w *wrappedAdd) run() {
 	}
 	w.added.Err = errExited
 	err := around(p.ctx, c.middleware.Add, w.job, func(ctx context.Context) error {
-		if stored.EntryID, stored.Err = store(ctx); stored.Err == nil {
-			stored.Duplicate = p.job.isDuplicate
-			w.job.EntryID, w.job.Duplicate = stored.EntryID, stored.Duplicate
+		if stored = p.job.outcome(store(ctx)); stored.Err == nil {
+			w.job.EntryID, w.job.Duplicate, w.job.Replaced = stored.EntryID, stored.Duplicate, stored.Replaced
 		}
 		return stored.Err
 	})
-	w.added = Added{stored.EntryID, stored.Duplicate, cmp.Or(err, stored.Err)}
+	w.added = stored
+	w.added.Err = cmp.Or(err, stored.Err)
 }
 
 // addFields completes a prepared job with its further fields.
@@ -112,7 +112,7 @@ func (c *Client) addFields(p *pending, queue string, given map[string]string, re
 // furtherFields checks the fields of the middleware, and joins them with those of the propagator that remain.
 func (c *Client) furtherFields(ctx context.Context, given map[string]string, recurs bool) (map[string]string, error) {
 	for name, value := range given {
-		if slices.Contains(ownFields, name) {
+		if isOwnField(name) {
 			return nil, invalid("a middleware cannot set the field %q, which is the job's own", name)
 		}
 		if name == "" || !utf8.ValidString(name) || !utf8.ValidString(value) {
@@ -126,7 +126,7 @@ func (c *Client) furtherFields(ctx context.Context, given map[string]string, rec
 	if c.propagator != nil {
 		c.propagator.Inject(ctx, fields)
 		maps.DeleteFunc(fields, func(name, _ string) bool {
-			return slices.Contains(ownFields, name) || name == "tracestate" && given["traceparent"] != ""
+			return isOwnField(name) || name == "tracestate" && given["traceparent"] != ""
 		})
 	}
 	if maps.Copy(fields, given); len(fields) > furtherFieldsMax {
