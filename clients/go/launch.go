@@ -6,18 +6,22 @@
 package slotcast
 
 import (
+	"runtime"
 	"sync/atomic"
 	"time"
 )
 
-// The outcomes of a frame's first jobs wait at most this long for the others to begin.
-const gatherTime = 2 * time.Millisecond
+// A frame with so many jobs comes from a backlog. Their outcomes wait for each other until gatherTime after its arrival,
+// since each piece of it that is reported alone costs the nodes a write.
+const gatherJobs, gatherTime = 64, 4 * time.Millisecond
 
 type launch struct {
-	worker   *worker
-	attempts []*attempt // nil once taken
-	taken    atomic.Int64
-	hasSpare atomic.Bool
+	attempts   []*attempt // nil once taken
+	taken      atomic.Int64
+	hasSpare   atomic.Bool
+	goroutines atomic.Int64
+	since      time.Time
+	over       signal
 }
 
 func (w *worker) launch(arrived []*attempt) {
@@ -26,37 +30,47 @@ func (w *worker) launch(arrived []*attempt) {
 			a.finish(released(0))
 		}
 	} else if len(arrived) > 0 {
-		w.launches.Add(1)
-		go (&launch{worker: w, attempts: arrived}).run()
+		l := &launch{attempts: arrived}
+		if len(arrived) >= gatherJobs {
+			l.since, l.over = time.Now(), newSignal()
+			w.gathering.Store(l)
+		}
+		l.spawn()
 	}
 }
 
+func (l *launch) spawn() {
+	l.goroutines.Add(1)
+	go l.run()
+}
+
 func (l *launch) run() {
+	defer func() {
+		if l.goroutines.Add(-1) == 0 {
+			l.over.raise()
+		}
+	}()
 	l.hasSpare.Store(false)
 	count := int64(len(l.attempts))
 	for taken := l.taken.Add(1); taken <= count; taken = l.taken.Add(1) {
-		if taken == count {
-			l.worker.launches.Add(-1)
-		} else if !l.hasSpare.Load() && !l.hasSpare.Swap(true) {
-			go l.run()
+		if taken < count && !l.hasSpare.Load() && !l.hasSpare.Swap(true) {
+			l.spawn()
 		}
 		a := l.attempts[taken-1]
 		l.attempts[taken-1] = nil
 		a.run()
 	}
-	l.worker.launched.raise()
 }
 
-// gather keeps a series of short jobs in one frame, since each piece of it costs the nodes a command.
+// gather lets other jobs join the next frame.
 func (w *worker) gather() {
-	select {
-	case <-w.launched:
-	default:
+	l := w.gathering.Swap(nil)
+	if l == nil {
+		runtime.Gosched()
+		return
 	}
-	if w.launches.Load() > 0 {
-		select {
-		case <-w.launched:
-		case <-time.After(gatherTime):
-		}
+	select {
+	case <-l.over:
+	case <-time.After(gatherTime - time.Since(l.since)):
 	}
 }

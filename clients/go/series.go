@@ -18,7 +18,12 @@ const skippedVarints = 3
 var errBadSeries = errors.New("it has sent a malformed series of jobs")
 
 // attemptsOf leaves the worker and the context of each attempt unset.
-func attemptsOf(jobs []*pb.LeasedJob) (all []*attempt, _ error) {
+func attemptsOf(jobs []*pb.LeasedJob) ([]*attempt, error) {
+	count := 0
+	for _, job := range jobs {
+		count += max(int(min(job.Series.GetCount(), concurrencyMax)), 1)
+	}
+	all := make([]*attempt, 0, min(count, concurrencyMax))
 	for _, job := range jobs {
 		if job.Series == nil {
 			all = append(all, &attempt{leased: job, ownID: []byte(job.Id), data: job.Data})

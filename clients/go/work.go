@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -127,10 +128,11 @@ func Work[T any](
 	}
 	w := &worker{client: queues[0].client, options: o, open: open, slot: queues[0].slot()}
 	w.queueName = func(label string) string { return byName[label].name }
+	keys := flatKeysOf(reflect.TypeFor[T]())
 	w.bind = func(a *attempt) (func(context.Context) error, error) {
 		q, entry := byName[a.leased.Queue], a.entry()
 		job := Job[T]{ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery), Queue: q.name, attempt: a}
-		if err := unmarshal(a.data, &job.Data); err != nil {
+		if err := keys.unmarshal(a.data, &job.Data); err != nil {
 			return nil, fmt.Errorf("the data is %w", err)
 		}
 		if err := q.validate(job.Data); err != nil {

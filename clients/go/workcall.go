@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -156,7 +155,6 @@ func (w *worker) send(ctx context.Context, call stream, open *pb.WorkOpen) {
 		select {
 		case <-w.wakeSend:
 			w.gather()
-			runtime.Gosched() // lets other jobs join the frame
 		case <-ctx.Done():
 			return
 		}

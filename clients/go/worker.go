@@ -23,8 +23,7 @@ type worker struct {
 
 	taking              context.Context // ends when the shutdown begins
 	wakeSend, wakeDrain signal
-	launches            atomic.Int64 // the frames with jobs that have not begun
-	launched            signal       // a goroutine has found no further job
+	gathering           atomic.Pointer[launch] // the one that the next frame waits for, if any
 
 	// These belong to the goroutine that makes the calls.
 	slot     int       // where they go
@@ -52,7 +51,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	host, _ := os.Hostname()
 	w.open.Worker = fmt.Sprintf("%.200s-%d-%s", strings.ToValidUTF8(host, "?"), os.Getpid(), rand.Text()[:8])
 	w.held, w.progress = newHeld(), map[string][]byte{}
-	w.wakeSend, w.wakeDrain, w.launched = newSignal(), newSignal(), newSignal()
+	w.wakeSend, w.wakeDrain = newSignal(), newSignal()
 	var stopTaking context.CancelFunc
 	w.taking, stopTaking = untilEither(ctx, w.client.closing)
 	defer stopTaking()
