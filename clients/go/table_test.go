@@ -4,6 +4,7 @@ package slotcast
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"os"
@@ -75,6 +76,22 @@ func TestUniqueAndReplaceNeedAnIDOfTheCaller(t *testing.T) {
 			equal(t, errors.Is(err, ErrInvalid) && strings.HasSuffix(err.Error(), "needs an ID"), true)
 		}
 	}
+}
+
+// notingTx keeps the values of the last statement.
+type notingTx struct{ args []any }
+
+func (*notingTx) Commit() error { return nil }
+
+func (tx *notingTx) ExecContext(_ context.Context, _ string, args ...any) (sql.Result, error) {
+	tx.args = args
+	return nil, nil
+}
+
+func TestARowOfTheOutboxHasUniqueAndReplace(t *testing.T) {
+	q, tx := NewQueue[int](newFake(t).connect(t), "q", nil), &notingTx{}
+	check(t, second(q.AddInTransaction(t.Context(), tx, 1, &AddOptions{ID: "a", Unique: Unfinished, Replace: true})))
+	equal(t, tx.args, []any{"q", "1", "a", nil, nil, `{"replace":true,"unique":"unfinished"}`})
 }
 
 func TestAUniqueJobKeepsItsIDOnlyUntilItIsDone(t *testing.T) {

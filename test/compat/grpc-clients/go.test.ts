@@ -10,11 +10,14 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection } from '../../chaos/connection.ts'
+import { slotcast } from '../../chaos/operator.ts'
+import { awaitReplayed } from '../../chaos/replayed.ts'
 import {
   earlierBuild,
   NO_EARLIER_BUILD,
   programIn,
   RELEASE_0_4,
+  RELEASE_0_5,
 } from '../../support/earlier-build.ts'
 import { ONLY_FULL } from '../../support/full.ts'
 import { soon } from './job-cases.ts'
@@ -100,4 +103,29 @@ test('the client in Go appends and adds at a cluster of release 0.4', {
   const tests =
     '-run=TestOrderThroughFaults|TestConcurrentAppends|TestDuplicatesAnd|TestRedrive|TestDeadLettersOf|TestJobsForLater|TestOrderedAdds'
   await LocalCluster.run({ main: programIn(root) }, cluster => goTest(cluster, [tests]).passed)
+})
+
+test('the client in Go adds and works while a cluster of release 0.5 is upgraded', {
+  skip: skip || ONLY_FULL,
+}, async t => {
+  const root = earlierBuild(RELEASE_0_5)
+  if (root === null) return t.skip(NO_EARLIER_BUILD)
+  await LocalCluster.run({ main: programIn(root) }, async cluster => {
+    await goTest(cluster, ['-run=TestNoJobOfABacklog']).passed
+    const { output, passed } = goTest(cluster, ['-run=TestAClientOutlastsAnUpgrade'], {
+      SLOTCAST_TEST_UPGRADE: '1',
+    })
+    const upgrade = async (): Promise<void> => {
+      await once(output, 'data')
+      for (const node of cluster.nodes) {
+        await node.terminate()
+        node.start()
+        await awaitReplayed(cluster, node.number)
+      }
+      const address = cluster.grpcAddress(1)
+      const { code, text } = await slotcast('ctl', 'upgrade', '--apply', '--address', address)
+      assert.equal(code, 0, text)
+    }
+    await Promise.all([passed, upgrade()])
+  })
 })

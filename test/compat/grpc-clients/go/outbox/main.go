@@ -89,6 +89,8 @@ func writeRows(pool, tx any) {
 		"ID has a NUL": {ID: "\x00"}, "Order has": {Order: "\xff"}, "negative": {Delay: -1}, "delayMs": {Delay: 101 * year},
 		"timeoutMs": {Timeout: 101 * year}, "year 10000": {At: year10000}, "needs Every": {SkipIfWaiting: true},
 		"needs an ID": {Every: often, KeepResult: true}, "cannot have an ID": {Every: often, ID: "a"},
+		"Unique needs an ID": {Unique: slotcast.Unfinished}, "Replace needs an ID": {Replace: true},
+		"can only be": {ID: "a", Unique: "always"},
 	} {
 		refuses(rows, tx, data, o, cause)
 	}
