@@ -28,6 +28,7 @@ export type Context = {
     /** Of Kafka's producer, and of our nodes. Kafka's share group gets half as much. */
     readonly warmUpSeconds: number
   }
+  readonly ids: { readonly jobs: number; readonly parts: readonly string[] }
   readonly releaseRows: readonly string[]
   /** Only to see that it runs. */
   readonly isQuick: boolean

@@ -26,6 +26,7 @@ import { floorPhase } from './phase-floor.ts'
 import { flowsPhase } from './phase-flows.ts'
 import { historyPhase, neighboursPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
+import { IDS_PARTS, idsPhase } from './phase-ids.ts'
 import { javaPhase } from './phase-java.ts'
 import { jobsPhase, workerPhase } from './phase-jobs.ts'
 import { KAFKA_ROWS, kafkaPhase } from './phase-kafka.ts'
@@ -53,6 +54,8 @@ const QUICK_ENTRIES = 20_000
 /** At a low rate it takes long until the code is compiled. */
 const FLOWS_WARM_UP_SECONDS = 40
 const FLOW_NAMES = Object.keys(FLOWS)
+const IDS_JOBS = 20_000_000
+const QUICK_IDS_JOBS = 100_000
 const HISTORY_GIB = 10
 const QUICK_HISTORY_GIB = 0.05
 const BACKLOG_ROWS = Object.keys(SHAPES)
@@ -77,6 +80,8 @@ type Flags = {
   flowsBaseline?: string
   flowsSeconds?: number
   flowsWarmUp?: number
+  idsJobs?: number
+  idsParts: readonly string[]
   historyGib?: number
   historyValueBytes: number
   historyWithout: readonly string[]
@@ -116,6 +121,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   migrate: migratePhase,
   backup: backupPhase,
   history: historyPhase,
+  ids: idsPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
   neighbours: neighboursPhase,
@@ -206,6 +212,8 @@ function flagsOf(): Flags {
       namesOf(HISTORY_PARTS),
       [],
     )
+    .option('--ids-jobs <n>', `jobs of the phase ids (default: ${IDS_JOBS})`, whole(100_000, 1e9))
+    .option('--ids-parts <list>', `of ${IDS_PARTS.join(', ')}`, namesOf(IDS_PARTS), [])
     .option('--backlogs-rows <list>', `of ${BACKLOG_ROWS.join(', ')}`, namesOf(BACKLOG_ROWS), [])
     .option('--backlogs-steps <list>', `of ${BACKLOG_STEPS.join(', ')}`, namesOf(BACKLOG_STEPS), [])
     .option('--backlogs-rate <n>', 'MiB a second; 0: unpaced', whole(0, 1024), 4)
@@ -266,6 +274,10 @@ function contextOf(flags: Flags, rows: Row[], failures: string[]): Context {
       plan: planOf(flags, KAFKA_PLAN),
       warmUpSeconds:
         flags.kafkaWarmUp ?? (flags.quick === true ? QUICK.warmUpSeconds : KAFKA_WARM_UP_SECONDS),
+    },
+    ids: {
+      jobs: flags.idsJobs ?? (flags.quick === true ? QUICK_IDS_JOBS : IDS_JOBS),
+      parts: chosenOf(IDS_PARTS, flags.idsParts),
     },
     releaseRows: chosenOf(RELEASE_ROWS, flags.releaseRows),
     entries: flags.quick === true ? QUICK_ENTRIES : ENTRIES,

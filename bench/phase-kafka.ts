@@ -25,6 +25,7 @@ import {
   KEY,
   type Site,
   worker,
+  workerIn,
 } from './kafka/our-loads.ts'
 import {
   APPENDS_IN_FLIGHT,
@@ -35,8 +36,9 @@ import {
   type Language,
   startAppends,
 } from './libraries/appends.ts'
+import { workersCommand } from './libraries/workers.ts'
 import { untilCalm } from './processes.ts'
-import { least, makeRow } from './report.ts'
+import { type Bound, least, makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
 
 type KafkaLoad = 'produce' | 'share'
@@ -46,12 +48,36 @@ export type Race = {
   readonly peer: KafkaLoad
   /** The least ratio of the rates. */
   readonly target?: number
+  /** The least ratio of the rate to that of the last release, if it must be faster. */
+  readonly gain?: number
+  /** The language of the worker that `ours` starts. */
+  readonly workerIn?: Language
   /** A language has a program that appends. */
   readonly ours: Language | ((site: Site) => Promise<Contender>)
 }
 
-function appends({ cluster, client }: Site): Promise<Contender> {
+function appends({ cluster, client }: Pick<Site, 'cluster' | 'client'>): Promise<Contender> {
   return appendsContender(cluster, KEY, time => appendBy(client, KEY, APPENDS_IN_FLIGHT, time))
+}
+
+function workRaces(language: Language, name: string): Record<string, Race> {
+  const common = {
+    peer: 'share',
+    workerIn: language,
+    ...(language === 'python' && { gain: 2 }),
+  } as const
+  return {
+    [`work-${language}`]: {
+      ...common,
+      what: `jobs done in ${name}`,
+      ours: site => workerIn(language, site, false),
+    },
+    [`work-ids-${language}`]: {
+      ...common,
+      what: `jobs with ids done in ${name}`,
+      ours: site => workerIn(language, site, true),
+    },
+  }
 }
 
 export const RACES: Readonly<Record<string, Race>> = {
@@ -84,7 +110,20 @@ export const RACES: Readonly<Record<string, Race>> = {
     ours: site => worker(site, false),
   },
   'work-ids': { what: 'jobs with ids done', peer: 'share', ours: site => worker(site, true) },
+  ...workRaces('go', 'Go'),
+  ...workRaces('java', 'Java'),
+  ...workRaces('python', 'Python'),
 }
+/** The least rate of a row, divided by that of the row `work`. */
+const SHARES_OF_WORK = {
+  'work-ids': 0.5,
+  'work-go': 0.9,
+  'work-ids-go': 0.5,
+  'work-java': 0.9,
+  'work-ids-java': 0.5,
+}
+/** The most CPU time of the nodes for a job with an id, divided by that for a plain one. */
+const IDS_CPU_MAX = 3
 export const KAFKA_ROWS = Object.keys(RACES)
 
 /** A warm-up has so many parts, whose rates show whether it was long enough. */
@@ -97,14 +136,16 @@ export async function kafkaPhase(context: Context): Promise<void> {
   if (missing) return context.skip(missing)
   const races = context.kafka.rows
     .map(row => RACES[row] as Race)
-    .filter(({ ours }) => {
-      if (typeof ours !== 'string') return true
-      const lack = LANGUAGES[ours].missing()
-      if (lack) context.skip(`${ours}: ${lack}`)
+    .filter(race => {
+      const language = languageOf(race)
+      if (language === undefined) return true
+      const lack = LANGUAGES[language].missing()
+      if (lack) context.skip(`${language}: ${lack}`)
       // A build blocks this process, so it comes before any connection.
-      else appendsCommand(ours)
+      else (race.workerIn ? workersCommand : appendsCommand)(language)
       return !lack
     })
+  const results = new Map<Race, Round[]>()
   const cluster = await startCluster(context, 'kafka-ours')
   await using kafka = await KafkaCluster.start(context.directory)
   const peers = new Map<KafkaLoad, Contender>()
@@ -116,17 +157,41 @@ export async function kafkaPhase(context: Context): Promise<void> {
       const peer = peers.get(race.peer) ?? (await warmedUp(context, kafka, race.peer))
       peers.set(race.peer, peer)
       using driver = typeof race.ours === 'string' ? startAppends(race.ours, cluster) : null
+      using programs = new DisposableStack()
       const ours = await (typeof race.ours === 'string'
         ? appendsContender(cluster, KEY, driver as Driver)
-        : race.ours({ cluster, client }))
+        : race.ours({ cluster, client, programs }))
       const sides = [ours, peer].map(side => whenCalm(side, pids))
       const [own = [], other = []] = await compete(sides, context.kafka.plan)
       report(context, race, own, other)
+      results.set(race, own)
     }
+    compareRows(context, name => results.get(RACES[name] as Race))
   } finally {
     await client.close()
     await cluster.stop()
   }
+}
+
+export function languageOf({ ours, workerIn }: Race): Language | undefined {
+  return typeof ours === 'string' ? ours : workerIn
+}
+
+/** Holds ids against plain jobs, and the other libraries against TypeScript. */
+function compareRows(context: Context, roundsOf: (row: string) => Round[] | undefined): void {
+  const compare = (row: string, base: string, unit: '/s' | 'us', bound: Bound): void => {
+    const [own, other] = [roundsOf(row), roundsOf(base)]
+    if (own === undefined || other === undefined) return
+    const [ours = [], peer = []] = [own, other].map(rounds =>
+      unit === 'us' ? rounds.map(cpuOfNodes) : perSecond(rounds),
+    )
+    const what = `${unit === 'us' ? 'CPU of the nodes' : 'rate'}, ${row} : ${base}`
+    const judged = [medianOf(ours) / medianOf(peer)]
+    context.row(makeRow({ phase: 'kafka', what, unit, ours, peer, judged, bound }))
+  }
+  for (const base of ['add', 'work']) compare(`${base}-ids`, base, 'us', most(IDS_CPU_MAX))
+  for (const [row, share] of Object.entries(SHARES_OF_WORK))
+    compare(row, 'work', '/s', least(share))
 }
 
 export function whenCalm(side: Contender, pids: readonly number[]): Contender {

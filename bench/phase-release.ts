@@ -13,7 +13,7 @@ import { type Contender, compete, cpuOf, cpuOfNodes, perSecond, type Round } fro
 import { failoverMs } from './failover.ts'
 import { appendBy, appendsContender, LANGUAGES, startAppends } from './libraries/appends.ts'
 import { flowsPhase } from './phase-flows.ts'
-import { RACES, type Race, whenCalm } from './phase-kafka.ts'
+import { languageOf, RACES, type Race, whenCalm } from './phase-kafka.ts'
 import { hasRedis } from './redis.ts'
 import { least, makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
@@ -122,26 +122,29 @@ async function append(context: Context, sides: readonly Side[]): Promise<void> {
 }
 
 /** The load of a row of the phase `kafka`. */
-function asBesideKafka({ what, ours }: Race): Comparison {
+function asBesideKafka(race: Race): Comparison {
+  const { what, ours, gain = 1 / SLOWER_MAX } = race
+  const language = languageOf(race)
   return async (context, sides) => {
-    const missing = typeof ours === 'string' && LANGUAGES[ours].missing()
+    const missing = language && LANGUAGES[language].missing()
     if (missing) return context.skip(missing)
     context.say(what)
     await using programs = new AsyncDisposableStack()
     const pids = sides.flatMap(({ cluster }) => cluster.pids())
     const contenders: Contender[] = []
     for (const { root, cluster } of sides) {
+      const earlier = root === ROOT ? undefined : root
       if (typeof ours === 'string') {
-        const driver = programs.use(startAppends(ours, cluster, root === ROOT ? undefined : root))
+        const driver = programs.use(startAppends(ours, cluster, earlier))
         contenders.push(await appendsContender(cluster, KEY, driver))
         continue
       }
       const client = await clientOf(root, cluster.grpcAddress(1))
       programs.defer(() => client.close())
-      contenders.push(await ours({ cluster, client }))
+      contenders.push(await ours({ cluster, client, programs, earlier }))
     }
     const calm = contenders.map(each => whenCalm(each, pids))
-    reportRates(context, what, await compete(calm, context.plan), 1 / SLOWER_MAX)
+    reportRates(context, what, await compete(calm, context.plan), gain)
   }
 }
 

@@ -1,4 +1,4 @@
-// The TypeScript library's side of the rows that add jobs, or work a backlog off. Each round checks what is stored.
+// Our side of the rows that add jobs, or work a backlog off. Each round checks what is stored.
 
 import { randomUUID } from 'node:crypto'
 import type { Client, Queue } from '../../src/client/index.ts'
@@ -6,7 +6,8 @@ import { ourContender, VALUE_BYTES } from '../bench-context.ts'
 import type { Cluster } from '../cluster.ts'
 import { type Contender, type Driven, expectCount, keepInFlight } from '../contender.ts'
 import { DATA, work } from '../job-loads.ts'
-import { APPENDS_IN_FLIGHT } from '../libraries/appends.ts'
+import { APPENDS_IN_FLIGHT, type Language } from '../libraries/appends.ts'
+import { startWorkers } from '../libraries/workers.ts'
 import { ALONE_MS } from '../phase-consume.ts'
 import { pause } from '../processes.ts'
 
@@ -16,10 +17,17 @@ export const CONCURRENCY = 1_000
 const GROUP = 'g'
 /** A first backlog of this size for each second of the warm-up shows how large that of the warm-up must be. */
 const TRIAL_PER_SECOND = 30_000
-/** Each job with an id has two keys, which a deletion removes in steps. */
+/** In release 0.5 each job with an id has two keys, which a deletion removes in steps. */
 const DELETE_MS = 120_000
 
-export type Site = { readonly cluster: Cluster; readonly client: Client }
+export type Site = {
+  readonly cluster: Cluster
+  readonly client: Client
+  /** Ends the programs of a row. */
+  readonly programs: Pick<DisposableStack, 'use'>
+  /** The directory of the earlier build whose libraries are used. */
+  readonly earlier?: string | undefined
+}
 
 function* jobs(hasIds: boolean, goesOn: (count: number) => boolean) {
   for (let count = 0; goesOn(count); count += 1)
@@ -87,6 +95,24 @@ export function worker(site: Site, hasIds: boolean): Promise<Contender> {
     () => work(queue(), CONCURRENCY),
     count => endQueue(queue(), 0, count),
   )
+}
+
+/** TypeScript adds the backlog, and a program in `language` works it off. */
+export async function workerIn(
+  language: Language,
+  site: Site,
+  hasIds: boolean,
+): Promise<Contender> {
+  const queue = (): Queue => site.client.queue(KEY)
+  const args = [site.cluster.grpcAddress(1), KEY, String(CONCURRENCY)]
+  const driver = site.programs.use(startWorkers(language, args, site.earlier))
+  const nodes = await backlogContender(
+    site,
+    count => queue().addMany(jobs(hasIds, added => added < count)),
+    count => driver.ask(`work ${count}`),
+    count => endQueue(queue(), 0, count),
+  )
+  return { ...nodes, processes: () => [...nodes.processes(), { name: 'load', pid: driver.pid }] }
 }
 
 export function consumer(site: Site): Promise<Contender> {

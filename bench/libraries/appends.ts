@@ -21,32 +21,38 @@ export type Language = keyof typeof LANGUAGES
 
 const source = (name: string): string => join(import.meta.dirname, name)
 /** Each takes the directory of an earlier build, whose library then comes before that of this build. */
-const COMMANDS: Readonly<Record<Language, (earlier?: string) => string[]>> = {
-  go: earlier => {
-    if (earlier === undefined) return [buildGo(source('appends.go'))]
-    const executable = join(earlier, '.tmp/programs/appends')
-    runIn(join(earlier, 'examples/go'), ['go', 'build', '-o', executable, source('appends.go')])
+const COMMANDS: Readonly<Record<Language, (file: string, earlier?: string) => string[]>> = {
+  go: (file, earlier) => {
+    if (earlier === undefined) return [buildGo(source(file))]
+    const executable = join(earlier, '.tmp/programs', file.replace('.go', ''))
+    runIn(join(earlier, 'examples/go'), ['go', 'build', '-o', executable, source(file)])
     return [executable]
   },
-  java: earlier => {
+  java: (file, earlier) => {
     const path = [javaClassPath()]
     if (earlier !== undefined) {
       buildMaven(join(earlier, 'clients/java'))
       path.unshift(join(earlier, 'clients/java/client/target/classes'))
     }
     // The JVM has its default flags, as the one that loads Kafka has.
-    return ['java', '-cp', path.join(':'), source('Appends.java')]
+    return ['java', '-cp', path.join(':'), source(file)]
   },
-  python: earlier => {
+  python: (file, earlier) => {
     python.build()
     const path = earlier === undefined ? [] : [`PYTHONPATH=${join(earlier, 'clients/python/src')}`]
-    return ['env', ...path, CLIENT_PYTHON, source('appends.py')]
+    return ['env', ...path, CLIENT_PYTHON, source(file)]
   },
 }
 
 /** Builds the program, unless an earlier run has done so. */
+export function programCommand(language: Language, file: string, earlier?: string): string[] {
+  return COMMANDS[language](file, earlier)
+}
+
+const PROGRAMS = { go: 'appends.go', java: 'Appends.java', python: 'appends.py' } as const
+
 export function appendsCommand(language: Language, earlier?: string): string[] {
-  return COMMANDS[language](earlier)
+  return programCommand(language, PROGRAMS[language], earlier)
 }
 
 export function startAppends(language: Language, cluster: Cluster, earlier?: string): Driver {
