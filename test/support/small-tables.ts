@@ -10,7 +10,7 @@ const USUAL = ALL.map(limits => ({ ...limits }))
 /** @returns what undoes it */
 export function useSmallTables({ hashes = 64, records = 256 } = {}): () => void {
   Object.assign(generationLimits, { hashes, records })
-  Object.assign(rowLimits, { changesMin: 4, pieceRows: 8 })
+  Object.assign(rowLimits, { changesMin: 4, bucketRows: 8 })
   Object.assign(sweepLimits, { stepRecords: 16, garbageMin: 8 })
   return () => {
     for (const [i, limits] of ALL.entries()) Object.assign(limits, USUAL[i])

@@ -1,12 +1,12 @@
 // A multimap from hashes of 42 bits to the numbers of records, in about eight bytes a row.
 //
-// Rows are sorted by their hash, and cut into *pieces* by its top ten bits, the *prefix*. A piece has an array that never
-// changes, and a short list of recent changes. When that list is full, the piece merges the two. So no step touches more
-// than one piece, and a snapshot or a savepoint shares all but the lists that change meanwhile. In snapshots:
+// Rows are sorted by their hash, and cut into *buckets* by its top ten bits, the *prefix*. A bucket has an array that never
+// changes, and a short list of recent changes. When that list is full, the bucket merges the two. So no step touches more
+// than one bucket, and a snapshot or a savepoint shares all but the lists that change meanwhile. In snapshots:
 //
-//   piece := varint first prefix, varint prefixes, varint rows, varint changes, u32 start x (prefixes + 1),
+//   bucket := varint first prefix, varint prefixes, varint rows, varint changes, u32 start x (prefixes + 1),
 //            (f64 hash, f64 number, f64 replaced number) x changes
-//   rows  := (u32 rest of the hash, u32 number) x n                 (as many parts as the piece needs)
+//   rows  := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'
@@ -18,17 +18,17 @@ export const HASH_END = PREFIXES * PREFIX_UNIT
 export const NO_NUMBER = -1
 
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
-export const rowLimits = { changesMin: 256, pieceRows: 8_192 }
+export const rowLimits = { changesMin: 256, bucketRows: 8_192 }
 /** A merge copies so many rows for each change. */
 const ROWS_PER_CHANGE = 32
 const CHANGE = 3
-const PIECE_BYTES = 600
+const BUCKET_BYTES = 600
 
 const NO_STARTS = new Uint32Array(PREFIXES + 1)
 const NO_ROWS = new Uint32Array(0)
 const NO_CHANGES = new Float64Array(0)
 
-class Piece {
+class Bucket {
   readonly first: number
   /** The rows of prefix `first + i` begin at row `starts[i]`. */
   readonly starts: Uint32Array
@@ -50,7 +50,7 @@ class Piece {
 
   get memoryBytes(): number {
     const starts = this.rows.length === 0 ? 0 : this.starts.byteLength
-    return PIECE_BYTES + starts + this.rows.byteLength + this.changeCount * CHANGE * 8
+    return BUCKET_BYTES + starts + this.rows.byteLength + this.changeCount * CHANGE * 8
   }
 
   get isFull(): boolean {
@@ -120,15 +120,15 @@ class Piece {
     this.changeCount += 1
   }
 
-  copy(): Piece {
-    const copy = new Piece(this.first, this.starts, this.rows)
+  copy(): Bucket {
+    const copy = new Bucket(this.first, this.starts, this.rows)
     copy.changes = this.changes.slice()
     copy.changeCount = this.changeCount
     return copy
   }
 
-  /** An equal piece without changes, and without the rows whose numbers are below `floor`. */
-  merged(floor: number): Piece {
+  /** An equal bucket without changes, and without the rows whose numbers are below `floor`. */
+  merged(floor: number): Bucket {
     const { rows, changes, first } = this
     const end = this.changeCount * CHANGE
     const all = new Uint32Array(2 * this.size)
@@ -157,19 +157,19 @@ class Piece {
       starts[prefix + 1] = to / 2
     }
     const isTight = (all.length - to) * ROWS_PER_CHANGE <= all.length
-    return new Piece(first, starts, isTight ? all.subarray(0, to) : all.slice(0, to))
+    return new Bucket(first, starts, isTight ? all.subarray(0, to) : all.slice(0, to))
   }
 
-  /** The piece, which must have no changes, or its halves if it is large. */
-  split(): Piece[] {
+  /** The bucket, which must have no changes, or its halves if it is large. */
+  split(): Bucket[] {
     const { first, starts, rows } = this
     const half = (starts.length - 1) / 2
-    if (half < 1 || this.size <= rowLimits.pieceRows) return [this]
+    if (half < 1 || this.size <= rowLimits.bucketRows) return [this]
     const border = starts[half] as number
     const upper = starts.slice(half).map(start => start - border)
     return [
-      new Piece(first, starts.slice(0, half + 1), rows.slice(0, 2 * border)),
-      new Piece(first + half, upper, rows.slice(2 * border)),
+      new Bucket(first, starts.slice(0, half + 1), rows.slice(0, 2 * border)),
+      new Bucket(first + half, upper, rows.slice(2 * border)),
     ]
   }
 }
@@ -179,40 +179,40 @@ function bytesIn({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Arra
 }
 
 export class HashRows {
-  /** The rows and changes of all pieces. Some may be replaced, or below the floor. */
+  /** The rows and changes of all buckets. Some may be replaced, or below the floor. */
   size = 0
-  memoryBytes = PIECE_BYTES
-  #pieces = [new Piece(0, NO_STARTS, NO_ROWS)]
-  /** The piece of each prefix. It is replaced and never changed; null: there is one piece. */
+  memoryBytes = BUCKET_BYTES
+  #buckets = [new Bucket(0, NO_STARTS, NO_ROWS)]
+  /** The bucket of each prefix. It is replaced and never changed; null: there is one bucket. */
   #byPrefix: Uint16Array | null = null
   #owner = {}
-  /** The bytes of rows that the last piece of a snapshot still lacks. */
+  /** The bytes of rows that the last bucket of a snapshot still lacks. */
   #unread = 0
 
   /** Adds the numbers from `floor` on that have this hash to `found`, in any order. */
   find(hash: number, floor: number, found: number[]): void {
-    const piece = this.#pieces[this.#placeOf(hash)] as Piece
-    piece.find(hash, floor, found)
+    const bucket = this.#buckets[this.#placeOf(hash)] as Bucket
+    bucket.find(hash, floor, found)
   }
 
   /** Adds the row `number` in place of the row `replaced`. Either may be NO_NUMBER. */
   put(hash: number, number: number, replaced: number, floor: number): void {
     const place = this.#placeOf(hash)
-    let piece = this.#pieces[place] as Piece
-    if (piece.owner !== this.#owner) {
-      piece = piece.copy()
-      piece.owner = this.#owner
-      this.#pieces[place] = piece
+    let bucket = this.#buckets[place] as Bucket
+    if (bucket.owner !== this.#owner) {
+      bucket = bucket.copy()
+      bucket.owner = this.#owner
+      this.#buckets[place] = bucket
     }
-    const before = piece.changeCount
-    piece.put(hash, number, replaced)
-    this.size += piece.changeCount - before
-    this.memoryBytes += (piece.changeCount - before) * CHANGE * 8
-    if (piece.isFull) this.#merge(place, floor)
+    const before = bucket.changeCount
+    bucket.put(hash, number, replaced)
+    this.size += bucket.changeCount - before
+    this.memoryBytes += (bucket.changeCount - before) * CHANGE * 8
+    if (bucket.isFull) this.#merge(place, floor)
   }
 
   /**
-   * Merges pieces from the hash `from` on, until about `rowsMax` rows were copied.
+   * Merges buckets from the hash `from` on, until about `rowsMax` rows were copied.
    *
    * @returns the hash at which to go on; HASH_END: all are merged
    */
@@ -220,10 +220,10 @@ export class HashRows {
     let hash = from
     for (let left = rowsMax; left > 0 && hash < HASH_END; ) {
       const place = this.#placeOf(hash)
-      const { first, starts, size } = this.#pieces[place] as Piece
+      const { first, starts, size } = this.#buckets[place] as Bucket
       this.#merge(place, floor)
       hash = (first + starts.length - 1) * PREFIX_UNIT
-      left -= size + PIECE_BYTES
+      left -= size + BUCKET_BYTES
     }
     return hash
   }
@@ -233,11 +233,11 @@ export class HashRows {
   }
 
   #merge(place: number, floor: number): void {
-    const old = this.#pieces[place] as Piece
-    const [lower, upper] = old.merged(floor).split() as [Piece, Piece?]
+    const old = this.#buckets[place] as Bucket
+    const [lower, upper] = old.merged(floor).split() as [Bucket, Bucket?]
     this.#count(old, -1)
     this.#count(lower, 1)
-    this.#pieces[place] = lower
+    this.#buckets[place] = lower
     if (upper === undefined) {
       // The list of changes is about to grow to the same size again.
       if (old.isFull) lower.changes = new Float64Array(old.changes.length)
@@ -245,20 +245,20 @@ export class HashRows {
       return
     }
     this.#count(upper, 1)
-    this.#pieces.splice(place + 1, 0, upper)
+    this.#buckets.splice(place + 1, 0, upper)
     this.#mapPrefixes()
   }
 
-  #count(piece: Piece, sign: number): void {
-    this.size += sign * piece.size
-    this.memoryBytes += sign * piece.memoryBytes
+  #count(bucket: Bucket, sign: number): void {
+    this.size += sign * bucket.size
+    this.memoryBytes += sign * bucket.memoryBytes
   }
 
   #mapPrefixes(): void {
     const byPrefix = new Uint16Array(PREFIXES)
-    for (const [place, { first, starts }] of this.#pieces.entries())
+    for (const [place, { first, starts }] of this.#buckets.entries())
       byPrefix.fill(place, first, first + starts.length - 1)
-    this.#byPrefix = this.#pieces.length === 1 ? null : byPrefix
+    this.#byPrefix = this.#buckets.length === 1 ? null : byPrefix
   }
 
   /** Equal rows that share their memory. Neither sees later changes of the other. */
@@ -266,18 +266,18 @@ export class HashRows {
     const fork = new HashRows()
     fork.size = this.size
     fork.memoryBytes = this.memoryBytes
-    fork.#pieces = this.#pieces.slice()
+    fork.#buckets = this.#buckets.slice()
     fork.#byPrefix = this.#byPrefix
     this.#owner = {}
     return fork
   }
 
-  /** Writes a fork, which lets go of each piece that is written. @param tag begins each part */
+  /** Writes a fork, which lets go of each bucket that is written. @param tag begins each part */
   *parts(tag: number): SnapshotParts {
-    const pieces = this.#pieces.reverse()
-    for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
-      writePiece(tag, (yield).writer, piece)
-      const bytes = bytesIn(piece.rows)
+    const buckets = this.#buckets.reverse()
+    for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
+      writeBucket(tag, (yield).writer, bucket)
+      const bytes = bytesIn(bucket.rows)
       for (let at = 0; at < bytes.length; ) {
         const { writer, bytesMax } = yield
         const end = Math.min(at + bytesMax, bytes.length)
@@ -291,7 +291,7 @@ export class HashRows {
   /** Reads a part of `parts`, after its tag. No client may have made it. */
   read(reader: Reader): void {
     if (this.#unread > 0) {
-      const bytes = bytesIn((this.#pieces.at(-1) as Piece).rows)
+      const bytes = bytesIn((this.#buckets.at(-1) as Bucket).rows)
       const part = reader.raw(reader.left)
       bytes.set(part, bytes.length - this.#unread)
       this.#unread -= part.length
@@ -304,21 +304,21 @@ export class HashRows {
       reader.count(),
     ]
     const starts = rows === 0 && prefixes === PREFIXES ? NO_STARTS : new Uint32Array(prefixes + 1)
-    const piece = new Piece(first, starts, new Uint32Array(2 * rows))
+    const bucket = new Bucket(first, starts, new Uint32Array(2 * rows))
     if (starts !== NO_STARTS) bytesIn(starts).set(reader.raw(starts.byteLength))
-    piece.changes = new Float64Array(changes * CHANGE)
-    piece.changeCount = changes
-    bytesIn(piece.changes).set(reader.raw(piece.changes.byteLength))
-    if (first === 0) this.#count(this.#pieces.pop() as Piece, -1)
-    this.#pieces.push(piece)
-    this.#count(piece, 1)
-    this.#unread = piece.rows.byteLength
+    bucket.changes = new Float64Array(changes * CHANGE)
+    bucket.changeCount = changes
+    bytesIn(bucket.changes).set(reader.raw(bucket.changes.byteLength))
+    if (first === 0) this.#count(this.#buckets.pop() as Bucket, -1)
+    this.#buckets.push(bucket)
+    this.#count(bucket, 1)
+    this.#unread = bucket.rows.byteLength
     if (first + prefixes === PREFIXES) this.#mapPrefixes()
   }
 }
 
-function writePiece(tag: number, writer: Writer, piece: Piece): void {
-  const { first, starts, rows, changes, changeCount } = piece
+function writeBucket(tag: number, writer: Writer, bucket: Bucket): void {
+  const { first, starts, rows, changes, changeCount } = bucket
   writer.u8(tag)
   for (const value of [first, starts.length - 1, rows.length / 2, changeCount]) writer.varint(value)
   if (rows.length > 0 || starts.length <= PREFIXES) writer.raw(bytesIn(starts))

@@ -34,7 +34,7 @@ function check(rows, model, floor) {
 
 for (const [name, isSmall, hashes] of [
   ['spread', false, 30_000],
-  ['in tiny pieces', true, 3_000],
+  ['in tiny buckets', true, 3_000],
   ['colliding', true, 40],
 ])
   test(`rows with hashes that are ${name} equal a map, also in forks and snapshots`, t => {
