@@ -109,11 +109,12 @@ test('time limits end in a series when they do for single jobs', () => {
       () => [0, 1, 2].map(i => worker.start(jobs[i])),
       // The later start has the earlier end, and another job has run too long by the time that it is reported.
       () => [
+        worker.start(jobs[1]),
         worker.start(jobs[3], 250),
         worker.start(jobs[4], 301),
         worker.finish(jobs[4], done()),
       ],
-      () => [worker.finish(jobs[0], done()), worker.start(jobs[1]), worker.start(jobs[5])],
+      () => [worker.finish(jobs[0], done()), worker.start(jobs[5])],
       () => worker.finish(jobs[6], done()),
     ]
     const seen = Array.from({ length: 9 }, (_, i) => {
@@ -180,14 +181,18 @@ test('series come through a node that does not lead the stream, and for any mix 
       }),
       numbered(20).map(({ data }, i) => [i < 12 && i !== 5, idOf(i), `j${i}`, data, fieldsOf(i)]),
     )
-    for (const job of worker.jobs.slice(6, 12)) worker.finish(job, { kind: 'failed', reason: 'no' })
-    site.nth(worker, 26)
+    worker.send({ drain: true })
+    worker.finishAll(worker.jobs.slice(6, 12), { kind: 'failed', reason: 'no' })
+    worker.finishAll([...worker.running.values()])
+    site.pass(500)
+    const next = site.worker({ concurrency: 50, takesSeries: true, settings, ...FULL })
+    site.nth(next, 6)
     assert.deepEqual(
-      worker.jobs.slice(20).map(({ delivery }) => delivery),
+      next.jobs.map(({ delivery }) => delivery),
       Array(6).fill(2),
     )
-    worker.finishAll([...worker.running.values()])
-    site.until('all are confirmed', () => worker.unconfirmed.size === 0)
+    next.finishAll(next.jobs)
+    site.until('all are confirmed', () => next.unconfirmed.size === 0)
     assert.equal(site.call('describe').counts.done, 20)
   }
 })
