@@ -67,7 +67,7 @@ function candidateOf(part: ReadPart): Candidate | null {
   if (id?.kind !== 'id' || fields?.kind !== 'bulks' || numberIn(deliveries) !== 1) return null
   const { ms, seq } = id.id
   if (typeof ms !== 'number' || typeof seq !== 'number' || seq >= SERIES_SEQ_END) return null
-  return { ms, seq, fields: fields as EntryFields, items }
+  return { ms, seq, fields: { bytes: fields.bytes, bounds: fields.bounds as number[] }, items }
 }
 
 function haveSameNames(a: EntryFields, b: EntryFields): boolean {
