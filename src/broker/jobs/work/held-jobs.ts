@@ -144,8 +144,8 @@ export class HeldJobs {
     const { slice } = read
     if (!this.#takesSeries || !this.#commands.knowsSeries || this.#series.size >= SERIES_MAX)
       return false
-    const timeoutMs = sharedLimitOf(read, this.#takesFullSeries)
-    if (timeoutMs === null) return false
+    const timeoutMs = sharedLimitOf(slice, read.timeoutMs, this.#takesFullSeries)
+    if (timeoutMs === null || read.runsAlone) return false
     if (this.count + sender.count === 0) link.newestHeld = MIN_ID
     // After a seek, the worker may still have earlier attempts of these jobs.
     if (compareIds(idIn(slice, 0), link.newestHeld) <= 0) return false

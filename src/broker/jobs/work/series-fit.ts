@@ -8,7 +8,6 @@ import type { Ms } from '../../../base/types.ts'
 import type { BlockSlice } from '../../../machine/stream/block.ts'
 import { countNamed, type EntryFields, findValue } from '../../../machine/stream/delivery/notes.ts'
 import { JOB_FIELDS } from '../../../machine/stream/jobs/format.ts'
-import type { ReadSlice } from './job-reader.ts'
 
 const { data, id, timeout, unique, replace, request } = JOB_FIELDS
 /** The fields that a worker knows from `takes_full_series` on. */
@@ -32,12 +31,12 @@ export function needsAttempt(fields: EntryFields): boolean {
 }
 
 /**
+ * @param timeoutMs the time limit of a job without its own
  * @param isFull the worker has set `takes_full_series`
  * @returns the time limit that all the jobs have, or 0 for none; null: they have to go singly
  */
-export function sharedLimitOf(read: ReadSlice, isFull: boolean): Ms | null {
-  const { slice, timeoutMs } = read
-  if (read.runsAlone || slice.names.length / 2 > FURTHER_FIELDS_MAX) return null
+export function sharedLimitOf(slice: BlockSlice, timeoutMs: Ms, isFull: boolean): Ms | null {
+  if (slice.names.length / 2 > FURTHER_FIELDS_MAX) return null
   if (countNamed(slice, data) !== 1 || (timeoutMs > 0 && !isFull)) return null
   if (SINGLE_FIELDS.some(name => countNamed(slice, name) > 0)) return null
   if (FULL_FIELDS.some(name => countNamed(slice, name) > Number(isFull))) return null
