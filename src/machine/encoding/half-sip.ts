@@ -55,6 +55,9 @@ export function halfSip(
   return (v1 ^ v3) >>> 0
 }
 
+/** 32 more bits of the last `halfSipOfText`. They come from its inner state, so no client may see them. */
+export let furtherBits = 0
+
 /** Like `halfSip`, for the bytes of `text` (latin1), as a signed number. It saves a copy of the text. */
 export function halfSipOfText(key0: number, key1: number, text: string): number {
   let v0 = key0 | 0
@@ -90,5 +93,6 @@ export function halfSipOfText(key0: number, key1: number, text: string): number 
     v2 = (v2 << 16) | (v2 >>> 16)
     v0 ^= word
   }
+  furtherBits = v0 ^ v2
   return v1 ^ v3
 }

@@ -171,8 +171,7 @@ function foreseeNamedJobs(state: Keyspace, argv: Argv): void {
 /** The entries that a command names. Of those that it renews, only the ones with progress have a record to change. */
 function* namedIds(argv: Argv): Generator<StreamId> {
   const series = argv.is(0, 'XACK') && hasSeries(argv) ? parseSeries(argv) : null
-  for (const ids of Array.isArray(series) ? series : [])
-    for (let i = 0; i < ids.count; i += 1) yield i === 0 ? ids : idIn(ids as IdSeries, i)
+  if (Array.isArray(series)) yield* series
   const isRenewal = argv.is(0, 'XCLAIM') && argv.is(4, 'RENEW')
   const first = firstIdWord(argv)
   const hasResults = argv.is(0, 'XACK') && first < argv.count && argv.is(first, 'RESULTS')

@@ -4,6 +4,7 @@
 // entries first, and calls these functions last.
 
 import type { Argv } from '../../../../base/argv.ts'
+import { type IdSeries, idIn } from '../../../../base/id-series.ts'
 import type { Ms } from '../../../../base/types.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
 import { laterKeyOf, targetKeysOf } from '../../delivery/companions.ts'
@@ -13,6 +14,7 @@ import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
 import { jobIdOf, WORKERS } from '../format.ts'
+import type { Generation } from './generation.ts'
 import { JobTable } from './job-table.ts'
 import { tableKeyOf } from './table-key.ts'
 
@@ -50,6 +52,21 @@ class RecordsAhead {
         if (!index.isLost(generation.ms, seq)) this.#foresee({ ms: generation.ms, seq })
   }
 
+  /**
+   * Asks for the records of `count` jobs that were added in one batch, from the job `first` to the job `last`.
+   *
+   * @returns false: those two are not as far apart as such records would be
+   */
+  addBetween(first: string, last: string, count: number): boolean {
+    const { index, stream } = this.#table
+    const generation = index.generations.at(-1) as Generation
+    const [[from], [to]] = [generation.candidatesOf(first), generation.candidatesOf(last)]
+    if (from === undefined || to !== from + count - 1) return false
+    const { ms } = generation
+    stream.foresee({ from: { ms, seq: from }, to: { ms, seq: to }, count })
+    return true
+  }
+
   #foresee(place: StreamId): void {
     const { stream, index } = this.#table
     const block = this.#block
@@ -73,20 +90,33 @@ function streamAt(state: Keyspace, key: string | null): Stream | null {
   return value?.type === 'stream' ? value : null
 }
 
-/** For entries of `queue` that move or end if they are pending in `workers`. */
+/** For entries of `queue` that move or end if they are pending in `workers`. A count makes one a series. */
 export function foreseePendingJobs(
   state: Keyspace,
   queue: string,
-  entryIds: () => Iterable<StreamId>,
+  named: () => Iterable<StreamId & { readonly count?: number }>,
 ): void {
   const table = storedTableOf(state, queue)
   const stream = table && streamAt(state, queue)
   const pending = stream?.groups.get(WORKERS)?.pending
   if (!table || !stream || pending === undefined) return
   const ahead = new RecordsAhead(table)
-  for (const entryId of entryIds()) {
+  const idAt = (entryId: StreamId): string => {
     const entry = pending.seek(entryId) ? stream.get(entryId) : null
-    if (entry !== null) ahead.add(jobIdOf(entry))
+    return entry === null ? '' : jobIdOf(entry)
+  }
+  // A record that has moved since its batch is then read unforeseen, which must not meet a lost block.
+  const mayGuess = state.shared.extents.damaged.size === 0 && table.index.lost.length === 0
+  for (const ids of named()) {
+    const { count = 1 } = ids
+    const first = idAt(ids)
+    const isGuessed =
+      mayGuess &&
+      count > 2 &&
+      ahead.addBetween(first, idAt(idIn(ids as IdSeries, count - 1)), count)
+    if (isGuessed) continue
+    ahead.add(first)
+    for (let i = 1; i < count; i += 1) ahead.add(idAt(idIn(ids as IdSeries, i)))
   }
 }
 

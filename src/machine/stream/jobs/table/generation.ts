@@ -5,7 +5,7 @@
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import type { Ms } from '../../../../base/types.ts'
-import { halfSipOfText } from '../../../encoding/half-sip.ts'
+import { furtherBits, halfSipOfText } from '../../../encoding/half-sip.ts'
 import { HASH_END, HashRows, PREFIX_UNIT } from './hash-rows.ts'
 
 /** These decide the state, so they change only with a level. Tests lower them for all replicas alike. */
@@ -55,8 +55,8 @@ export class Generation {
   hashOf(id: string): number {
     const { seed } = this
     if (last.id !== id || last.seed !== seed) {
-      const high = halfSipOfText(seed[1], ~seed[0], id) >>> 22
-      last.hash = high * PREFIX_UNIT + (halfSipOfText(seed[0], seed[1], id) >>> 0)
+      const rest = halfSipOfText(seed[0], seed[1], id) >>> 0
+      last.hash = (furtherBits >>> 22) * PREFIX_UNIT + rest
       last.seed = seed
       last.id = id
     }

@@ -7,7 +7,7 @@ import type { Runs } from '../../runs.ts'
 import type { Stream } from '../../stream.ts'
 import { MIN_ID, type StreamId } from '../../stream-id.ts'
 import { Generation, type Seed } from './generation.ts'
-import { JobIndex } from './job-index.ts'
+import { forgetBlock, JobIndex } from './job-index.ts'
 import { queueOfTable } from './table-key.ts'
 import { recordAt } from './table-record.ts'
 
@@ -24,6 +24,7 @@ const TIME_END = 2 ** 50
 export function indexRecords(index: JobIndex, runs: Runs, after: StreamId, seed: Seed): boolean {
   const { tail } = runs
   const cursor = new BlockCursor()
+  forgetBlock()
   for (let i = tail.find(after.ms, after.seq); i < tail.end; i += 1)
     for (cursor.open(tail.at(i)); cursor.next(); ) {
       const { ms, seq } = cursor

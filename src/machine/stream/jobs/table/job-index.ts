@@ -10,7 +10,7 @@ import type { Reader } from '../../../../base/bytes.ts'
 import type { Ms } from '../../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../../encoding/part.ts'
 import { readId, writeId } from '../../../encoding/tagged-parts.ts'
-import { BlockCursor, isBefore } from '../../block.ts'
+import { type Block, BlockCursor, isBefore } from '../../block.ts'
 import type { IdRange } from '../../extents/extent.ts'
 import type { Runs } from '../../runs.ts'
 import { compareIds, MIN_ID, type StreamId } from '../../stream-id.ts'
@@ -27,13 +27,29 @@ export type Shortening = { readonly last: StreamId; readonly ms: Ms }
 /** Acks alternate between a queue and its table, so the table has a cursor of its own. */
 const cursor = new BlockCursor()
 
-/** @returns null: the record was lost, and forgotten */
-function cursorOn(runs: Runs, ms: number, seq: number): BlockCursor | null {
+/** The runs in which the cursor has found its block during the present command. */
+let cursorRuns: Runs | null = null
+
+/** To be called before a command reads records, so that it asks for its blocks itself, and meets any damage. */
+export function forgetBlock(): void {
+  cursorRuns = null
+}
+
+function blockOf(runs: Runs, ms: number, seq: number): Block | null {
+  const held = cursorRuns === runs ? cursor.block : null
+  if (held?.firstMs === ms && held.lastMs === ms && held.firstSeq <= seq && seq <= held.lastSeq)
+    return held
   const run = runs.at(runs.find({ ms, seq }))
   const { first } = run
   const i = isBefore(ms, seq, first.ms, first.seq) ? run.end : run.find(ms, seq)
-  if (i === run.end) return null
-  const block = run.at(i)
+  return i === run.end ? null : run.at(i)
+}
+
+/** @returns null: the record was lost, and forgotten */
+function cursorOn(runs: Runs, ms: number, seq: number): BlockCursor | null {
+  const block = blockOf(runs, ms, seq)
+  if (block === null) return null
+  cursorRuns = runs
   if (!cursor.resume(block, ms, seq)) cursor.open(block)
   else if (cursor.seq === seq && cursor.ms === ms) return cursor
   while (cursor.next()) if (cursor.seq === seq && cursor.ms === ms) return cursor

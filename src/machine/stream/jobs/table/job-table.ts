@@ -6,7 +6,7 @@ import { isDeadAt } from '../../../keys/key-record.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
 import { Stream } from '../../stream.ts'
 import { Generation, type Seed } from './generation.ts'
-import { JobIndex } from './job-index.ts'
+import { forgetBlock, JobIndex } from './job-index.ts'
 import { tableKeyOf } from './table-key.ts'
 import { expirySecondOf, fieldsOfRecord, type TableRecord } from './table-record.ts'
 
@@ -27,6 +27,7 @@ export class JobTable {
     this.key = key
     this.stream = stream
     this.index = stream.jobIndex as JobIndex
+    forgetBlock()
   }
 
   /** The table of `queue`, if it has one. This changes nothing, so forecasts may use it. */
