@@ -1,12 +1,14 @@
 // What a source has: the keys that come along, those that are left out, and those that stand in the way.
 
 import { DATABASE_COUNT } from '../base/database.ts'
+import { TABLE_LEVEL } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { counted, spellBytes, spellKey } from '../base/readable.ts'
 import type { Ms } from '../base/types.ts'
 import type { AskNodes } from '../load/room.ts'
 import type { TargetState } from '../load/target-state.ts'
 import { bytesToDisk } from '../machine/stream/extents/resident.ts'
+import { queueOfTable } from '../machine/stream/jobs/table/table-key.ts'
 import { Needs } from './needs.ts'
 import type { Selection } from './selection.ts'
 import type { TargetAbilities } from './target-abilities.ts'
@@ -111,6 +113,12 @@ export class Inventory {
 
   /** Counts a key that comes along. @param wholeBytes the memory of all of it, and `leastBytes` a lower bound */
   add(database: number, key: Buffer, type: string, wholeBytes: number, leastBytes: number): void {
+    const { level = TABLE_LEVEL } = this.options
+    if (level < TABLE_LEVEL && type === 'stream' && queueOfTable(key.latin1Slice()) !== null) {
+      const text: Obstacle['text'] = (keys, has) =>
+        `${keys} ${has} a table of job ids, which needs cluster version ${TABLE_LEVEL}`
+      this.refuse('table', spellKey(key), text, `upgrade the target, or ${SKIP}`)
+    }
     this.#needs.add(key, type === 'stream', wholeBytes, leastBytes)
     const stored =
       type === 'stream' && this.options.hasExtents !== false ? bytesToDisk(wholeBytes) : 0

@@ -17,6 +17,7 @@ import { PARTITIONED } from './backup/partitions.ts'
 import { QUEUES } from './backup/queues.ts'
 import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
+import { TABLES } from './backup/tables.ts'
 import { WHOLE } from './backup/whole.ts'
 
 /** The default run has the first case of each subject. */
@@ -30,6 +31,7 @@ const CASES = [
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
+  ...variants(Object.entries(TABLES), 3),
   ...variants(Object.entries(LARGE), 0),
 ]
 

@@ -16,6 +16,7 @@ import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
 import { detached, idOfForm, isHead, isList, type QueueForm, queuePartOf } from './past-keys.ts'
+import { hasEntries, isTable } from './past-tables.ts'
 import type { Omission, Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
@@ -133,7 +134,7 @@ export async function forecastsOf(
     }
     if (isHead(key)) forecast.heads.push(detached(key))
     if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
-    if (record.value instanceof Stream && (fate === 'restored' || fate === 'merged'))
+    if (hasEntries(record.value) && (fate === 'restored' || fate === 'merged'))
       forecast.lostStreams += 1
     addSize(
       forecast.sizes,
@@ -190,7 +191,7 @@ function shareOf(shares: Shares, key: Placed): Unit {
 
 /** The ids and records of jobs outlive a deleted stream, and clients make a list and its partitions again. */
 function lacksNothing({ parent, queue, lacksOnlyList, record: { value } }: Placed): boolean {
-  if (lacksOnlyList === true) return true
+  if (lacksOnlyList === true || isTable(value)) return true
   return value instanceof Stream ? queue !== null && isBlank(value) : (parent ?? queue) !== null
 }
 

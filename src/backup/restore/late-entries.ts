@@ -12,6 +12,7 @@ import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, equalIds } from '../../machine/stream/stream-id.ts'
 import type { ReplayOn } from './past-cluster.ts'
+import { hasEntries } from './past-tables.ts'
 import type { Placed } from './placement.ts'
 
 /** `lost`: it got entries before its loss. `unknown`: the backup does not show its loss, so it may have. */
@@ -59,8 +60,8 @@ export class LateEntries {
   async *noting(keys: Iterable<Placed> | AsyncIterable<Placed>): AsyncGenerator<Placed> {
     for await (const key of keys) {
       const { fate, record } = key
-      if (record.value instanceof Stream && ['restored', 'merged', 'reshaped'].includes(fate))
-        this.#note(key, record.value)
+      if (hasEntries(record.value) && ['restored', 'merged', 'reshaped'].includes(fate))
+        this.#note(key, record.value as Stream)
       yield key
     }
   }

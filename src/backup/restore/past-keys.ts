@@ -19,12 +19,16 @@ import {
   companionOf,
   deadLetterKeysOf,
   laterKeyOf,
+  targetKeysOf,
 } from '../../machine/stream/delivery/companions.ts'
 import { StoredRun } from '../../machine/stream/extents/stored-run.ts'
 import { holdsLocation } from '../../machine/stream/jobs/new-job.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
+import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
+import { queueOfTable, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { hasEntries, isTable } from './past-tables.ts'
 
 /** The partitioned queue to which a key belongs. */
 export type PastQueue = {
@@ -118,6 +122,7 @@ export function queuePartOf(key: PastKey): QueuePart | null {
 function isOfQueue(stream: string, suffix: string, value: Value): boolean {
   if (suffix.startsWith('id:')) return holdsLocation(value)
   if (suffix.startsWith('job:')) return decodeRecord(stream, value) !== null
+  if (isTable(value)) return tableKeyOf(stream) === companionOf(stream, suffix)
   return value instanceof Stream && /^(?:$|later$|dead$|dead:)/.test(suffix)
 }
 
@@ -131,8 +136,8 @@ export function detached<T extends PastKey>(key: T): T {
 }
 
 /**
- * In the order in which the keys were made, which is the same in each replay. The streams of partitions come last,
- * since clients use one as soon as it exists, and need its ids and records then.
+ * In the order in which the keys were made, which is the same in each replay. The streams of partitions, and of queues
+ * with a table, come last, since clients use one as soon as it exists, and need its ids and records then.
  */
 export function* pastKeys(
   machine: Machine,
@@ -161,11 +166,16 @@ export function* pastKeys(
       if (only !== undefined && (only.database !== database || only.queue !== queue?.name)) continue
       if (!(matches(record.key) || parent || queue?.isWhole)) continue
       const key = { database, record, parent, queue }
-      if (queue !== null && record.value instanceof Stream) streams.push(key)
+      if (comesLast(keyspace, key)) streams.push(key)
       else yield key
     }
     yield* streams
   }
+}
+
+function comesLast(keyspace: Keyspace, { queue, record: { key, value } }: PastKey): boolean {
+  if (!hasEntries(value)) return false
+  return queue !== null || [key, ...targetKeysOf(key)].some(name => JobTable.of(keyspace, name))
 }
 
 function partitionedOf(
@@ -215,7 +225,7 @@ function parentsIn(
   return parents
 }
 
-/** The matching queue of which `key` has a job's `id` or record, or the delayed jobs. Those may be all it has. */
+/** The matching queue of which `key` has ids, records or the delayed jobs. Those may be all it has. */
 function queueOf(
   keyspace: Keyspace,
   key: string,
@@ -228,10 +238,14 @@ function queueOf(
   }
   const isStream = (name: string | null): boolean =>
     name !== null && keyspace.inspect(name) instanceof Stream
+  const isFound = (name: string): boolean =>
+    (isStream(name) || isStream(laterKeyOf(name))) && matches(name)
+  const owner = queueOfTable(key)
+  if (owner !== null && isFound(owner)) return owner
   for (const { index } of key.matchAll(/:(?=id:|job:|later$)/g))
     for (const name of [key.slice(1, index - 1), key.slice(0, index)]) {
       const isOwn = companionOf(name, key.slice(index + 1)) === key
-      if (isOwn && (isStream(name) || isStream(laterKeyOf(name))) && matches(name)) return name
+      if (isOwn && isFound(name)) return name
     }
   return null
 }

@@ -1,7 +1,7 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
 import type { Database } from '../../base/database.ts'
-import { JOIN_LEVEL, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { JOIN_LEVEL, PARTITIONS_LEVEL, TABLE_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { counted, spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
@@ -10,6 +10,7 @@ import { ask, streamFacts } from '../../load/target.ts'
 import type { TargetState } from '../../load/target-state.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
 import { companionOf, deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
+import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
@@ -17,6 +18,7 @@ import { inOrder } from '../store/in-order.ts'
 import type { LiveQueue, LiveQueues } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
 import { isList, type PastKey, type PastQueue, queuePartOf } from './past-keys.ts'
+import { isTable, lackedBy, type Table } from './past-tables.ts'
 
 export const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
@@ -27,6 +29,9 @@ const NOT_REPLACED =
 const TWO_WAYS = '--rename puts the old value beside it, and --replace overwrites it'
 const IS_OLDER =
   'the live stream began before that of the backup, so the old entries cannot go in front. Let its jobs finish, delete it and restore again'
+const NO_TABLES = `a table of job ids needs cluster version ${TABLE_LEVEL}. Until you have upgraded the target and restored again, these ids can be added a second time, and their jobs are not found by them`
+const TABLE_IS_OLDER =
+  'the live table of job ids began before that of the backup, so the old ids cannot go in front. Let the jobs of its queue finish, delete the queue and restore again'
 
 /** What is done with a key that the target has. A name has `%k` in place of the key. */
 export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string }
@@ -118,6 +123,7 @@ function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
     const why = `a partitioned queue needs cluster version ${PARTITIONS_LEVEL}. Upgrade the target, and restore again`
     return omitted(key, why, queue.name)
   }
+  if (level < TABLE_LEVEL && isTable(key.record.value)) return omitted(key, NO_TABLES)
   if (!hasSlots || database === 0) return null
   const why = `it is in database ${database}, and a cluster with slots has only 0. Restore it into a cluster without slots`
   return omitted(key, why, queue?.name)
@@ -186,6 +192,15 @@ async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promi
     const bytes = Buffer.from(name, 'latin1')
     return String(await ask(executor, ['TYPE', bytes], bytes))
   }
+  const { parent, record } = key
+  if (typeof conflict !== 'string' && parent !== null && isTable(record.value)) {
+    // The table goes where its queue goes, whether or not the live queue has one.
+    const live = await streamFacts(executor, target, key.database, parent)
+    const isFree = live === null ? (await typeOf(parent)) === 'none' : live.isBlank
+    if (isFree) return placeKey(key, target, 'keep')
+    const name = renamed(key, conflict.rename)
+    return fated(key, (await typeOf(name)) === 'none' ? 'renamed' : 'kept', name)
+  }
   const type = await typeOf(key.record.key)
   if (type === 'none') return fated(key, 'restored')
   if (type === 'list' && conflict === 'replace' && key.queue === null) {
@@ -202,6 +217,7 @@ async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promi
     if (type !== key.record.value.type)
       return omitted(key, `the name is taken by a ${type}. ${TWO_WAYS}`)
     if (type !== 'stream') return fated(key, 'kept')
+    if (live !== null && isTable(record.value)) return placeTable(key, executor, live, target.isOwn)
     // Entries leave a companion when they arrive or are redriven, and must not come back.
     return placeStream(
       key,
@@ -243,6 +259,22 @@ async function placeStream(
     : { ...merged, entries, isTrimmed: true, warning: await passedGroups(executor, name, old) }
 }
 
+async function placeTable(
+  key: PastKey,
+  executor: Executor,
+  live: JoinFacts,
+  isOwn: boolean,
+): Promise<Placed> {
+  const { record } = key
+  const old = record.value as Table
+  const value = await lackedBy(executor, Buffer.from(record.key, 'latin1'), live, old)
+  if (value === null) return fated(key, 'kept')
+  // Its records would hide those of live jobs.
+  const isOlder = live.firstId.ms < Number(old.firstId().ms) - 1
+  if (!isOwn && value === old && isOlder) return omitted(key, TABLE_IS_OLDER)
+  return fated({ ...key, record: { ...record, value } }, 'merged')
+}
+
 function beganBefore({ origin }: JoinFacts, old: Stream): boolean {
   return !equalIds(origin, MIN_ID) && compareIds(origin, old.lineage.origin) < 0
 }
@@ -252,5 +284,6 @@ function renamed({ record: { key }, parent }: PastKey, pattern: string): string 
   const rename = (name: string): string => pattern.replaceAll('%k', () => name)
   const prefix = parent === null ? null : companionOf(parent, '')
   if (parent === null || prefix === null || !key.startsWith(prefix)) return rename(key)
+  if (key === tableKeyOf(parent)) return tableKeyOf(rename(parent)) ?? rename(key)
   return companionOf(rename(parent), key.slice(prefix.length)) ?? rename(key)
 }

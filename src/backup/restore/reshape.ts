@@ -24,16 +24,19 @@ import {
 } from '../../machine/stream/delivery/notes.ts'
 import { lastingSettingsOf } from '../../machine/stream/jobs/conversion.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { JobRecord } from '../../machine/stream/jobs/job-record.ts'
+import type { JobLocation, JobRecord } from '../../machine/stream/jobs/job-record.ts'
+import { jobIdOfRequest } from '../../machine/stream/jobs/new-job.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { decodeRecord, encodeRecord } from '../../machine/stream/jobs/record.ts'
+import { isFinished, type TableRecord } from '../../machine/stream/jobs/table/table-record.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, formatId, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
 import { contentFrom, Text } from '../../machine/string/text.ts'
 import { entriesOf, MergedStream } from './merged-stream.ts'
 import { dropSchedule } from './namesakes.ts'
 import { type PastKey, type QueueForm, type QueuePart, queuePartOf } from './past-keys.ts'
+import { hasEntries, isTable, NewTable, newestInAll, type Table } from './past-tables.ts'
 
 /** The companion that has the entry of a job, by the location in its record. */
 const SUFFIXES = { queue: '', done: '', later: 'later', dead: `dead:${WORKERS}` } as const
@@ -83,7 +86,7 @@ class Reshaping {
   }
 
   run(sources: readonly Source[]): PastKey[] | string {
-    const streams = sources.filter(({ record }) => record.value.type === 'stream')
+    const streams = sources.filter(({ record }) => hasEntries(record.value))
     const bySuffix = Map.groupBy(streams, ({ suffix }) => suffix as string)
     const made: PastKey[][] = []
     this.#findLinks(streams)
@@ -96,7 +99,8 @@ class Reshaping {
     }
     for (const source of sources) if (source.suffix?.startsWith('job:')) this.#moveRecord(source)
     for (const source of sources) if (source.suffix?.startsWith('id:')) this.#moveId(source)
-    return [...this.#settings(sources), ...this.#made.values(), ...made.flat()]
+    const tables = this.#moveTables(sources.filter(({ record }) => isTable(record.value)))
+    return [...this.#settings(sources), ...this.#made.values(), ...tables, ...made.flat()]
   }
 
   #keyOf(index: number, suffix: string, like: KeyRecord, value: Value): PastKey {
@@ -199,7 +203,7 @@ class Reshaping {
     const id = (suffix as string).slice('job:'.length)
     const record = decodeRecord(stream, like.value) as JobRecord
     const { location, entryId } = record
-    const place = this.#places.get(nameOf(stream, SUFFIXES[location], entryId))
+    const place = this.#placeOf(stream, record)
     const index = place?.index ?? this.#guessIndex(stream, id)
     const key = this.#keys[index] as string
     const value = encodeRecord(key, { ...record, entryId: place?.entryId ?? entryId })
@@ -208,6 +212,40 @@ class Reshaping {
     if (location !== 'done') this.#unfinished.add(moved.record.key)
     this.#indexes.set(`${stream} ${id}`, index)
     this.#made.set(moved.record.key, moved)
+  }
+
+  /** The new tables are as old as the oldest one, so they go in front of the live ones, and only once. */
+  #moveTables(sources: readonly Source[]): PastKey[] {
+    const tables = sources.map(({ record }) => record.value as Table)
+    const ms = Math.min(...tables.map(table => Number(table.firstId().ms)))
+    const targets = this.#keys.map(() => new NewTable(ms))
+    // Another partition may have had a finished job with the same id, so the unfinished ones come last.
+    for (const wantsFinished of [true, false])
+      for (const [i, record] of newestInAll(tables)) {
+        if (isFinished(record) !== wantsFinished) continue
+        const from = (sources[i] as Source).stream
+        const job = record.isRequest ? this.#jobOf(record, tables[i] as Table) : record
+        const index = this.#placeOf(from, job)?.index ?? this.#guessIndex(from, job.id)
+        const [{ entryId }, first] = [this.#moved(from, record), this.#moved(from, record.first)]
+        targets[index]?.add({ ...record, entryId, first })
+      }
+    return targets.flatMap(({ stream }, index) =>
+      stream.length === 0 ? [] : this.#keyOf(index, '@jobs', (sources[0] as Source).record, stream),
+    )
+  }
+
+  /** A request is repeated in the partition of its job. */
+  #jobOf(request: TableRecord, { jobIndex, runs }: Table): TableRecord {
+    const id = jobIdOfRequest(request.id)
+    return jobIndex.find(runs, id) ?? { ...request, id }
+  }
+
+  #placeOf(from: string, { location, entryId }: JobLocation): Place | undefined {
+    return this.#places.get(nameOf(from, SUFFIXES[location], entryId))
+  }
+
+  #moved(from: string, { location, entryId }: JobLocation): JobLocation {
+    return { location, entryId: this.#placeOf(from, { location, entryId })?.entryId ?? entryId }
   }
 
   /** The key of an id has the first location of its job. Clients of 0.3 write no record beside it. */

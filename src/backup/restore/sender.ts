@@ -35,6 +35,7 @@ import {
   queueIdOf,
   queuePartOf,
 } from './past-keys.ts'
+import { hasEntries } from './past-tables.ts'
 import {
   type Conflict,
   hasOtherForm,
@@ -201,7 +202,7 @@ export class Sender {
         if (!isList(key)) this.#offset += 1
         if (seen?.isNew(key) === false || !this.#isWanted(key)) continue
         if (isHead(key) && lost.has(id)) continue
-        const isStream = key.record.value instanceof Stream
+        const isStream = hasEntries(key.record.value)
         if (isList(key)) lists.push(key)
         else if (isStream && held.has(id)) held.get(id)?.push(detached(key))
         // An earlier attempt may have held a partition while its shard passed the mark. A join can be repeated.

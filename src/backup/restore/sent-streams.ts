@@ -35,7 +35,7 @@ export class SentStreams {
     const { database, name, fate, record } = key
     const { value, expiry } = record
     const isJoined = this.#target.hasJoins && (fate === 'restored' || fate === 'merged')
-    if (!(value instanceof Stream) || !isJoined || expiry !== 0) return
+    if (!(value instanceof Stream) || value.jobIndex !== null || !isJoined || expiry !== 0) return
     const origin = isBlank(value) ? null : value.lineage.origin
     this.#streams.push({ database, name, from, to, origin, bytes: value.length && value.bytes })
   }

@@ -201,7 +201,7 @@ export class Put {
     const takesBlank = hasJoins && ifExists !== 'keep' && isBlank(keyspace.peek(key))
     if (!takesBlank && ifExists !== 'merge' && ifExists !== 'join') return false
     const present = keyspace.peek(key)
-    if (old instanceof Stream && old.jobIndex !== null)
+    if (!takesBlank && old instanceof Stream && old.jobIndex !== null)
       return (
         present instanceof Stream &&
         present.jobIndex !== null &&
@@ -209,7 +209,7 @@ export class Put {
       )
     const live = keyspace.stream(key)
     if (!(live instanceof Stream)) return false
-    if (!(old instanceof Stream) || (hasJoins && !groupsFit(live, old))) {
+    if (!(old instanceof Stream) || old.jobIndex !== null || (hasJoins && !groupsFit(live, old))) {
       if (takesBlank) keyspace.place(key, old, expiry)
       return takesBlank
     }

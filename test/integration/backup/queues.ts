@@ -51,7 +51,7 @@ export const QUEUES: Cases = {
   ) => {
     for (const [rig, ...mistake] of [
       [slotted, 'FLUSHALL'],
-      [plain, 'DEL', "it's [live]", "{it's [live]}:id:7"],
+      [plain, 'DEL', "it's [live]", "{it's [live]}:id:7", "{it's [live]}:@jobs"],
       [plain, 'XTRIM', "it's [live]", 'MAXLEN', '0'],
     ] as const)
       await withClient(rig, async client => {

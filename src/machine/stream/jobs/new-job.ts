@@ -35,6 +35,11 @@ export function idOptionsOf(fields: EntryFields): IdOptions | ErrorReply | null 
   return { isUnique: unique >= 0, replaces, request: `${name.length} ${name}${jobIdOf(fields)}` }
 }
 
+/** @param request as in `IdOptions` */
+export function jobIdOfRequest(request: string): string {
+  return request.slice(request.indexOf(' ') + 1 + Number.parseInt(request, 10))
+}
+
 export type NewJob = {
   readonly key: string
   readonly id: string

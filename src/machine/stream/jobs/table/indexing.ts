@@ -13,7 +13,7 @@ import { recordAt } from './table-record.ts'
 
 /** A lookup visits each generation. A table has this many only after as many restores. */
 export const GENERATIONS_MAX = 1_024
-const NUMBER_END = 2 ** 32
+export const NUMBER_END = 2 ** 32
 const TIME_END = 2 ** 50
 
 /**

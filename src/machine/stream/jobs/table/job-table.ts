@@ -11,7 +11,7 @@ import { tableKeyOf } from './table-key.ts'
 import { expirySecondOf, fieldsOfRecord, type TableRecord } from './table-record.ts'
 
 /** A lookup goes through half a block. This decides the state, so it changes only with a level. */
-const BLOCK_RECORDS = 128
+export const BLOCK_RECORDS = 128
 /** So long after a write, the leader looks whether the table needs a sweep. */
 export const LOOK_MS: Ms = 1_000
 
