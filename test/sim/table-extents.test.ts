@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { flawsOf } from '../../src/machine/stream/extents/extent-file.ts'
 import { mapOf } from '../support/delivery/answers.ts'
+import { TableQueue } from '../support/delivery/table-queue.ts'
+import { framesOf, sentOf } from '../unit/machine/load/loading-shard.ts'
 import { ExtentScenario, FOLLOWER, LEADER, STREAM } from './extent-scenario.ts'
 import { TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
@@ -255,6 +257,39 @@ test('a table with extents moves to another shard while jobs are added and done'
   story.do(`XJOB SHORTEN ${Q} 1`)
   const { seq } = story.tableAt().firstId()
   story.until('the new shard sweeps', () => story.tableAt().firstId().seq > seq, 10_000)
+})
+
+test('nodes restart while a table is loaded into extents, and it joins a live one with extents', () => {
+  const story = new TableScenario('load')
+  const old = new TableQueue('old', 0)
+  for (let i = 0; i < 1_000; i += 1) old.add(`old${i}`, { ms: 3_000 * 24 * HOUR })
+  story.fill('live', 10)
+  story.store()
+  const load = mapOf(mapOf(story.run('SLOTCAST', 'LOAD', 'BEGIN', 'restore-x', 'SHARED')).load)
+  let puts = 0
+  const put = (fill: Parameters<typeof framesOf>[0]): void => {
+    const words = ['SLOTCAST', 'LOAD', 'PUT', load.id, load.attempt, story.shard, ++puts]
+    const args = [...words.map(String), framesOf(fill)]
+    assert.equal(story.ask(story.user, args, { key: Q, repeatable: true }).outcome, 'ok')
+  }
+  put(frames => frames.key(0, Buffer.from(TABLE), 'stored stream', 0, 'join'))
+  for (const [i, part] of sentOf(old.table).parts.entries()) {
+    put(frames => frames.part(part))
+    story.pass(600)
+    if (i % 3 !== 2) continue
+    const node = story.running[Math.floor(i / 3) % 3] as number
+    story.save([node])
+    story.cluster.crash(node, 'power')
+    story.cluster.start(node)
+    story.settle()
+  }
+  assert.ok(story.machineAt(LEADER).load.state.open.runs.storedBytes > 0)
+  put(frames => frames.endKey())
+  story.run('SLOTCAST', 'LOAD', 'END', `${load.id}`)
+  for (const id of ['old0', 'old300', 'old640', 'old999', 'live0'])
+    assert.equal(story.do(story.adding(id))[1], 1, id)
+  story.settle()
+  story.cluster.invariants.compareStates(story.running)
 })
 
 test('while the disks are full, an add is refused or has its record, and jobs end', () => {

@@ -217,7 +217,10 @@ class Reshaping {
   /** The new tables are as old as the oldest one, so they go in front of the live ones, and only once. */
   #moveTables(sources: readonly Source[]): PastKey[] {
     const tables = sources.map(({ record }) => record.value as Table)
-    const ms = Math.min(...tables.map(table => Number(table.firstId().ms)))
+    const ms = tables.reduce(
+      (least, table) => Math.min(least, Number(table.firstId().ms)),
+      Infinity,
+    )
     const targets = this.#keys.map(() => new NewTable(ms))
     // Another partition may have had a finished job with the same id, so the unfinished ones come last.
     for (const wantsFinished of [true, false])

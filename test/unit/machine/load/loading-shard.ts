@@ -33,9 +33,10 @@ export function addKey(
 /** A value as a backup has it. */
 export type Stored = { readonly type: ValueType; readonly parts: readonly Buffer[] }
 
-export function storedOf(value: Value | null, partBytes = 256): Stored {
+export function storedOf(value: Value | null, partBytes = 256, isSent = false): Stored {
   assert.ok(value !== null)
   const cut = value.cut()
+  if (isSent) cut.inline?.()
   const parts: Buffer[] = []
   for (let isLast = false; !isLast; ) {
     const writer = new Writer()
@@ -43,6 +44,11 @@ export function storedOf(value: Value | null, partBytes = 256): Stored {
     parts.push(writer.take())
   }
   return { type: value.type, parts }
+}
+
+/** As a restore sends it: without the index of a table. */
+export function sentOf(value: Value | null): Stored {
+  return storedOf(value, 256, true)
 }
 
 export function storedKey(key: string, { type, parts }: Stored, ifExists: IfExists = 'fail'): Fill {

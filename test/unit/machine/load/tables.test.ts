@@ -2,14 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Writer } from '../../../../src/base/bytes.ts'
 import { TABLE_LEVEL } from '../../../../src/base/level.ts'
 import { mapOf } from '../../../support/delivery/answers.ts'
 import { TableQueue } from '../../../support/delivery/table-queue.ts'
 import { runOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
 import { useSmallTables } from '../../../support/small-tables.ts'
 import { rangesOfTags } from '../shard.ts'
-import { LoadingShard, type Stored, storedKey } from './loading-shard.ts'
+import { LoadingShard, type Stored, sentOf, storedKey } from './loading-shard.ts'
 
 const TABLE = '{q}:@jobs'
 const HOUR = 3_600_000
@@ -41,17 +40,8 @@ class Queue extends LoadingShard {
     return job && mapOf(job).state
   }
 
-  /** The table as a restore sends it. */
   get sent(): Stored {
-    const cut = this.machine.keyspace.inspect(TABLE).cut()
-    const parts: Buffer[] = []
-    cut.inline()
-    for (let isLast = false; !isLast; ) {
-      const writer = new Writer()
-      isLast = cut.write(writer, 256)
-      parts.push(writer.take())
-    }
-    return { type: 'stream', parts }
+    return sentOf(this.machine.keyspace.inspect(TABLE))
   }
 
   join(table: Stored): void {
@@ -129,8 +119,8 @@ test('while memory is full, an ack drops its result, and the id stays taken', ()
   const q = new TableQueue()
   q.add('a', { fields: 'keep-result 1' })
   const entry = q.take()
-  q.grant = 0
-  assert.equal(q.run(`XACK q workers RESULTS ${entry} ${'r'.repeat(5_000)} ''`), 1)
+  q.grant = { bytes: 0, isShort: true }
+  assert.equal(q.run(`XACK q workers RESULTS ${entry} VALUE ${'r'.repeat(5_000)}`), 1)
   const { state, error } = q.job('a')
   assert.deepEqual([state, error, q.add('a')[1]], ['done', 'memory was full', 1])
 })
