@@ -162,6 +162,20 @@ fullTest(
   },
 )
 
+test('the page of a queue shows its ids, and shortens their time', needsChromium, async () => {
+  await create('remembering', ['a', 'b'])
+  await stage().visit('queues/remembering', async page => {
+    const ids = section(page, 'Ids')
+    assert.match(await textOf(ids), /Remembered\s*2\s*Memory/)
+    await press(ids, 'Shorten')
+    assert.match(await confirm(page, { Time: '1 ms' }), /^The present ids expire 1.ms after/)
+    const again = await stage()
+      .client.queue('remembering')
+      .addMany([{ data: 1, id: 'a' }])
+    assert.equal(again[0]?.duplicate, false)
+  })
+})
+
 test('"Retry all" retries each dead job once, although they die again', needsChromium, async () => {
   const jobs = 1_200
   const queue = stage().client.queue('doomed', { partitions: 2 })
