@@ -54,10 +54,14 @@ async function metric({ cluster }: Site, name: string): Promise<number> {
 }
 
 /** All that the node uses, with its caches. */
-async function usedBytes({ cluster, load }: Site): Promise<number> {
+async function usedBytes({ context, cluster, load }: Site): Promise<number> {
   await untilCalm([cluster.node(1).pid])
   await load.ask('MEMORY', 'PURGE')
-  return Number(/used_memory:(\d+)/.exec(await load.ask('INFO', 'memory'))?.[1])
+  const info = await load.ask('INFO', 'memory')
+  const parts = info.matchAll(/used_memory_(entries|cache|clients|rest):(\d+)/g)
+  const shown = Array.from(parts, ([, name, bytes]) => `${name} ${Math.round(Number(bytes) / MIB)}`)
+  context.say(`MiB in use: ${shown.join(', ')}`)
+  return Number(/used_memory:(\d+)/.exec(info)?.[1])
 }
 
 /** Kills the node. @returns the seconds from its start until it has applied its log, and takes a write */
