@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A frame with so many jobs comes from a backlog. Their outcomes wait for each other until gatherTime after its arrival,
-// since each piece of it that is reported alone costs the nodes a write.
+// A frame with so many jobs comes from a backlog. Their outcomes wait for each other until gatherTime after its
+// arrival, since each piece of it that is reported alone costs the nodes a write.
 const gatherJobs, gatherTime = 64, 4 * time.Millisecond
 
 type launch struct {
