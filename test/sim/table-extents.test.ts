@@ -223,7 +223,7 @@ test('leases end although nobody has noticed the loss of their records', () => {
   story.expectAlive()
 })
 
-test('the sweep waits at a lost block without a flood of entries', () => {
+test('the sweep waits at a lost block without a flood of entries, until the table is deleted', () => {
   const story = lost('sweep', 'block')
   const { extent } = story
   story.do(`XJOB SHORTEN ${Q} 1`)
@@ -231,6 +231,9 @@ test('the sweep waits at a lost block without a flood of entries', () => {
   story.pass(10_000)
   assert.ok(story.replica(LEADER, story.shard).applied - applied < 40)
   assert.equal(story.extent, extent)
+  assert.match(formatPlain(story.try(`XRANGE ${TABLE} - + COUNT 1`)), LOST)
+  assert.equal(story.do(`DEL ${TABLE}`), 1)
+  assert.equal(story.do(story.adding('j5'))[1], 0)
   story.expectAlive()
 })
 

@@ -94,7 +94,12 @@ export const QUEUES: Cases = {
       await queue.add('waiting', { id: 'waiting', keepResult: true })
       await queue.add('delayed', { id: 'delayed', delayMs: 86_400_000 })
       const jobs = () => Promise.all(ids.map(id => queue.get(id)))
-      const [before, description] = [await jobs(), await queue.describe()]
+      const describe = async () => {
+        const all = await queue.describe()
+        // The index of the ids is made anew, so its size may differ.
+        return { ...all, ids: { ...all.ids, memoryBytes: 0, diskBytes: 0 } }
+      }
+      const [before, description] = [await jobs(), await describe()]
       assert.deepEqual(
         before.map(job => job?.state),
         ids,
@@ -103,7 +108,7 @@ export const QUEUES: Cases = {
       for (const flags of [[], ['--keys', 'q']]) {
         await rig.empty()
         await rig.restore(...flags)
-        assert.deepEqual([await jobs(), await queue.describe()], [before, description])
+        assert.deepEqual([await jobs(), await describe()], [before, description])
         const worker = queue.work(handle)
         for (const id of ['done', 'waiting'])
           assert.deepEqual(await queue.wait(id, { waitMs: WITHIN_MS }), { made: id })
