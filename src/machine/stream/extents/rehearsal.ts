@@ -231,7 +231,7 @@ export class Rehearsal {
       for (const { extent } of runs.stored()) if (extent.isLost) throw new Unreadable(extent, null)
   }
 
-  /** A table may have a loss to note. An undo makes the alarm of a stream ring at once, so refused tasks are put off. */
+  /** A table may have a loss to note. An undo makes an alarm ring at once, so refused tasks are put off. */
   #resetAlarms(): void {
     const { payload, starts } = this.#batch
     for (const keyspace of this.#runner.keyspace.databases)

@@ -1,7 +1,7 @@
 // What writes will read of the extents of a table (extents/forecasts.ts).
 //
-// The id of a job is in its entry, and an attempt ends at the first entry that is not loaded. So a forecast asks for all
-// entries first, and calls these functions last.
+// The id of a job is in its entry, and an attempt ends at the first entry that is not loaded. So a forecast asks for
+// all entries first, and calls these functions last.
 
 import type { Argv } from '../../../../base/argv.ts'
 import { type IdSeries, idIn } from '../../../../base/id-series.ts'

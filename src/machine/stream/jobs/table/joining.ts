@@ -1,4 +1,4 @@
-// Puts the records of an old copy of a table into the live one. Of two records of one id, the later generation's counts.
+// Puts the records of an old copy of a table into the live one. The later generation's record of an id counts.
 
 import type { Ms } from '../../../../base/types.ts'
 import type { Run } from '../../blocks.ts'
