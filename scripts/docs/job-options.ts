@@ -58,6 +58,12 @@ export function optionsIn(proto: string): Row[] {
   })
 }
 
+/** A comment on a property, whose lines have at most 120 columns. */
+function docOf(comment: string): string {
+  if (comment.length <= 111) return `  /** ${comment} */`
+  return `  /**\n${comment.replace(/(.{1,115})(?: |$)/g, '   * $1\n')}   */`
+}
+
 export function jobOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
   const times = rows.filter(({ kind }) => kind === 'duration')
@@ -70,7 +76,7 @@ export function jobOptions(): string {
 // and the other libraries generate theirs from it. Each row is a line of JSON, which any generator can read.
 
 export type EntryOptions = {
-${lines(rows, ({ key, kind, comment }) => `  /** ${comment} */\n  readonly ${key}?: ${TYPES[kind]}`)}
+${lines(rows, ({ key, kind, comment }) => `${docOf(comment)}\n  readonly ${key}?: ${TYPES[kind]}`)}
 }
 
 export type JobOption = {

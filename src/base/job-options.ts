@@ -14,7 +14,10 @@ export type EntryOptions = {
   readonly keepResult?: boolean
   /** With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running. */
   readonly unique?: string
-  /** Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`. */
+  /**
+   * Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
+   * default `order`.
+   */
   readonly replace?: boolean
 }
 

@@ -103,7 +103,9 @@ for (const isBatch of [false, true]) {
       Gate.prototype,
       'tooNew',
       function (this: Gate, request: Parameters<typeof tooNew>[0]) {
-        const isRefused = request.argv.buffer.includes('TABLE') && refusals < 3
+        const { argv } = request
+        const at = isBatch ? 5 : 4
+        const isRefused = argv.count > at && argv.latin1(at) === 'TABLE' && refusals < 3
         refusals += Number(isRefused)
         return isRefused ? notUpgraded : tooNew.call(this, request)
       },
