@@ -135,6 +135,23 @@ const arrival = fc.oneof(
 )
 
 const none = fc.constant<ArgvBuilder>([])
+const table = fc.constantFrom('{s}:@jobs', '{s}:@jobs', 's')
+const idOptions = fc.oneof(
+  { weight: 6, arbitrary: none },
+  words(
+    'id-unique',
+    fc.constantFrom('unfinished', 'unfinished', 'always'),
+    maybe('id-request', digit),
+  ),
+  words('id-replace', '1', maybe('id-request', digit)),
+)
+const jobHead = words(
+  'JOB',
+  fc.constantFrom('20', '500'),
+  maybe('TABLE'),
+  maybe('DELAY', '200'),
+  '*',
+)
 const batchEntries = (entry: fc.Arbitrary<ArgvBuilder>) =>
   fc.array(entry, { minLength: 1, maxLength: 8, size: 'max' })
 
@@ -163,9 +180,9 @@ export const batches = fc.oneof(
   fc.record({
     key: stream,
     trim: fc.oneof({ weight: 3, arbitrary: none }, trim),
-    options: words('JOB', fc.constantFrom('20', '500'), maybe('DELAY', '200'), '*'),
+    options: jobHead,
     entries: batchEntries(
-      fc.oneof({ weight: 8, arbitrary: words('data', value, 'id', member) }, fields),
+      fc.oneof({ weight: 8, arbitrary: words('data', value, 'id', member, idOptions) }, fields),
     ),
   }),
 )
@@ -292,7 +309,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       { weight: 1, arbitrary: words('NOMKSTREAM', '*', fields) },
       { weight: 2, arbitrary: words('TTL', span, '*', fields) },
       { weight: 2, arbitrary: words(maybe('TTL', span), arrival, '*', fields) },
-      { weight: 2, arbitrary: words('JOB', '500', maybe('DELAY', '200'), '*', 'id', digit) },
+      { weight: 3, arbitrary: words(jobHead, 'id', digit, idOptions) },
       { weight: 1, arbitrary: words('ACK', stream, group, id, '*', fields) },
       {
         weight: 1,
@@ -385,6 +402,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|shorten': words(stream, digit),
   'xjob|remove': words(stream, job, ofGroup),
   'xjob|retry': words(stream, job, ofGroup),
+  'xjob|shorten': words(stream, span),
   xnack: words(
     stream,
     group,
@@ -436,6 +454,8 @@ const OWN_WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     fc.constantFrom('move', 'copy', '5'),
   ),
   'slotcast.forget': words(stream, group, some(consumer)),
+  'slotcast.lost-ids': words(table, id, id),
+  'slotcast.sweep-ids': words(table, '@0'),
   'slotcast.plan': words(fc.constantFrom('{s}:later', 's'), id, fc.constantFrom('-1', '1200')),
 }
 
@@ -519,6 +539,7 @@ const OFTEN: Readonly<Record<string, number>> = {
   'xgroup|cfgset': 8,
   xcfgset: 4,
   rpush: 8,
+  lset: 4,
   sadd: 8,
   hset: 6,
   zadd: 10,

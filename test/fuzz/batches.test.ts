@@ -9,10 +9,12 @@ import { LEVELS } from '../../src/base/level.ts'
 import { dump } from '../../src/machine/encoding/dump.ts'
 import type { Machine } from '../../src/machine/machine.ts'
 import { unfoldRuns } from '../../src/machine/stream/commands/reply-runs.ts'
+import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
 import { Prng } from '../sim/prng.ts'
 import { IS_FULL } from '../support/full.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
 import { packed } from '../support/packed-entries.ts'
+import { useSmallTables } from '../support/small-tables.ts'
 import {
   entryAt,
   plain,
@@ -132,6 +134,58 @@ test('the shortcut for jobs leaves the keys of their XADDs', () => {
     recordsOf(machine.keyspace).map(({ value, recent, ...rest }) => rest)
   assert.deepEqual(facts(whole), facts(singles))
   assert.deepEqual(contentsOf(whole, false), contentsOf(singles, false))
+})
+
+function indexOf({ machine }: Runner, queue: string, jobs: readonly string[][]): unknown {
+  const index = machine.keyspace.inspect(tableKeyOf(queue))?.jobIndex
+  const generations = index?.generations.map(each => [
+    [each.ms, each.next, each.currentCount, each.rows.size],
+    each.expiries(),
+    jobs.map(([, id]) => each.candidatesOf(Buffer.from(id).toString('latin1'))),
+  ])
+  return [index?.looksAt, generations]
+}
+
+test('the shortcut for the table leaves the records and the index of its XADDs', t => {
+  t.after(useSmallTables())
+  const random = new Prng('table')
+  const [whole, singles] = [new Runner(LEVELS.max), new Runner(LEVELS.max)]
+  const options = [
+    ['id-unique', 'unfinished'],
+    ['id-replace', '1'],
+    ['id-request', 'r'],
+  ]
+  const outcomes = new Set()
+  const keys = ['q', 'q', '{q}', '{t}:mail']
+  // The key of a table's hash depends on the place of its first command in the log.
+  const firsts = keys.map(key => ['XADD', key, 'JOB', 90_000, 'TABLE', '*', 'id', 'first'])
+  for (const r of [whole, singles]) apply(r, firsts)
+  for (let round = 0; round < 30; round += 1) {
+    const head = ['JOB', random.pick([86_400_001, 40, 70_000])]
+    if (random.chance(0.85)) head.push('TABLE')
+    head.push(...random.pick([[], [], [], ['DELAY', 500]]), '*')
+    const key = random.pick(keys)
+    const optionShare = random.pick([0, 0, 0.1])
+    const jobs = Array.from({ length: random.pick([2, 40, 300]) }, () => [
+      ...['id', `${random.below(400)}`.padEnd(random.pick([0, 70]), 'é')],
+      ...(random.chance(optionShare) ? random.pick(options) : []),
+    ])
+    for (const r of [whole, singles]) r.now += 30
+    const counted = jobs.flatMap(job => [job.length / 2, ...job])
+    const entries = round % 2 === 0 ? ['PACKED', packed(jobs)] : counted
+    const [reply] = apply(
+      whole,
+      [['XADDMANY', key, jobs.length, ...head, ...entries]],
+      false,
+    ).replies
+    const each = jobs.map(job => ['XADD', key, ...head, ...job])
+    const replies = apply(singles, each, false).replies.map(plain)
+    assert.deepEqual(unfoldRuns(reply, jobs.length).map(plain), replies)
+    assert.deepEqual(contentsOf(whole, false), contentsOf(singles, false))
+    assert.deepEqual(indexOf(whole, key, jobs), indexOf(singles, key, jobs))
+    for (const [, outcome] of replies) outcomes.add(outcome)
+  }
+  assert.deepEqual([...outcomes].sort(), [0, 1, 2])
 })
 
 test('a batch that adds nothing trims nothing', () => {

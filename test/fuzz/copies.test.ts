@@ -24,8 +24,13 @@ function play(args: ArgvBuilder, [first, ...others]: readonly [Runner, ...Runner
 /** Replaces the values of `from` by copies. */
 function become(to: Runner, from: Runner): void {
   const values = new Map(recordsOf(from.machine.keyspace).map(one => [one.number, one.value]))
-  for (const record of recordsOf(to.machine.keyspace))
-    record.value = (values.get(record.number) as Value).copy()
+  for (const record of recordsOf(to.machine.keyspace)) {
+    const value = values.get(record.number) as Value
+    record.value = value.copy()
+    // The copy of a table of ids would begin a new generation, which is its only difference.
+    for (const [i, { isClosed }] of value.jobIndex?.generations.entries() ?? [])
+      record.value.jobIndex.generations[i].isClosed = isClosed
+  }
 }
 
 const history = fc.array(writes, { minLength: 30, maxLength: 100, size: 'max' })

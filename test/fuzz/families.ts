@@ -145,6 +145,42 @@ const DELIVERY: Family = {
   ],
 }
 
+const JOB_IDS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+const jobHead = (d: Draw): string =>
+  `JOB ${d.of(['3', '9', '9000'])}${d.of([' TABLE', ' TABLE', ''])}${d.of(['', '', ' DELAY 4'])} *`
+
+/** Jobs whose ids are strings, or in the queue's table. */
+const JOBS: Family = {
+  basics: [
+    () => 'XGROUP CREATE s workers 0 MKSTREAM',
+    () => 'XGROUP CFGSET s workers LEASE 9 MAXDELIVERIES 2',
+    d => `XADD s ${jobHead(d)} id ${d.of(JOB_IDS)}`,
+    d =>
+      `XADD s ${jobHead(d)} id ${d.of(JOB_IDS)} ${d.of(['id-unique unfinished', 'id-replace 1'])}`,
+    d => `XREADGROUP GROUP workers ann COUNT ${d.of(['1', '9'])} STREAMS s >`,
+    d => `XACK s workers ${d.id} ${d.id} ${d.id}`,
+    d => `slotcast.sweep-ids {s}:@jobs ${d.id}`,
+    d => `slotcast.due ${d.of(['s', '{s}:later'])} 250`,
+  ],
+  others: [
+    d => `XADDMANY s 3 ${jobHead(d)} 1 id ${d.of(JOB_IDS)} 1 id ${d.of(JOB_IDS)} 1 id ${d.now}`,
+    d => `XADD s ${jobHead(d)} id ${d.of(JOB_IDS)} id-replace 1 id-request ${d.of(['r', 's'])}`,
+    d => `XACK s workers RESULTS ${d.id} VALUE 7`,
+    d => `XNACK s workers ${d.of(['FAIL', 'FATAL'])} IDS 2 ${d.id} ${d.id}`,
+    d => `XJOB ${d.of(['RETRY', 'REMOVE'])} s ID ${d.of(JOB_IDS)}`,
+    d => `XJOB SHORTEN s ${d.of(['1', '5'])}`,
+    d => `DEL {s}:${d.of(['id', 'job'])}:${d.of(JOB_IDS)}`,
+    d => d.of(['XGROUP REDRIVE s workers', 'XTRIM s MAXLEN 2', 'XCFGSET s MAXLEN 0 ACKED']),
+    d => d.of(['DEL s', 'DEL {s}:@jobs', 'COPY {s}:@jobs {s}x REPLACE', 'RENAME {s}x {s}:@jobs']),
+  ],
+  reads: [
+    d => `XJOB GET s ID ${d.of(JOB_IDS)}`,
+    d => `XJOB LIST s done 0 5${d.of(['', ' NEWEST'])}`,
+    d => `${d.of(['GET', 'PTTL'])} {s}:${d.of(['id', 'job'])}:${d.of(JOB_IDS)}`,
+    d => d.of(['XRANGE {s}:@jobs - +', 'MEMORY USAGE {s}:@jobs', 'XJOB DESCRIBE s']),
+  ],
+}
+
 const LISTS_AND_SETS: Family = {
   basics: [
     d => `RPUSH ${d.of(['l', 'm'])} ${d.values}`,
@@ -276,6 +312,7 @@ export const FAMILIES = [
   GROUPS,
   DELIVERY,
   DELIVERY,
+  JOBS,
   LISTS_AND_SETS,
   HASHES,
   EXPIRING_FIELDS,

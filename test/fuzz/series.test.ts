@@ -17,6 +17,7 @@ import { formatId } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
 import { IS_FULL } from '../support/full.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
+import { useSmallTables } from '../support/small-tables.ts'
 import { entryAt, plain, Runner, snapshotBytes } from '../unit/machine/run.ts'
 
 const { SLOTCAST_SERIES_LOGS = IS_FULL ? '300' : '15', SLOTCAST_SEED = '1' } = process.env
@@ -87,14 +88,17 @@ class Replicas {
 
 function batchOf(random: Prng, step: number): string {
   const count = random.pick([1, 3, 5, 40, 130, 400])
-  const kind = random.pick(['', '', '', '', '', 'id', 'order', 'mixed', 'ttl'])
+  const kind = random.pick(['', '', '', '', 'id', 'table', 'table', 'order', 'mixed', 'ttl'])
+  const [prefix, ms] = [random.pick([step, step, 0]), random.pick([60_000, 20])]
   const entries = Array.from({ length: count }, (_, i) => {
     const data = `data ${'x'.repeat(random.pick([1, 9, 10, 130]))}`
-    if (kind === 'id') return `2 ${data} id ${step}.${i}`
+    // Some ids come again, in the same form or in the other.
+    if (kind === 'id' || kind === 'table') return `2 ${data} id ${prefix}.${i}`
     const isOrdered = kind === 'order' || (kind === 'mixed' && random.chance(0.05))
     return isOrdered ? `2 ${data} order ${i % 50}` : `1 ${data}`
   })
-  return `XADDMANY q ${count} ${{ id: 'JOB 60000', ttl: 'TTL 40' }[kind] ?? ''} * ${entries.join(' ')}`
+  const options = { id: `JOB ${ms}`, table: `JOB ${ms} TABLE`, ttl: 'TTL 40' }[kind] ?? ''
+  return `XADDMANY q ${count} ${options} * ${entries.join(' ')}`
 }
 
 function ackOf(random: Prng, group: string, pending: string[]): string {
@@ -134,6 +138,7 @@ function commandOf(random: Prng, step: number, group: string, pending: string[])
       .join(' ')}`,
     `XGROUP SETID q ${group} ${random.pick([id, '0'])}`,
     `XGROUP REDRIVE q ${group}`,
+    `slotcast.close {q}:@jobs ${step.toString(16).padStart(16, 'f')} 200`,
     `XGROUP CFGSET q ${group} ${random.pick(['HISTORY 3', 'HISTORY 0', 'MAXINFLIGHT 300', 'LEASE 20', 'FILTER data x', 'RESET'])}`,
     `XTRIM q MAXLEN 200 ${random.pick(['', 'DELREF', 'ACKED'])}`,
     `slotcast.block-entries ${random.pick([0, 7, 100])}`,
@@ -171,6 +176,7 @@ function play(r: Replicas, random: Prng): void {
 }
 
 test('series give the replies, events and state of their single entries', t => {
+  t.after(useSmallTables())
   const shortcuts = [
     t.mock.method(Group.prototype, 'deliverSeries'),
     t.mock.method(Group.prototype, 'settleSeries'),

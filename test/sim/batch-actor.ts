@@ -1,6 +1,6 @@
 // Producers that append in batches, to streams of their own and to those that other actors read.
 
-import { BATCH_LEVEL } from '../../src/base/level.ts'
+import { BATCH_LEVEL, TABLE_LEVEL } from '../../src/base/level.ts'
 import { Actor, baseOf, type Stage } from './actor.ts'
 import { BatchLane, type NewEntry, type SentBatch } from './batch-lane.ts'
 import { checkReplies, LONG_MS, laneQuestion } from './batch-rules.ts'
@@ -84,7 +84,11 @@ export class BatchProducer extends Actor {
 
   #drawOptions(lane: BatchLane): string[] {
     const { prng } = this
-    const [job, soon] = [['JOB', LONG_MS], `${prng.between(1, 800)}`]
+    const usesTable = this.#cluster.map.level >= TABLE_LEVEL && prng.chance(0.7)
+    const [job, soon] = [
+      ['JOB', LONG_MS, ...(usesTable ? ['TABLE'] : [])],
+      `${prng.between(1, 800)}`,
+    ]
     const trim = ['MAXLEN', ...prng.pick([[], ['~']]), `${prng.between(1, 60)}`]
     if (lane === this.#trimmed) return prng.pick([[], job, trim, trim])
     if (lane !== this.#kept) return []

@@ -4,9 +4,11 @@
 
 import { BATCH_LEVEL, FENCE_LEVEL } from '../../src/base/level.ts'
 import { isError } from '../../src/machine/command.ts'
+import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
 import type { Cluster } from './cluster.ts'
 import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
 import type { Prng } from './prng.ts'
+import { factsOfTables } from './tables-of-ids.ts'
 
 const PARTITIONED = 'orders'
 const SECOND = 1_000_000
@@ -16,6 +18,8 @@ const ANSWER_US = 20 * SECOND
 const ENDS_WITHIN = 180 * SECOND
 /** Longer than any jump of the clocks. */
 const REMEMBER_MS = 1_000 * 86_400_000
+/** Nobody asks for these ids. They expire among the others, so that tables are swept and records copied. */
+const BRIEF_MS = 300
 /** Longer than a lease and a backoff. */
 const STALL_US = 900_000
 const SETTINGS = { leaseMs: 600, maxDeliveries: 3, backoffMs: [10, 100] } as const
@@ -147,7 +151,8 @@ export class JobServiceLoad {
     if (prng.chance(0.03)) this.#startWorker(prng.below(this.#workers.length))
     const queue = prng.pick(this.#queues)
     const sequence = this.#jobs.size + 1
-    const isSeries = this.#hasBatches && prng.chance(0.2)
+    const isBrief = prng.chance(0.2)
+    const isSeries = isBrief || (this.#hasBatches && prng.chance(0.2))
     const jobs = Array.from({ length: isSeries ? 8 : prng.between(1, 4) }, (_, i) => {
       const id = !isSeries && prng.chance(0.7) ? `job${sequence + i}` : ''
       const options = isSeries
@@ -171,7 +176,12 @@ export class JobServiceLoad {
     })
     const producer = { id: 'job-service', epoch: 1, sequence }
     const isBatch = this.#hasBatches && this.#cluster.map.level >= BATCH_LEVEL && prng.chance(0.5)
-    this.#ask('add', { queue, jobs, producer, rememberMs: REMEMBER_MS, isBatch }, added => {
+    const request = {
+      jobs: isBrief ? jobs.map(job => ({ ...job, id: `brief${job.data}` })) : jobs,
+      rememberMs: isBrief ? BRIEF_MS : REMEMBER_MS,
+      useTable: prng.chance(0.75),
+    }
+    this.#ask('add', { ...request, queue, producer, isBatch }, added => {
       for (const [i, each] of added.entries())
         if (!isError(each) && !jobs[i].isAdded) this.#added(jobs[i])
       return this.#isStopped || jobs.every(job => job.isAdded)
@@ -205,7 +215,8 @@ export class JobServiceLoad {
 
   #findDead(queue: string): void {
     this.#ask('list', { queue, listed: 'dead', pageSize: 1000 }, ({ jobs }) => {
-      for (const { data, id } of jobs) if (id === '') this.#jobs.get(String(data)).hasEnded = true
+      for (const job of jobs.map(({ data }) => this.#jobs.get(String(data))))
+        if (job.id === '') job.hasEnded = true
       return false
     })
   }
@@ -230,6 +241,8 @@ export class JobServiceLoad {
       if (job.entries.size > 1 && (job.id || !clocksJump))
         this.#violations.push(`job ${job.data} was added twice`)
     }
+    for (const fact of factsOfTables(this.#cluster, this.#queues.map(tableKeyOf)))
+      this.#cluster.invariants.counts.add(fact)
     this.#isOver = true
     for (const worker of this.#workers) {
       this.#violations.push(...worker.endings.filter(how => how.startsWith('ERR')))

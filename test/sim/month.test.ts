@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Machine } from '../../src/machine/machine.ts'
+import { restored, snapshotBytes } from '../unit/machine/run.ts'
 import { done } from './job-callers.ts'
 import { Site } from './job-site.ts'
 
@@ -10,6 +12,7 @@ const SHIFTS_A_DAY = 3
 const CLIENTS_A_SHIFT = 4
 /** The first week must fill the list of a queue's latest done jobs, which has 256. */
 const JOBS = 8
+const TABLE = '{lasting}:@jobs'
 const KEY_OF_EACH_SHARD = ['b', 'c', 'a']
 
 class Month extends Site {
@@ -27,7 +30,8 @@ class Month extends Site {
     this.#clients += 1
     const name = `client-${1_000 + this.#clients}`
     const jobs = Array.from({ length: JOBS }, (_, i) => ({ id: `${name}-${i}`, order: name }))
-    const added = this.put(jobs, { queue, producer: { id: name, epoch: 1, sequence: 1 } })
+    const useTable = this.#clients % CLIENTS_A_SHIFT !== 0
+    const added = this.put(jobs, { queue, useTable, producer: { id: name, epoch: 1, sequence: 1 } })
     assert.equal(added.length, JOBS)
     // Each client writes to all shards, so that every week has the same load wherever its queues are.
     for (const [i, key] of KEY_OF_EACH_SHARD.entries()) {
@@ -54,14 +58,16 @@ class Month extends Site {
   }
 
   /** The size of a snapshot of each replica on each node, the meta shard included. */
-  get stateBytes(): number {
-    let bytes = 0
+  get stateBytes(): { all: number; besideTable: number } {
+    const bytes = { all: 0, besideTable: 0 }
     for (const { node } of this.cluster.machines)
       for (const { machine } of node.replicas()) {
-        const cut = machine.snapshot()
-        for (let chunk = cut.next(1 << 20); chunk !== null; chunk = cut.next(1 << 20))
-          bytes += chunk.length
-        cut.close()
+        const snapshot = snapshotBytes(machine)
+        const hasTable = machine instanceof Machine && machine.keyspace.inspect(TABLE) !== null
+        const copy = hasTable ? restored(snapshot) : null
+        copy?.keyspace.delete(TABLE)
+        bytes.all += snapshot.length
+        bytes.besideTable += (copy === null ? snapshot : snapshotBytes(copy)).length
       }
     return bytes
   }
@@ -79,5 +85,9 @@ test('the replicated state after a month is no larger than after its first week'
     month.passDay()
     return month.stateBytes
   })
-  assert.ok(sizes.at(-1) <= sizes[6], `bytes by day: ${sizes}`)
+  const [all, rest] = [sizes.map(day => day.all), sizes.map(day => day.besideTable)]
+  assert.ok(rest.at(-1) <= rest[6], `bytes beside the table of ids by day: ${rest}`)
+  // A table frees whole blocks, so its size goes up and down over several days.
+  assert.ok(Math.max(...all.slice(-10)) <= Math.max(...all.slice(0, 10)), `bytes by day: ${all}`)
+  assert.ok(all.at(-1) > rest.at(-1), 'the lasting queue has a table')
 })

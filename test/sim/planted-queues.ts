@@ -3,6 +3,7 @@
 import type { Planted } from './planted-bug.ts'
 
 const MODEL = { seeds: '1..100', flags: ['--queues'] }
+const TABLE = 'src/machine/stream/jobs/table'
 const DEFINITION = 'src/machine/stream/jobs/definition.ts'
 
 export const queueBugs: readonly Planted[] = [
@@ -72,9 +73,45 @@ export const queueBugs: readonly Planted[] = [
     what: 'the default time to remember an id counts from the add, and not from when the job is due',
     edits: [
       {
-        file: 'src/machine/stream/jobs/actions.ts',
+        file: 'src/machine/stream/jobs/new-job.ts',
         from: '(isDefault ? readyAt : now) + rememberMs',
         to: 'now + rememberMs',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'sweep-drops-unfinished-job',
+    what: 'the sweep of a table drops the record of a job that has outlasted the time of its id',
+    edits: [{ file: `${TABLE}/sweep.ts`, from: '  if (!exists)\n', to: '  if (true)\n' }],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'hash-decides-id',
+    what: 'a record counts for every id with its hash',
+    edits: [
+      {
+        file: `${TABLE}/table-record.ts`,
+        from: 'return isIt ? decode(',
+        to: 'return true ? decode(',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'unique-waits-for-dead-job',
+    what: 'with `unique`, a dead job keeps its id',
+    edits: [{ file: `${TABLE}/adding.ts`, from: " && job.state !== 'dead'", to: '' }],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'replaced-job-runs',
+    what: 'a job that was replaced stays among the delayed ones',
+    edits: [
+      {
+        file: `${TABLE}/adding.ts`,
+        from: 'if (isReplaced) removeEntry(',
+        to: 'if (false) removeEntry(',
       },
     ],
     caughtBy: MODEL,

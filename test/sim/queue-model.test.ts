@@ -15,6 +15,8 @@ const MUST_HAPPEN = [
   ...['remove', 'cancel', 'redrive', 'seek', 'deleteGroup', 'delete', 'DEL', 'jobs duplicate'],
   'addBatch',
   'list',
+  ...['tables that were swept', 'tables with several generations', 'tables with copies'],
+  ...['unique adds of an unfinished id', 'unique adds of a finished id', 'jobs replaced'],
   ...['done', 'failed', 'rejected', 'released', 'timeout', 'crashed'].map(how => `attempts ${how}`),
   ...[
     'slot moves',

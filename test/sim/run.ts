@@ -35,6 +35,7 @@ import { Prng } from './prng.ts'
 import { isLogOp } from './scenario.ts'
 import { formatTrace, Scheduler, type TraceLine, type Us } from './scheduler.ts'
 import { SickNodes } from './sickness.ts'
+import { sizeTablesFor } from './tables-of-ids.ts'
 import { openWork, unevenReplicas } from './unsettled.ts'
 import { Watcher } from './watcher.ts'
 import { Workloads } from './workloads.ts'
@@ -89,11 +90,13 @@ export type RunResult = {
 export function runSeed(seed: number, options: RunOptions = {}): RunResult {
   const run = new Run(seed, options)
   let failure: string | null = null
+  const restoreTables = sizeTablesFor(seed)
   try {
     run.play()
   } catch (error) {
     failure = describe(error)
   }
+  restoreTables()
   return run.result(failure)
 }
 

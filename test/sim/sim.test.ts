@@ -36,6 +36,8 @@ const MUST_HAPPEN = [
   'imports with keys',
   'jobs finished',
   'job waits ended',
+  'tables that were swept',
+  'tables with copies',
   'late outcomes',
   'jobs delivered again',
   'batches acknowledged',

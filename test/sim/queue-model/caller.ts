@@ -165,13 +165,12 @@ function show(outcome: unknown): string {
   if (outcome === undefined) return 'the node has died'
   if (isError(outcome)) return `-${outcome.text}`
   if (Array.isArray(outcome)) return `[${outcome.map(show).join(', ')}]`
-  const { entry, duplicate, state, data, result, jobs, settings } = (outcome ?? {}) as Record<
-    string,
-    unknown
-  >
+  const { entry, duplicate, replaced, state, data, result, jobs, settings } = (outcome ??
+    {}) as Record<string, unknown>
   if (state !== undefined)
     return `${state} ${entry}${data ? `, job ${data}` : ''}${`${result}` && `, result ${result}`}`
   if (jobs !== undefined) return show(jobs)
-  if (entry !== undefined) return `${entry}${duplicate ? ' (duplicate)' : ''}`
+  if (entry !== undefined)
+    return `${entry}${duplicate ? ' (duplicate)' : ''}${replaced ? ' (replaced)' : ''}`
   return JSON.stringify(settings === undefined ? outcome : settings)
 }

@@ -43,6 +43,22 @@ export function subjectsOf(queue: QueueHistory, call: Call): Job[] {
   return added.filter(each => !byId || !newer.some(other => precedes(each, other)))
 }
 
+/** The jobs that may be the newest with the id of `job` when its add comes. */
+export function holdersBefore(queue: QueueHistory, job: Job): Job[] {
+  const earlier = queue.jobs.filter(
+    each => each.id === job.id && each !== job && mayBeAdded(each) && !precedes(job, each),
+  )
+  const certain = earlier.filter(each => each.fate === 'added' && precedes(each, job))
+  return earlier.filter(each => !certain.some(other => precedes(each, other)))
+}
+
+/** For one of the `holdersBefore` the job `later`. */
+export function mayBeReplacedBy({ delayMs }: Job, later: Job): boolean {
+  const { option, hasReplaced, fate, add } = later
+  const isUnsure = fate === 'in doubt' || add.tries > 1
+  return delayMs > 0 && option === 'replace' && (hasReplaced || isUnsure)
+}
+
 /** The calls of these methods that may have changed the job. */
 export function changesOf(queue: QueueHistory, job: Job, ...methods: readonly string[]): Call[] {
   return queue
@@ -66,7 +82,13 @@ export function mayBeDeletedWithQueue(queue: QueueHistory, job: Job, by: number)
 export function mayBeDeleted(queue: QueueHistory, job: Job, by: number): boolean {
   return (
     mayBeDeletedWithQueue(queue, job, by) ||
-    changesOf(queue, job, 'remove', 'cancel').some(call => call.begin <= by)
+    changesOf(queue, job, 'remove', 'cancel').some(call => call.begin <= by) ||
+    queue.jobs.some(
+      later =>
+        mayBeReplacedBy(job, later) &&
+        later.add.begin <= by &&
+        holdersBefore(queue, later).includes(job),
+    )
   )
 }
 

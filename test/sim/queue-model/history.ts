@@ -67,7 +67,10 @@ export type Job = {
   readonly isPoison: boolean
   /** Undefined: the default. */
   readonly rememberMs: number | undefined
+  readonly option: 'unique' | 'replace' | null
   readonly add: Call
+  /** Whether its add was answered as having replaced a job. */
+  hasReplaced: boolean
   fate: 'added' | 'duplicate' | 'refused' | 'in doubt'
   /** What the add has returned. */
   entry: string

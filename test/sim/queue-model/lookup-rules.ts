@@ -66,6 +66,9 @@ function* checkDuplicate(queue: QueueHistory, job: Job): Generator<Violation> {
   const rule = 'an add is a duplicate exactly while its id is remembered'
   const at = job.add.end
   const others = queue.jobs.filter(each => each !== job && each.id === job.id && job.id !== '')
+  // The options have rules of their own, and a job that they add may change the time of its id.
+  const hasOption = (each: Job): boolean => each.option !== null && each.add.begin <= at
+  if (hasOption(job) || others.some(hasOption)) return
   if (job.fate === 'added') {
     const first = others.find(each => precedes(each, job) && holdsId(queue, each, job))
     if (first !== undefined)

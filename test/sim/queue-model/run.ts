@@ -8,6 +8,7 @@
 
 import { settingsKeyOf } from '../../../src/base/partitions.ts'
 import { keySettings } from '../../../src/machine/keys/key-settings.ts'
+import { tableKeyOf } from '../../../src/machine/stream/jobs/table/table-key.ts'
 import { Cluster } from '../cluster.ts'
 import { cut, kill, pause } from '../pop-faults.ts'
 import { Prng } from '../prng.ts'
@@ -15,10 +16,12 @@ import { RedisClient } from '../redis-client.ts'
 import type { RunOptions, RunResult } from '../run.ts'
 import { PLAIN_KNOBS, Scenario } from '../scenario.ts'
 import { Scheduler } from '../scheduler.ts'
+import { factsOfTables, sizeTablesFor } from '../tables-of-ids.ts'
 import { Caller } from './caller.ts'
 import { checkDeliveries, type Debt, debtsOf } from './delivery-rules.ts'
 import { DAY_MS, FRAME_MS, QueueHistory, Timeline, type Violation } from './history.ts'
 import { checkLookups } from './lookup-rules.ts'
+import { checkOptions } from './option-rules.ts'
 import { checkOutcomes } from './outcome-rules.ts'
 import { checkRedrives } from './redrive-rules.ts'
 import { checkSchedules, silentSchedules } from './schedule-rules.ts'
@@ -26,7 +29,14 @@ import { DELAY_MS_MAX, GROUPS, Services } from './services.ts'
 import { checkSettings } from './settings-rules.ts'
 import { SlotMover } from './slot-mover.ts'
 
-const RULES = [checkDeliveries, checkLookups, checkOutcomes, checkRedrives, checkSettings]
+const RULES = [
+  checkDeliveries,
+  checkLookups,
+  checkOptions,
+  checkOutcomes,
+  checkRedrives,
+  checkSettings,
+]
 const FAULTS = { kill, pause, cut }
 const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
 /** Once they agree on the new time, nodes do the work that has become due within this time. */
@@ -37,6 +47,8 @@ const THAW_MS = 500
 const OLD_LIST_MS = 2_000
 /** A new leader lets no worker reset an option for this long, which is most of a run. */
 const NEW_LEADER_MS = 5_000
+/** A leader may notice late that the clocks have made a sweep due. */
+const SWEEP_MS = 1_500
 const DRAIN_ROUNDS_MAX = 60
 /** A worker that gives these need not wait to learn whether the killed ones still run, which makes a run cheaper. */
 const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate: [0, 0] } as const
@@ -75,12 +87,14 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
     storage: { ...PLAIN_KNOBS.storage, ...(prng.chance(0.3) && { snapshotLogBytes: 4_000 }) },
   }
   let failure: Error | null = null
+  const restoreTables = sizeTablesFor(seed)
   try {
     const cluster = new Cluster(scheduler, prng.fork('cluster'), knobs)
     new QueueRun(new Scenario(`queues ${seed}`, cluster), prng, timeline, queues).play()
   } catch (error) {
     failure = error as Error
   }
+  restoreTables()
   const calls = queues.flatMap(queue => queue.calls)
   return {
     seed,
@@ -160,11 +174,17 @@ class QueueRun {
     const debts = this.#drain()
     this.#fetchResults()
     this.#judge(debts)
+    for (const fact of factsOfTables(this.#scenario.cluster, this.#tables))
+      this.#timeline.count(fact)
     this.#sweep()
   }
 
   get #addedCount(): number {
     return this.#services.flatMap(({ queue }) => queue.jobs).filter(j => j.fate === 'added').length
+  }
+
+  get #tables(): string[] {
+    return this.#services.flatMap(({ keys }) => keys.map(tableKeyOf))
   }
 
   #act(steps: number, meanMs: number): void {
@@ -345,6 +365,9 @@ class QueueRun {
     if (expires) {
       this.#jump(DELAY_MS_MAX + 2 * DAY_MS)
       this.#expectNoKeys(/:(id|job):/, 'the ids and records of finished jobs expire')
+      if (factsOfTables(this.#scenario.cluster, this.#tables).length > 0)
+        this.#scenario.pass(SWEEP_MS)
+      this.#expectNoKeys(/:@jobs/, 'a table without needed records is deleted')
     }
     for (const services of this.#services) services.call('delete')
     this.#awaitAnswers()

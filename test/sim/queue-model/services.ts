@@ -67,15 +67,17 @@ const THEMES = {
   stalls: { stallWorker: 4, startWorker: 6, wait: 2 },
   schedules: { addSchedule: 5, removeSchedule: 1.5, listSchedules: 4 },
   poison: { redriveByPages: 2, redrive: 0, retry: 0.5, seek: 0 },
+  options: { add: 12, cancel: 1 },
   replays: { retry: 5, redrive: 1, seek: 0.3, remove: 0, delete: 0 },
 } satisfies Record<string, Partial<Record<Step, number>>>
 
 type Theme = keyof typeof THEMES
-type Added = { readonly entry: string; readonly duplicate: boolean }
+type Added = { readonly entry: string; readonly duplicate: boolean; readonly replaced: boolean }
 
 /** A service keeps its options, and what it has learnt about the queue. */
 type Producer = {
   readonly rememberMs: number | undefined
+  readonly usesTable: boolean
   readonly partitions: number | undefined
   /** The keys of the partitions, as a library remembers them. Null: it has not asked yet. */
   keys: readonly string[] | null
@@ -94,6 +96,8 @@ export class Services {
   readonly #orders: readonly string[]
   /** How likely a worker or `configure` gives each option. */
   readonly #giving: number
+  /** How likely a job has `unique` or `replace`, which need the table. */
+  readonly #optionShare: number
   readonly #processes: WorkerProcess[] = []
   /** Which services are deployed late: the producers, so that workers meet an empty queue, or those that own it. */
   readonly #late: 'producers' | 'owners' | null
@@ -116,8 +120,15 @@ export class Services {
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
     this.#late = prng.pick([null, null, null, null, 'producers', 'producers', 'owners'] as const)
     this.#giving = prng.pick([0.15, 0.35, 0.6])
+    const tableShare = prng.pick([0, 0.5, 0.5, 1, 1])
+    this.#optionShare = this.#theme === 'options' ? 0.6 : tableShare * prng.pick([0, 0, 0.2])
     this.#producers = [undefined, undefined, prng.pick([400, 3_600_000, 2 * DAY_MS])].map(
-      rememberMs => ({ rememberMs, partitions: this.#statedPartitions(), keys: null }),
+      rememberMs => ({
+        rememberMs,
+        usesTable: prng.chance(tableShare),
+        partitions: this.#statedPartitions(),
+        keys: null,
+      }),
     )
   }
 
@@ -263,20 +274,29 @@ export class Services {
     const number = jobs.length + 1
     // An id always has the same order, since it is unique only within a partition.
     const named = jobs.slice(like === undefined ? 0 : -8).filter(job => job.id !== '')
-    const same = like?.id !== '' && prng.chance(0.25) ? this.#anyOf(named) : undefined
+    const hasOption = like === undefined ? prng.chance(this.#optionShare) : like.option !== null
+    const repeats = like?.id !== '' && prng.chance(hasOption ? 0.7 : 0.25)
+    const same = repeats ? this.#anyOf(hasOption ? named.slice(-8) : named) : undefined
     const hasId = like === undefined ? prng.chance(0.6) : like.id !== ''
-    const delayMs = prng.chance(0.25) ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX]) : 0
+    const delayMs = prng.chance(hasOption ? 0.5 : 0.25)
+      ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX])
+      : 0
     const id = same?.id ?? (hasId ? `id${number}` : '')
+    const option =
+      hasOption && id !== '' ? (like?.option ?? prng.pick(['unique', 'replace'] as const)) : null
+    const order = same?.order ?? prng.pick(this.#orders)
     const job: Job = {
       number,
       id,
       keepResult: id !== '' && prng.chance(0.7),
       isPoison: this.#theme === 'poison' && prng.chance(0.5),
-      order: same?.order ?? prng.pick(this.#orders),
+      order: order === '' && option === 'replace' ? id : order,
       delayMs: like?.delayMs ?? delayMs,
       timeoutMs: prng.chance(0.05) ? 250 : undefined,
       rememberMs,
+      option,
       add,
+      hasReplaced: false,
       fate: 'in doubt',
       entry: '',
       attempts: [],
@@ -288,7 +308,7 @@ export class Services {
   #add(method: 'add' | 'addBatch'): void {
     const { queue } = this
     const isBatch = method === 'addBatch'
-    const { rememberMs, partitions } = this.#prng.pick(this.#producers)
+    const { rememberMs, partitions, usesTable } = this.#prng.pick(this.#producers)
     const call = this.#caller.begin(queue, method, { partitions })
     const jobs: Job[] = []
     for (let left = this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]); left > 0; left -= 1) {
@@ -297,22 +317,18 @@ export class Services {
     }
     const id = `${queue.name}${queue.calls.length}`
     const producer = this.#prng.chance(0.7) ? { id, epoch: 1, sequence: 1 } : undefined
-    const wireJobs = jobs.map(({ number, id, order, delayMs, timeoutMs, keepResult }) => {
-      const data = Buffer.from(`${number}`)
-      return { data, id, order, delayMs: delayMs || undefined, timeoutMs, keepResult }
-    })
-    const options = JSON.stringify({ rememberMs, partitions })
+    const options = JSON.stringify({ rememberMs, partitions, usesTable })
     this.#caller.send(queue, call, `${method} ${jobs.map(showJob).join('; ')} ${options}`, {
-      wire: { jobs: wireJobs, rememberMs, producer, isBatch },
+      wire: { jobs: jobs.map(wireOf), rememberMs, producer, isBatch, useTable: usesTable },
       ...(producer && { isIncomplete: (added: Added[]) => added.some(mayPassLater) }),
       done: () => {
         const outcomes = (call.result ?? jobs.map(() => call.error)) as (Added | Call['error'])[]
         for (const [i, outcome] of outcomes.entries()) {
           const job = jobs[i] as Job
           if (outcome === null) continue
-          if ('entry' in outcome) settle(job, outcome)
+          if ('entry' in outcome) this.#settle(job, outcome)
           else if (call.tries === 1 && clientErrorOf(outcome.text).retry !== 'unknown')
-            settle(job, null)
+            this.#settle(job, null)
         }
       },
     })
@@ -320,7 +336,7 @@ export class Services {
 
   /** Adds as the libraries do. They look at the list again only if a partition is missing, or the name is no stream. */
   #addByCommand(producer: Producer): void {
-    const { keys, rememberMs } = producer
+    const { keys, rememberMs, usesTable } = producer
     if (keys === null) {
       this.#locate(producer, undefined)
       return
@@ -328,7 +344,8 @@ export class Services {
     if (this.#awaits('producers')) return
     const call = this.#caller.begin(this.queue, 'XADD', {})
     const job = this.#drawJob(call, rememberMs)
-    const { number, id, order, delayMs, timeoutMs } = job
+    const { number, delayMs } = job
+    const { id, order, timeoutMs, unique, replace } = wireOf(job)
     const index = (order || id ? crc32(order || id) : number) % keys.length
     const key = keys[index]
     const fields = Object.entries({
@@ -337,10 +354,13 @@ export class Services {
       order,
       'timeout-ms': timeoutMs,
       'keep-result': Number(job.keepResult),
+      'id-unique': unique,
+      'id-replace': Number(replace),
     })
     const args = [
       ...(key === undefined ? ['XADD', this.queue.name] : ['XADD', key, 'NOMKSTREAM']),
       ...(id === '' ? [] : ['JOB', rememberMs ?? REMEMBER_DEFAULT]),
+      ...(id !== '' && usesTable ? ['TABLE'] : []),
       ...(delayMs === 0 ? [] : ['DELAY', delayMs]),
       '*',
       ...fields.filter(([, value]) => value).flat(),
@@ -348,15 +368,26 @@ export class Services {
     this.#caller.command(this.queue, call, args.map(String), reply => {
       if (reply === undefined) return
       if (reply === null || reply instanceof Refused) {
-        if (call.tries === 1) settle(job, null)
+        if (call.tries === 1) this.#settle(job, null)
         this.#locate(producer, reply === null ? key : undefined)
         return
       }
-      const [entry, isDuplicate] =
-        id === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
+      const [entry, code] = id === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
       const suffix = key === undefined ? '' : `@${index}`
-      settle(job, { entry: `${entry}${suffix}`, duplicate: isDuplicate === 1 })
+      this.#settle(job, { entry: `${entry}${suffix}`, duplicate: code === 1, replaced: code === 2 })
     })
+  }
+
+  /** @param added null if the add was refused */
+  #settle(job: Job, added: Added | null): void {
+    job.fate = added === null ? 'refused' : added.duplicate ? 'duplicate' : 'added'
+    job.hasReplaced = added?.replaced ?? false
+    // If the id is a string, `unique` tells where the job is now, and the model knows only where it was added.
+    const isUnknown =
+      job.option === 'unique' &&
+      job.fate === 'duplicate' &&
+      !this.queue.jobs.some(({ entry }) => entry === added?.entry)
+    job.entry = isUnknown ? '' : (added?.entry ?? '')
   }
 
   #locate(producer: Producer, missing: string | undefined): void {
@@ -511,15 +542,24 @@ export class Services {
   }
 }
 
-/** @param added null if the add was refused */
-function settle(job: Job, added: Added | null): void {
-  job.fate = added === null ? 'refused' : added.duplicate ? 'duplicate' : 'added'
-  job.entry = added?.entry ?? ''
+function wireOf({ number, id, order, delayMs, timeoutMs, keepResult, option }: Job) {
+  const replace = option === 'replace'
+  return {
+    data: Buffer.from(`${number}`),
+    id,
+    // The broker itself must make the id the order.
+    order: replace && order === id ? '' : order,
+    delayMs: delayMs || undefined,
+    timeoutMs,
+    keepResult,
+    unique: option === 'unique' ? 'unfinished' : '',
+    replace,
+  }
 }
 
-function showJob({ number, id, order, delayMs, timeoutMs, keepResult }: Job): string {
-  const options = Object.entries({ id, order, delayMs, timeoutMs, keepResult }).filter(
+function showJob({ number, id, order, delayMs, timeoutMs, keepResult, option }: Job): string {
+  const options = Object.entries({ id, order, delayMs, timeoutMs, keepResult, option }).filter(
     ([, value]) => value,
   )
-  return [`job ${number}`, ...options.map(option => option.join('='))].join(' ')
+  return [`job ${number}`, ...options.map(each => each.join('='))].join(' ')
 }

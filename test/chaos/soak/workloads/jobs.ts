@@ -63,7 +63,8 @@ function startQueue(stage: Stage, producer: Client, consumer: Client, name: stri
       `${name}:id:${id}`,
       `${name}:job:${id}`,
     ])
-    await stage.until(async () => (await producer.command('EXISTS', ...ids)) === 0, 'IDs expire')
+    const isSwept = async () => (await producer.command('EXISTS', `${name}:@jobs`, ...ids)) === 0
+    await stage.until(isSwept, 'IDs expire, and their table is deleted')
     return `${added} in ${name}, of which ${repeats} ran again`
   }
 }
@@ -145,6 +146,36 @@ async function startPartitioned(stage: Stage, producer: Client, consumer: Client
   }
 }
 
+/** Ids with a short and a long time share a table, so that its sweep must copy records. None may be forgotten. */
+function startIds(stage: Stage, producer: Client, consumer: Client, name: string, random: Prng) {
+  const brief = producer.queue<number>(name, { rememberIdsMs: 1_000 })
+  const lasting = producer.queue<number>(name)
+  const entries: string[] = []
+  let latest = -1
+  const worker = consumer.queue<number>(name).work(({ id, data }) => {
+    if (id === 'latest') latest = data
+  }, WORK)
+  void stage.watch(`the worker of ${name}`, worker.done)
+  stage.repeat(`adding to ${name}`, { restMs: 500, limitMs: PATIENCE_MS }, async () => {
+    const round = entries.length
+    await brief.addMany(Array.from({ length: 40 }, (_, i) => ({ data: i, id: `${round}.${i}` })))
+    await brief.add(round, { id: 'latest', replace: true, delayMs: 700 })
+    entries.push(await lasting.add(round, { id: `${round}` }))
+    const old = random.below(entries.length)
+    const again = await lasting.addOne(old, { id: `${old}` })
+    assert.deepEqual([again.duplicate, again.entryId], [true, entries[old]], `id ${old} of ${name}`)
+  })
+  return async (): Promise<string> => {
+    const isDone = async (): Promise<boolean> =>
+      latest === entries.length - 1 && (await producer.command('XLEN', name)) === 0
+    await stage.until(isDone, `the last replacement in ${name} has run`)
+    await worker.close()
+    // No sweep may change the replicas while they are compared.
+    await lasting.delete()
+    return `${entries.length} lasting ids in ${name}`
+  }
+}
+
 /** Removes each job after its end, so that no record expires after the last check. */
 function startWaits(stage: Stage, producer: Client, consumer: Client, name: string) {
   const queue = producer.queue<number>(name)
@@ -189,6 +220,7 @@ export const jobs: Workload = async (stage, { fixed, moving }, random) => {
     startQueue(stage, producer, consumer, `${tag}jobs`, random.fork(tag)),
   )
   checks.push(startWaits(stage, producer, consumer, `${moving}results`))
+  checks.push(startIds(stage, producer, consumer, `${moving}ids`, random.fork('ids')))
   checks.push(startSeries(stage, producer, consumer, `${moving}series`))
   // With this name the list and the first partition are in the slot that moves.
   checks.push(await startPartitioned(stage, producer, consumer, moving.slice(1, -1)))

@@ -1,0 +1,31 @@
+// Makes the tables of ids small in most seeds, and counts what happens to them.
+
+import { useSmallTables } from '../support/small-tables.ts'
+import type { Cluster } from './cluster.ts'
+import { Prng } from './prng.ts'
+
+/** @returns what undoes it */
+export function sizeTablesFor(seed: number): () => void {
+  const prng = new Prng(`tables ${seed}`)
+  if (prng.chance(0.2)) return () => {}
+  return useSmallTables({ hashes: prng.pick([4, 64, 64]), records: prng.pick([8, 32, 256]) })
+}
+
+/** Looks at one replica of each table. @returns what has happened to each, in words for a run's counts */
+export function factsOfTables({ machines }: Cluster, keys: readonly string[]): string[] {
+  const replicas = machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
+  return keys.flatMap(key => {
+    const table = replicas
+      .map(({ machine }) => machine.keyspace?.inspect(key))
+      .find(value => value?.jobIndex)
+    if (table === undefined) return []
+    const facts = {
+      'tables of ids': true,
+      'tables that were swept': table.entriesAdded > table.length,
+      'tables with several generations': table.jobIndex.generations.length > 1,
+      'tables with copies': table.jobIndex.copiedTo.ms > 0,
+      'tables with extents': table.storedBytes > 0,
+    }
+    return Object.keys(facts).filter(fact => facts[fact])
+  })
+}
