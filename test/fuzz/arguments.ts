@@ -539,7 +539,6 @@ const OFTEN: Readonly<Record<string, number>> = {
   'xgroup|cfgset': 8,
   xcfgset: 4,
   rpush: 8,
-  lset: 4,
   sadd: 8,
   hset: 6,
   zadd: 10,

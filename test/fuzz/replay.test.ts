@@ -7,7 +7,7 @@
 // not part of its state.
 
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { LEVELS } from '../../src/base/level.ts'
@@ -438,7 +438,7 @@ test('every command of the table is among the random ones', () => {
   assert.deepEqual([...READ].sort(), names(false))
 })
 
-function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number): void {
+function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number, seed = 41): void {
   fc.assert(
     fc.property(
       fc.array(steps, { minLength: 20, maxLength: 160, size: 'max' }),
@@ -451,7 +451,7 @@ function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number): void {
       }),
       check,
     ),
-    { seed: 41, numRuns, endOnFailure: SLOTCAST_SHRINK !== '1' },
+    { seed, numRuns, endOnFailure: SLOTCAST_SHRINK !== '1' },
   )
 }
 
@@ -461,9 +461,9 @@ test(`replaying the log equals a snapshot with the rest of the log, ${SLOTCAST_R
 test('the same holds with several databases', () =>
   checkRandom(stepInDatabases, Math.ceil(Number(SLOTCAST_REPLAYS) / 3)))
 
-after(() => {
-  const missing = [...WRITTEN, ...LEADER_TASKS, ...READ, ...Object.keys(ACROSS)].filter(
-    name => !done.has(name),
-  )
-  assert.deepEqual(missing, [], 'commands that never did anything')
+test('further logs give the rarest commands an effect', () => {
+  const all = [...WRITTEN, ...LEADER_TASKS, ...READ, ...Object.keys(ACROSS)]
+  const missing = (): string[] => all.filter(name => !done.has(name))
+  for (let seed = 42; seed < 62 && missing().length > 0; seed += 1) checkRandom(step, 5, seed)
+  assert.deepEqual(missing(), [], 'commands that never did anything')
 })
