@@ -65,7 +65,7 @@ type Step = (typeof STEP_TABLE)[number][0]
 const THEMES = {
   none: {},
   stalls: { stallWorker: 4, startWorker: 6, wait: 2 },
-  schedules: { addSchedule: 5, removeSchedule: 1.5, listSchedules: 4 },
+  schedules: { addSchedule: 5, removeSchedule: 3, listSchedules: 5 },
   poison: { redriveByPages: 2, redrive: 0, retry: 0.5, seek: 0 },
   options: { add: 12, cancel: 1 },
   replays: { retry: 5, redrive: 1, seek: 0.3, remove: 0, delete: 0 },
