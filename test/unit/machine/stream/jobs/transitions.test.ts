@@ -94,5 +94,7 @@ test('delivery reaches jobs only through their transitions and their format', ()
   const imported = readdirSync(folder).flatMap(
     name => readFileSync(new URL(name, folder), 'utf8').match(/(?<='\.\.\/jobs\/)[^']+/g) ?? [],
   )
-  assert.deepEqual([...new Set(imported)].sort(), ['format.ts', 'transitions.ts'])
+  // The alarms also ask a table of ids when it needs a sweep.
+  const ofTable = ['table/commands.ts', 'table/sweep.ts']
+  assert.deepEqual([...new Set(imported)].sort(), ['format.ts', ...ofTable, 'transitions.ts'])
 })
