@@ -3,7 +3,8 @@
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { JobRecord } from './job-record.ts'
-import { decodeRecord, idKeyOf, recordKeyOf } from './record.ts'
+import { holdsLocation } from './new-job.ts'
+import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
 import { presenceOf } from './record-expiry.ts'
 import { JobTable } from './table/job-table.ts'
 import type { TableRecord } from './table/table-record.ts'
@@ -43,6 +44,24 @@ export function isTakenIn(state: Keyspace, queue: string, record: TableRecord): 
   return isUnique && !isGone && location !== 'dead' && exists(state, queue, record)
 }
 
+/** Whether the strings of an id belong to another queue with the same companions. */
+export function isOfTwin(state: Keyspace, queue: string, id: string): boolean {
+  const recordKey = recordKeyOf(queue, id) as string
+  return (ownedRecordOf(recordKey, state.peek(recordKey))?.queue ?? queue) !== queue
+}
+
+/** The keys of an id that are the queue's own. For a job in the table, they may hold anything else. */
+export function stringsOf(
+  state: Keyspace,
+  queue: string,
+  id: string,
+): Readonly<Record<'idKey' | 'recordKey', string | null>> {
+  const [idKey, recordKey] = [idKeyOf(queue, id), recordKeyOf(queue, id)] as [string, string]
+  if (decodeRecord(queue, state.peek(recordKey)) !== null) return { idKey, recordKey }
+  const isOwn = holdsLocation(state.peek(idKey)) && !isOfTwin(state, queue, id)
+  return { idKey: isOwn ? idKey : null, recordKey: null }
+}
+
 export function isIdTaken(state: Keyspace, queue: string, id: string): boolean {
   if (state.has(idKeyOf(queue, id) as string)) return true
   const record = JobTable.of(state, queue)?.find(id) ?? null
@@ -51,8 +70,8 @@ export function isIdTaken(state: Keyspace, queue: string, id: string): boolean {
 
 /** Ends the time of an id at `until`, unless it ends earlier. */
 export function shortenId(state: Keyspace, queue: string, id: string, until: Ms): void {
-  const idKey = idKeyOf(queue, id) as string
-  if (state.expiry(idKey) > until) state.setExpiry(idKey, until)
+  const { idKey } = stringsOf(state, queue, id)
+  if (idKey !== null && state.expiry(idKey) > until) state.setExpiry(idKey, until)
   const table = JobTable.of(state, queue)
   const record = table?.find(id) ?? null
   if (record === null || record.takenUntil <= until) return
@@ -69,7 +88,9 @@ export function forgetInTable(table: JobTable, record: TableRecord | null, now: 
 
 /** Lets the calls of XJOB WAIT for a job in the table run again. */
 export function wakeWaiters(state: Keyspace, queue: string, id: string): void {
-  if (state.shared.awaitsJobs) state.wake(recordKeyOf(queue, id) as string)
+  // A table that was renamed or restored may have ids that are too long for its queue.
+  const key = state.shared.awaitsJobs ? recordKeyOf(queue, id) : null
+  if (key !== null) state.wake(key)
 }
 
 /** False: the slot of `queue` has no key beside its streams, so none of its ids is a string. */

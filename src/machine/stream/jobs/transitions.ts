@@ -43,8 +43,8 @@ import type { JobLocation, JobRecord } from './job-record.ts'
 import { doneJobBytes } from './latest-done.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import { decodeRecord, idKeyOf, newRecord, recordKeyOf } from './record.ts'
-import { forgetInTable, mayHaveStrings, wakeWaiters } from './records.ts'
+import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
+import { forgetInTable, mayHaveStrings, stringsOf, wakeWaiters } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
 import { JobTable } from './table/job-table.ts'
 import { Trail } from './trail.ts'
@@ -299,8 +299,9 @@ function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId):
 }
 
 function forget({ state, key, at }: OnQueue, id: string): void {
-  for (const own of [idKeyOf(key, id), recordKeyOf(key, id)] as string[])
-    if (state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
+  const { idKey, recordKey } = stringsOf(state, key, id)
+  for (const own of [idKey, recordKey])
+    if (own !== null && state.delete(own)) state.notify(EVENT.GENERIC, 'del', own)
   const table = JobTable.of(state, key)
   if (table === null) return
   forgetInTable(table, table.find(id), at.now)

@@ -13,8 +13,8 @@ import { JobQueue, locationText } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { type IdOptions, idOptionsOf, locationIn, type NewJob, periodsOf } from '../new-job.ts'
 import { keyAt } from '../queue-keys.ts'
-import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from '../record.ts'
-import { inspectRecord, isTakenIn } from '../records.ts'
+import { idKeyOf } from '../record.ts'
+import { inspectRecord, isOfTwin, isTakenIn, readRecord, stringsOf } from '../records.ts'
 import { foreseeRecord, storedTableOf } from './forecasts.ts'
 import { JobTable } from './job-table.ts'
 import { tableKeyOf } from './table-key.ts'
@@ -61,7 +61,8 @@ export class TableAdd {
       const duplicate = this.#duplicateOf(former, answered)
       if (duplicate !== null) return duplicate
     } else if (!replaces && job !== null && job.state !== 'done' && job.state !== 'dead') {
-      const first = former !== null && !this.#hasStrings() ? former.first : job
+      const isInTable = former !== null && stringsOf(this.#state, key, id).recordKey === null
+      const first = isInTable ? former.first : job
       this.#noteRequest(first, answered)
       return found(first)
     }
@@ -70,7 +71,7 @@ export class TableAdd {
     const first: JobLocation = { location: dueAt === null ? 'queue' : 'later', entryId: added.id }
     const isReplaced = replaces && job?.location === 'later'
     if (isReplaced) removeEntry(queue as JobQueue, job, this.#at)
-    this.#write(first, former)
+    this.#write(first, former, isReplaced)
     this.#noteRequest(first, answered)
     return array([text(locationText(first)), isReplaced ? REPLACED : ZERO])
   }
@@ -80,7 +81,7 @@ export class TableAdd {
     const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
     const first = state.text(idKeyOf(key, id) as string)
     if (isError(first)) return first
-    if (first !== null && !this.#isOfTwin()) return array([locationIn(first), ONE])
+    if (first !== null && !isOfTwin(state, key, id)) return array([locationIn(first), ONE])
     if (former === null || !isTakenIn(state, key, former)) return null
     // The caller relies on a period, so its repetition must add nothing after the job has ended.
     if (former.takenUntil <= now) {
@@ -91,32 +92,20 @@ export class TableAdd {
     return found(former.first)
   }
 
-  #hasStrings(): boolean {
-    const { key, id } = this.#job
-    return decodeRecord(key, this.#state.peek(recordKeyOf(key, id) as string)) !== null
-  }
-
-  /** Whether the strings of the id belong to another queue with the same companions. */
-  #isOfTwin(): boolean {
-    const { key, id } = this.#job
-    const recordKey = recordKeyOf(key, id) as string
-    return (ownedRecordOf(recordKey, this.#state.peek(recordKey))?.queue ?? key) !== key
-  }
-
-  #write(first: JobLocation, former: TableRecord | null): void {
+  #write(first: JobLocation, former: TableRecord | null, isReplaced: boolean): void {
     const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
-    const { isUnique, replaces } = this.#options
+    const { isUnique } = this.#options
     const { rememberMs, readyAt, takenUntil } = periodsOf(this.#job, this.#at)
     const record = newTableRecord(id, first, rememberMs, now)
-    const idKey = idKeyOf(key, id) as string
-    const ownsIdKey = (isUnique || replaces) && state.has(idKey) && !this.#isOfTwin()
+    const { idKey, recordKey } = stringsOf(state, key, id)
     // An earlier add without the option keeps its period, for the same reason as in `#duplicateOf`.
-    const earlier = Math.max(former?.takenUntil ?? 0, ownsIdKey ? state.expiry(idKey) : 0)
+    let earlier = Math.max(former?.takenUntil ?? 0, idKey === null ? 0 : state.expiry(idKey))
+    // The default period counts from the due time, which a replaced job no longer has.
+    if (isReplaced) earlier = Math.min(earlier, now + (readRecord(state, key, id)?.rememberMs ?? 0))
     record.isUnique = isUnique
     record.takenUntil = Math.max(isUnique ? 0 : takenUntil, earlier > now ? earlier : 0)
     record.keptUntil = readyAt + rememberMs
-    if (ownsIdKey) deleteKey(state, idKey)
-    if (this.#hasStrings()) deleteKey(state, recordKeyOf(key, id) as string)
+    for (const own of [idKey, recordKey]) if (own !== null) deleteKey(state, own)
     this.#append(record, former)
   }
 

@@ -14,6 +14,8 @@ import { expirySecondOf, fieldsOfRecord, type TableRecord } from './table-record
 export const BLOCK_RECORDS = 128
 /** So long after a write, the leader looks whether the table needs a sweep. */
 export const LOOK_MS: Ms = 1_000
+/** The sweep looks at least this often, since jobs leave without a record. */
+export const UNSEEN_MS_MAX: Ms = 86_400_000
 
 export class JobTable {
   readonly state: Keyspace
@@ -45,7 +47,7 @@ export class JobTable {
     const seed: Seed = [at.prng.next() >>> 0, at.prng.next() >>> 0]
     stream.jobIndex = new JobIndex()
     stream.jobIndex.generations.push(new Generation(Math.max(at.now, 1), seed))
-    stream.jobIndex.looksAt = looksAt
+    stream.jobIndex.looksAt = Math.min(looksAt, at.now + UNSEEN_MS_MAX)
     state.put(key, stream)
     return new JobTable(state, key, stream)
   }

@@ -11,7 +11,7 @@ import { wakeWaiters } from '../records.ts'
 import type { Generation } from './generation.ts'
 import { HASH_END } from './hash-rows.ts'
 import type { JobIndex } from './job-index.ts'
-import { type JobTable, LOOK_MS } from './job-table.ts'
+import { type JobTable, LOOK_MS, UNSEEN_MS_MAX } from './job-table.ts'
 import { expiryOf, isFinished, recordAt, type TableRecord } from './table-record.ts'
 
 /** All bounds here decide the state, so they change only with a level. Tests lower these for all replicas alike. */
@@ -93,7 +93,7 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
     const isNewest = isCurrent && index.isNewest(stream.runs, record)
     const need = isNewest ? needOf(table, queue, index.shortened(record), now) : null
     if (need !== null && !(mayCopy && (isForced || need.copiedAt <= now))) {
-      index.looksAt = Math.max(need.looksAt, now + LOOK_MS)
+      index.looksAt = Math.min(Math.max(need.looksAt, now + LOOK_MS), now + UNSEEN_MS_MAX)
       break
     }
     if (need !== null) table.rewrite(record, now)
@@ -119,12 +119,11 @@ function needOf(
   const exists =
     !isFinished(record) &&
     (now < index.loadedAt + LOAD_MS || presenceOf(state, { queue, id, record }) !== false)
-  if (!exists)
-    return expiry <= now
-      ? null
-      : { looksAt: expiry + Math.floor(rememberMs * LATE_SHARE), copiedAt: NEVER }
-  const copiedAt = writtenAt + UNFINISHED_MS
-  const looksAt = Math.max(expiry, now + Math.floor((now - writtenAt) / 2))
+  if (!exists && expiry <= now) return null
+  const copiedAt = isFinished(record) ? NEVER : writtenAt + UNFINISHED_MS
+  const looksAt = exists
+    ? Math.max(expiry, now + Math.floor((now - writtenAt) / 2))
+    : expiry + Math.floor(rememberMs * LATE_SHARE)
   return { looksAt: Math.min(looksAt, copiedAt), copiedAt }
 }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { Argv } from '../../../../../../src/base/argv.ts'
 import { TABLE_LEVEL } from '../../../../../../src/base/level.ts'
 import { Wait } from '../../../../../../src/base/wait.ts'
+import { REMEMBER_DEFAULT } from '../../../../../../src/machine/stream/jobs/format.ts'
 import { mapOf } from '../../../../../support/delivery/answers.ts'
 import { shown } from '../../../../../support/delivery/leader.ts'
 import { DAY, TableQueue } from '../../../../../support/delivery/table-queue.ts'
@@ -63,6 +64,21 @@ test('the queues q and {q} do not share ids', () => {
   assert.deepEqual(q.run('XJOB KEYS {q} 0')[1], ['{q}', '{q}:@jobs2'])
 })
 
+test('a job in the table spares keys that only have the names of its strings', () => {
+  const q = new TableQueue()
+  q.run('XADD {q}:id:a * mine 1')
+  q.run('HSET {q}:job:a mine 1')
+  q.run(`XADD {q} JOB ${DAY} * data 1 id b`)
+  for (const id of ['a', 'b']) {
+    assert.equal(q.add(id, { ...UNIQUE, options: 'DELAY 5000' })[1], 0)
+    for (const action of ['RETRY', 'REMOVE']) assert.equal(q.run(`XJOB ${action} q ID ${id}`), 1)
+  }
+  assert.deepEqual(
+    ['XLEN {q}:id:a', 'HLEN {q}:job:a', 'PTTL {q}:id:b', 'PTTL {q}:job:b'].map(line => q.run(line)),
+    [1, 1, DAY, DAY],
+  )
+})
+
 test('a unique job is the only one while it is unfinished, even for a hundred periods', () => {
   const q = new TableQueue()
   const [entry] = q.add('a', { ...UNIQUE, ms: DAY })
@@ -109,6 +125,19 @@ test('replace changes a job just before it arrives, and adds one behind it just 
   q.finish()
   assert.equal(q.job('a').state, 'done')
   assert.equal(mapOf(q.run('XJOB DESCRIBE q')).done, 2)
+})
+
+test('the due time of a replaced job does not keep its id taken', () => {
+  for (const word of ['TABLE', '']) {
+    const q = new TableQueue()
+    q.add('a', { word, ms: REMEMBER_DEFAULT, options: `DELAY ${200 * DAY}` })
+    assert.equal(q.add('a', replacing('2'))[1], 2)
+    q.pass(DAY - 1)
+    q.finish()
+    assert.equal(q.add('a')[1], 1, 'the first add can be repeated')
+    q.pass(1)
+    assert.equal(q.add('a')[1], 0)
+  }
 })
 
 test('a request that is repeated adds and replaces nothing', () => {
@@ -160,6 +189,16 @@ test('records of cancelled jobs go, although a dead job stays in front of them',
   q.pass(2 * DAY)
   assert.equal(q.table.length, 1)
   assert.equal(q.job('dead').state, 'dead')
+})
+
+test('records of cancelled jobs go, although the id of the first is taken for long', () => {
+  const q = new TableQueue()
+  q.run(`XDEL q ${q.add('long', { ms: 200 * DAY })[0]}`)
+  for (let i = 0; i < 20; i += 1) q.run(`XDEL q ${q.add(i)[0]}`)
+  q.followers.takeOver()
+  q.pass(2 * DAY)
+  assert.equal(q.table.length, 1)
+  assert.equal(q.add('long')[1], 1)
 })
 
 test('SHORTEN applies to present ids at once, and frees them behind a waiting job', () => {
