@@ -1,7 +1,6 @@
 // Gives goroutines to the jobs of a frame.
 //
-// Growing the stack of a new goroutine costs more than all else that a short job needs. So a goroutine whose job has
-// ended takes the next one. A spare one is always on its way meanwhile, and so no job waits for another's handler.
+// Each job has a goroutine of its own, because a handler may lock its thread or set labels, and leave them so.
 
 package slotcast
 
@@ -16,12 +15,9 @@ import (
 const gatherJobs, gatherTime = 64, 4 * time.Millisecond
 
 type launch struct {
-	attempts   []*attempt // nil once taken
-	taken      atomic.Int64
-	hasSpare   atomic.Bool
-	goroutines atomic.Int64
-	since      time.Time
-	over       signal
+	running atomic.Int64
+	since   time.Time
+	over    signal
 }
 
 func (w *worker) launch(arrived []*attempt) {
@@ -30,36 +26,38 @@ func (w *worker) launch(arrived []*attempt) {
 			a.finish(released(0))
 		}
 	} else if len(arrived) > 0 {
-		l := &launch{attempts: arrived}
+		l := &launch{}
+		l.running.Store(int64(len(arrived)))
 		if len(arrived) >= gatherJobs {
 			l.since, l.over = time.Now(), newSignal()
 			w.gathering.Store(l)
 		}
-		l.spawn()
+		go l.run(arrived)
 	}
 }
 
-func (l *launch) spawn() {
-	l.goroutines.Add(1)
-	go l.run()
-}
-
-func (l *launch) run() {
+// run starts the next job before its own, so short jobs reuse the memory of goroutines that have just ended.
+func (l *launch) run(attempts []*attempt) {
 	defer func() {
-		if l.goroutines.Add(-1) == 0 {
+		if l.running.Add(-1) == 0 {
 			l.over.raise()
 		}
 	}()
-	l.hasSpare.Store(false)
-	count := int64(len(l.attempts))
-	for taken := l.taken.Add(1); taken <= count; taken = l.taken.Add(1) {
-		if taken < count && !l.hasSpare.Load() && !l.hasSpare.Swap(true) {
-			l.spawn()
-		}
-		a := l.attempts[taken-1]
-		l.attempts[taken-1] = nil
-		a.run()
+	if len(attempts) > 1 {
+		go l.run(attempts[1:])
 	}
+	a := attempts[0]
+	attempts[0] = nil
+	growStack(0)
+	a.run()
+}
+
+// growStack takes the room that a job needs while the stack is still empty. Growing it later costs more than the job.
+//
+//go:noinline
+func growStack(i int) byte {
+	var room [3 << 10]byte
+	return room[i]
 }
 
 // gather lets other jobs join the next frame.

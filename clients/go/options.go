@@ -17,7 +17,7 @@ const (
 	partitionsMax = 64
 )
 
-var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace"}
+var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace", "id-request"}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
 type AddOptions struct {
@@ -39,7 +39,7 @@ type AddOptions struct {
 	KeepResult bool
 	// With the value Unfinished, the ID is taken only while its job is delayed, waiting or running.
 	Unique string
-	// Replaces a delayed job with this ID that has not arrived yet, and otherwise adds a new job. The ID is then the default Order.
+	// Replaces the delayed job with this ID, or else adds a new one. The ID is then the default Order.
 	Replace bool
 }
 

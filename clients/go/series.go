@@ -96,5 +96,4 @@ func (a *attempt) fields() []*pb.Field {
 	return fields
 }
 
-// isOwnField includes the mark that the outbox gives to a row, which is no option.
-func isOwnField(name string) bool { return slices.Contains(ownFields, name) || name == "id-request" }
+func isOwnField(name string) bool { return slices.Contains(ownFields, name) }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -155,11 +156,17 @@ func TestNoJobOfABacklogWaitsForAnotherAndEachHasItsOwnEnd(t *testing.T) {
 	added, err := q.AddMany(t.Context(), jobs)
 	check(t, err)
 	var begun sync.WaitGroup
+	var goroutines sync.Map
 	begun.Add(count)
 	options := &WorkOptions{Concurrency: count, Backoff: &Backoff{time.Hour, time.Hour}, OnFailure: func(error, string, int) {}}
 	work(t, q, options, func(ctx context.Context, job Job[int]) error {
 		if job.ID != jobs[job.Data].Options.ID || job.EntryID != added[job.Data].EntryID {
 			t.Errorf("the job %d has the ID %s and the entry %s", job.Data, job.ID, job.EntryID)
+		}
+		stack := make([]byte, 32)
+		name, _, _ := strings.Cut(string(stack[:runtime.Stack(stack, false)]), "[")
+		if other, isUsed := goroutines.LoadOrStore(name, job.Data); isUsed {
+			t.Errorf("the jobs %d and %d share %s", other, job.Data, name)
 		}
 		if begun.Done(); job.Data%2 == 0 {
 			begun.Wait()

@@ -108,7 +108,9 @@ function outboxLinesOf(row: Row, rows: readonly Row[]): string {
 
 export function javaOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
-  const ownFields = ['data', ...rows.map(({ field }) => field)].map(name => `      "${name}"`)
+  const ownFields = ['data', ...rows.map(({ field }) => field), 'id-request'].map(
+    name => `      "${name}"`,
+  )
   return `// Made from \`NewJob\` in job.proto by \`npm run docs\`. Do not edit.
 
 package io.slotcast.jobs;

@@ -99,8 +99,8 @@ export const JOB_OPTIONS: readonly JobOption[] = [
 ${lines(rows, row => `  ${JSON.stringify(row)},`)}
 ]
 
-/** Middleware cannot set fields with these names. */
-export const OWN_FIELDS: readonly string[] = ${JSON.stringify(['data', ...rows.map(({ field }) => field)])}
+/** Middleware cannot set fields with these names. The last one is the outbox's. */
+export const OWN_FIELDS: readonly string[] = ${JSON.stringify(['data', ...rows.map(({ field }) => field), 'id-request'])}
 
 /** A job has at most so many further fields. Its own do not count, not even \`order\`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

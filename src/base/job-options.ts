@@ -14,10 +14,7 @@ export type EntryOptions = {
   readonly keepResult?: boolean
   /** With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running. */
   readonly unique?: string
-  /**
-   * Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
-   * default `order`.
-   */
+  /** Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`. */
   readonly replace?: boolean
 }
 
@@ -43,11 +40,11 @@ export const JOB_OPTIONS: readonly JobOption[] = [
   {"name":"timeout","key":"timeoutMs","field":"timeout-ms","kind":"duration","needs":null,"since":11,"comment":"An attempt fails after this time. If unset, the time limit of its group or queue applies."},
   {"name":"keep_result","key":"keepResult","field":"keep-result","kind":"flag","needs":"id","since":11,"comment":"Stores the handler's result, so that you can get it or wait for it later."},
   {"name":"unique","key":"unique","field":"id-unique","kind":"text","needs":"id","since":16,"comment":"With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running."},
-  {"name":"replace","key":"replace","field":"id-replace","kind":"flag","needs":"id","since":16,"comment":"Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`."},
+  {"name":"replace","key":"replace","field":"id-replace","kind":"flag","needs":"id","since":16,"comment":"Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`."},
 ]
 
-/** Middleware cannot set fields with these names. */
-export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace"]
+/** Middleware cannot set fields with these names. The last one is the outbox's. */
+export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace","id-request"]
 
 /** A job has at most so many further fields. Its own do not count, not even `order`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

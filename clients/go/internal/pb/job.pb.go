@@ -655,8 +655,7 @@ type NewJob struct {
 	Fields []*Field `protobuf:"bytes,10,rep,name=fields,proto3" json:"fields,omitempty"`
 	// With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.
 	Unique string `protobuf:"bytes,11,opt,name=unique,proto3" json:"unique,omitempty"` // Entry field: id-unique. Since: 16. Needs: id.
-	// Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
-	// default `order`.
+	// Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`.
 	Replace       bool `protobuf:"varint,12,opt,name=replace,proto3" json:"replace,omitempty"` // Entry field: id-replace. Since: 16. Needs: id.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

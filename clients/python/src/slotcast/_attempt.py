@@ -22,8 +22,6 @@ _LOSSES = {
     "lost": "its lease has ended, so another worker may have it",
     "closed": "its worker was closed before it ended, so it goes back to the queue",
 }
-# No option writes `id-request`, but a series brings it along.
-_HIDDEN_FIELDS = OWN_FIELDS | {"id-request"}
 # The varints before the values of each entry of a series.
 _SKIPPED = 3
 
@@ -114,7 +112,7 @@ class Attempt:
         lease = self.lease
         at = (self.number - lease.first) * len(lease.names)
         names = [(decode(name), place) for place, name in enumerate(lease.names, at)]
-        return {name: decode(lease.values[place]) for name, place in reversed(names) if name not in _HIDDEN_FIELDS}
+        return {name: decode(lease.values[place]) for name, place in reversed(names) if name not in OWN_FIELDS}
 
 
 def attempts_of(call: "WorkCall", job: LeasedJob) -> list[Attempt]:

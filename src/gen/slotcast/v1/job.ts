@@ -247,10 +247,7 @@ export interface NewJob {
   fields: Field[];
   /** With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running. */
   unique: string;
-  /**
-   * Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the
-   * default `order`.
-   */
+  /** Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`. */
   replace: boolean;
 }
 

@@ -1,4 +1,4 @@
-// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK, and JOB with TABLE (docs/delivery.md).
+// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK, and JOB with TABLE.
 
 import { Argv } from '../../../base/argv.ts'
 import {

@@ -2,8 +2,8 @@
 // of several partitions and go on after any job.
 //
 // Dead letters are in that order already. Done jobs come first from those that the queue remembers (latest-done.ts).
-// Earlier ones come from a backward scan of the shard's keys and of the queue's table, which sorts one *batch* of records
-// at a time.
+// Earlier ones come from a backward scan of the shard's keys and of the queue's table, which sorts one *batch* of
+// records at a time.
 //
 //   cursor of dead jobs := dead:ID
 //   cursor of done jobs := end [. lowest key number . highest key number . end [. stretch]]      end := time.ID

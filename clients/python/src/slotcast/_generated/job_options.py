@@ -5,7 +5,7 @@ from typing import TypedDict
 
 from .._arguments import Duration, flag, milliseconds, name_of
 
-OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace"])
+OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace","id-request"])
 FURTHER_FIELDS_MAX = 64
 # For each field: the key and the type of its option in JSON.
 OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
@@ -31,7 +31,7 @@ class EntryOptions:
     unique: str | None = None
     'With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.'
     replace: bool = False
-    'Replaces a delayed job with this `id` that has not arrived yet, and otherwise adds a new job. The `id` is then the default `order`.'
+    'Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`.'
 
 
 class RunKeywords(TypedDict, total=False):

@@ -1,7 +1,7 @@
 // Reads the done jobs of a table backwards, one batch at a time (newest-first.ts).
 //
-// Records are in the order in which their jobs ended, except for the copies that the sweep has made. Those are older than
-// all others, so they are read in a second round.
+// Records are in the order in which their jobs ended, except for the copies that the sweep has made. Those are older
+// than all others, so they are read in a second round.
 
 import { compareIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../../stream-id.ts'
 import type { DoneJob } from '../latest-done.ts'

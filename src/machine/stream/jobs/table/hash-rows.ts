@@ -1,12 +1,12 @@
 // A multimap from hashes of 42 bits to the numbers of records, in about eight bytes a row.
 //
-// Rows are sorted by their hash, and cut into *buckets* by its top ten bits, the *prefix*. A bucket has an array that never
-// changes, and a short list of recent changes. When that list is full, the bucket merges the two. So no step touches more
-// than one bucket, and a snapshot or a savepoint shares all but the lists that change meanwhile. In snapshots:
+// Rows are sorted by their hash, and cut into *buckets* by its top ten bits, the *prefix*. A bucket has an array that
+// never changes, and a short list of recent changes. When that list is full, the bucket merges the two. So no step
+// touches more than one bucket, and a snapshot or a savepoint shares all but the lists that change. In snapshots:
 //
 //   bucket := varint first prefix, varint prefixes, varint rows, varint changes, u32 start x (prefixes + 1),
-//            (f64 hash, f64 number, f64 replaced number) x changes
-//   rows  := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
+//             (f64 hash, f64 number, f64 replaced number) x changes
+//   rows   := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'

@@ -1,6 +1,7 @@
 // A record in the table of a queue. It is an entry with the fields `id` and `record`, and is never changed.
 //
-//   record := u8 flags, varint time of writing, ID of the entry, [ID of the first entry], varint x 2, time x 5, text x 4
+//   record := u8 flags, varint time of writing, ID of the entry, [ID of the first entry], varint x 2, time x 5,
+//             text x 4
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
 // The numbers, times and texts are in the order of `TableRecord`. Clients can load any bytes as such an entry.

@@ -21,7 +21,8 @@ public abstract class EntryOptions {
       "timeout-ms",
       "keep-result",
       "id-unique",
-      "id-replace");
+      "id-replace",
+      "id-request");
 
   final JobOuterClass.NewJob job;
 
@@ -65,8 +66,8 @@ public abstract class EntryOptions {
   }
 
   /**
-   * Replaces a delayed job with this {@code id} that has not arrived yet, and otherwise adds a new job. The {@code
-   * id} is then the default {@code order}.
+   * Replaces the delayed job with this {@code id}, or else adds a new one. The {@code id} is then the default
+   * {@code order}.
    */
   public boolean replace() {
     return job.getReplace();
@@ -153,8 +154,8 @@ public abstract class EntryOptions {
     }
 
     /**
-     * Replaces a delayed job with this {@code id} that has not arrived yet, and otherwise adds a new job. The {@code
-     * id} is then the default {@code order}.
+     * Replaces the delayed job with this {@code id}, or else adds a new one. The {@code id} is then the default
+     * {@code order}.
      */
     public AddOptions.Builder replace(boolean replace) {
       job.setReplace(replace);
