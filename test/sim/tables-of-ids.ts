@@ -8,7 +8,12 @@ import { Prng } from './prng.ts'
 export function sizeTablesFor(seed: number): () => void {
   const prng = new Prng(`tables ${seed}`)
   if (prng.chance(0.2)) return () => {}
-  return useSmallTables({ hashes: prng.pick([4, 64, 64]), records: prng.pick([8, 32, 256]) })
+  return useSmallTables({
+    hashes: prng.pick([4, 64, 64]),
+    records: prng.pick([8, 32, 256]),
+    // Only whole blocks go into extents.
+    blockRecords: prng.pick([2, 5, 128]),
+  })
 }
 
 /** Looks at one replica of each table. @returns what has happened to each, in words for a run's counts */

@@ -2,14 +2,20 @@
 
 import { generationLimits } from '../../src/machine/stream/jobs/table/generation.ts'
 import { rowLimits } from '../../src/machine/stream/jobs/table/hash-rows.ts'
+import { blockLimits } from '../../src/machine/stream/jobs/table/job-table.ts'
 import { sweepLimits } from '../../src/machine/stream/jobs/table/sweep.ts'
 
-const ALL = [generationLimits, rowLimits, sweepLimits]
+const ALL = [blockLimits, generationLimits, rowLimits, sweepLimits]
 const USUAL = ALL.map(limits => ({ ...limits }))
 
 /** @returns what undoes it */
-export function useSmallTables({ hashes = 64, records = 256 } = {}): () => void {
+export function useSmallTables({
+  hashes = 64,
+  records = 256,
+  blockRecords = 128,
+} = {}): () => void {
   Object.assign(generationLimits, { hashes, records })
+  blockLimits.records = blockRecords
   Object.assign(rowLimits, { changesMin: 4, bucketRows: 8 })
   Object.assign(sweepLimits, { stepRecords: 16, garbageMin: 8 })
   return () => {

@@ -7,7 +7,7 @@ import { ask, LoadError } from '../../load/target.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { Generation } from '../../machine/stream/jobs/table/generation.ts'
 import { JobIndex } from '../../machine/stream/jobs/table/job-index.ts'
-import { BLOCK_RECORDS } from '../../machine/stream/jobs/table/job-table.ts'
+import { blockLimits } from '../../machine/stream/jobs/table/job-table.ts'
 import { frontOf } from '../../machine/stream/jobs/table/sweep.ts'
 import {
   expiryOf,
@@ -76,7 +76,7 @@ export class NewTable {
   /** Of two records with one id, the later one counts. */
   add(record: TableRecord): void {
     const { ms, next: seq } = this.#generation
-    this.stream.append({ ms, seq }, fieldsOfRecord(record), 0, BLOCK_RECORDS)
+    this.stream.append({ ms, seq }, fieldsOfRecord(record), 0, blockLimits.records)
     this.stream.jobIndex.add(record.id, seq, expirySecondOf(record), null, record.writtenAt)
   }
 }

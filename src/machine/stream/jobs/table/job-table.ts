@@ -10,8 +10,8 @@ import { forgetBlock, JobIndex } from './job-index.ts'
 import { tableKeyOf } from './table-key.ts'
 import { expirySecondOf, fieldsOfRecord, type TableRecord } from './table-record.ts'
 
-/** A lookup goes through half a block. This decides the state, so it changes only with a level. */
-export const BLOCK_RECORDS = 128
+/** A lookup goes through half a block. This decides the state, so only a level or a test changes it. */
+export const blockLimits = { records: 128 }
 /** So long after a write, the leader looks whether the table needs a sweep. */
 export const LOOK_MS: Ms = 1_000
 /** The sweep looks at least this often, since jobs leave without a record. */
@@ -78,7 +78,7 @@ export class JobTable {
     const place = { ms: generation.ms, seq: generation.next }
     record.writtenAt = now
     if (record.isCopy) index.copiedTo = place
-    if (stream.append(place, fieldsOfRecord(record), 0, BLOCK_RECORDS))
+    if (stream.append(place, fieldsOfRecord(record), 0, blockLimits.records))
       this.state.table.longStreams.note(this.key, stream)
     index.add(record.id, place.seq, expirySecondOf(record), replaced, now)
   }
