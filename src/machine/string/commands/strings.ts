@@ -60,7 +60,7 @@ export const stringCommands: readonly CommandSpec[] = [
   command('get', {
     parse: firstKey,
     query(state, key) {
-      const text = state.text(key) ?? idKeyIn(state, key)?.text
+      const text = state.text(key) ?? idKeyIn(state, key)?.text()
       return text instanceof Text ? text.reply() : (text ?? NULL)
     },
   }),

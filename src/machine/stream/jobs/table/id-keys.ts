@@ -52,16 +52,15 @@ function recordOf(state: Keyspace, { table, queue, id, isRecord }: Named): Table
 }
 
 /** What a missing key would hold, and when it would expire. @returns null: no table answers for it */
-export function idKeyIn(state: Keyspace, key: string): { text: Text; expiry: Ms } | null {
+export function idKeyIn(state: Keyspace, key: string): { text(): Text; expiry: Ms } | null {
   for (const named of namedBy(state, key)) {
     const record = recordOf(state, named)
     if (record === null) continue
     const { now } = state.shared
     const until = named.isRecord ? record.keptUntil : record.takenUntil
     return {
-      text: named.isRecord
-        ? encodeRecord(named.queue, record)
-        : new Text(locationText(record.first)),
+      text: () =>
+        named.isRecord ? encodeRecord(named.queue, record) : new Text(locationText(record.first)),
       expiry: until > now ? until : now + RENEWAL_MS_MIN,
     }
   }

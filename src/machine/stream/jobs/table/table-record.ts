@@ -23,6 +23,8 @@ const NAMES = 'idrecord'
 /** All that a record has beside its texts, at most. */
 const NUMBERS_BYTES_MAX = 192
 const TIME_END = 2 ** 50
+/** A longer result is copied only when it is used. */
+const EAGER_RESULT_BYTES_MAX = 16 * 1024
 
 export type TableRecord = Omit<JobRecord, 'rememberMs'> & {
   /** The job's `id`, or the name of a request. */
@@ -191,6 +193,25 @@ export function recordOfEntry(place: StreamId, { bytes, bounds }: EntryFields): 
   return decode(buffer.latin1Slice(bounds[2], bounds[3]), place, buffer, bounds) as TableRecord
 }
 
+/** Most lookups need no result, and one command can make a million of them. */
+function readResult(reader: Reader, bytes: Buffer, record: TableRecord): void {
+  const length = reader.things(1)
+  const from = reader.at
+  reader.skip(length)
+  if (length > EAGER_RESULT_BYTES_MAX) deferResult(record, bytes.subarray(from, from + length))
+  else if (length > 0) record.result = bytes.latin1Slice(from, from + length)
+}
+
+function deferResult(record: TableRecord, bytes: Buffer): void {
+  let result: string | null = null
+  Object.defineProperty(record, 'result', {
+    get: () => (result ??= bytes.latin1Slice()),
+    set: (text: string) => {
+      result = text
+    },
+  })
+}
+
 function decode(
   id: string,
   place: StreamId,
@@ -223,11 +244,13 @@ function decode(
     endedAt: readTime(reader, writtenAt),
     worker: reader.latin1(),
     progress: reader.latin1(),
-    result: reader.latin1(),
-    error: reader.latin1(),
+    result: '',
+    error: '',
     place,
     expirySecond: 0,
   }
+  readResult(reader, bytes, record)
+  record.error = reader.latin1()
   record.expirySecond = expirySecondOf(record)
   const { rememberMs } = record
   const fits = writtenAt < TIME_END && rememberMs > 0 && rememberMs <= limits.durationMsMax

@@ -163,6 +163,22 @@ test('a request that is repeated adds and replaces nothing', () => {
   assert.deepEqual(q.done(10), ['a'])
 })
 
+test('a large result is copied only for those who need it, and survives a rewrite', t => {
+  const q = new TableQueue()
+  const result = 'r'.repeat(100_000)
+  q.add('a', { ms: DAY, fields: 'keep-result 1' })
+  q.run(`XACK q workers RESULTS ${q.take()} VALUE ${result}`)
+  const slices = t.mock.method(Buffer.prototype, 'latin1Slice')
+  assert.equal(q.run('EXISTS {q}:id:a {q}:job:a'), 2)
+  assert.equal(q.add('a')[1], 1)
+  assert.ok(slices.mock.calls.every(call => call.result !== result))
+  assert.equal(q.run('DEL {q}:id:a'), 1)
+  assert.equal(q.job('a').result, result)
+  assert.ok(q.run('GET {q}:job:a').includes(result))
+  assert.equal(q.run('XJOB REMOVE q ID a'), 1)
+  assert.ok(q.table.get(q.table.topId()).bounds.at(-1) < 1_000, 'a removal drops the result')
+})
+
 test('a queue with one period is swept without a copy, and its index shrinks', () => {
   const q = new TableQueue('sweep', 0)
   for (let round = 0; round < 20; round += 1) {
