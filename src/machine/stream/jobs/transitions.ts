@@ -209,7 +209,9 @@ function storeProgress(step: DeliveryStep, job: Pending, progress: string, from:
   if (entry === null) return
   const named = { location: 'queue', entryId } as const
   // A string needs its new expiry in any case, but a record in the table lasts as long as its job.
-  const isNews = (record: JobRecord): boolean => record.progress !== progress
+  // There any progress takes new memory, however short it is.
+  const fits = progress === '' || step.state.shared.growth.spares(progress.length)
+  const isNews = (record: JobRecord): boolean => fits && record.progress !== progress
   update(step, entry, named, change, { ...recordsOf(step), from, isNews })
 }
 

@@ -125,6 +125,16 @@ test('while memory is full, an ack drops its result, and the id stays taken', ()
   assert.deepEqual([state, error, q.add('a')[1]], ['done', 'memory was full', 1])
 })
 
+test('while memory is full, progress does not make a table grow', () => {
+  const q = new TableQueue()
+  q.add('a')
+  const entry = q.take()
+  q.run(`XCLAIM q workers w RENEW ${entry} 1 10`)
+  q.grant = { bytes: 0, isShort: true }
+  for (const progress of [11, 100]) q.run(`XCLAIM q workers w RENEW ${entry} 1 ${progress}`)
+  assert.deepEqual([q.table.length, q.job('a').progress], [2, '10'])
+})
+
 test('a script that is stopped leaves its ids free, and their earlier records as they were', t => {
   t.after(useSmallTables())
   for (const earlier of [0, 250]) {
