@@ -10,6 +10,7 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
+import { isReplaced } from '../jobs/records.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
@@ -171,6 +172,12 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false)
   }
   const dueAt = numberOf(noted.notes, '@at', TIME_MAX) ?? end.at
   const recurs = ends.isRecurring(end.id)
+  if (!recurs && isReplaced(step.state, targetKey, noted.own, end.id)) {
+    if (stays) ends.set(end.id, at.now + REFUSED_RETRY_MS, 'expires')
+    else remove(step, end.id)
+    count(step, end, 'deleted')
+    return
+  }
   const bytes = recurs ? PENDING_BYTES + bytesOfWords(noted.own) : movedBytes(noted.own)
   const target = fittingTarget(step, targetKey, bytes, recurs)
   if (isError(target)) {

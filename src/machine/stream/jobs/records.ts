@@ -2,6 +2,9 @@
 
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import { type EntryFields, findValue } from '../delivery/notes.ts'
+import { equalIds, type StreamId } from '../stream-id.ts'
+import { JOB_FIELDS, jobIdOf } from './format.ts'
 import type { JobRecord } from './job-record.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
@@ -99,4 +102,19 @@ export function mayHaveStrings(state: Keyspace, table: JobTable, queue: string):
   const streams = [queue, `${prefix}later`, `${prefix}dead:workers`]
   const known = streams.filter(key => state.recordOf(key) !== null).length
   return state.store.slots.count(state.recordOf(table.key)?.slot ?? 0) > known + 1
+}
+
+/** Whether a later `replace` has missed the delayed job `entry`, because a restore had yet to bring it back. */
+export function isReplaced(
+  state: Keyspace,
+  queue: string,
+  entry: EntryFields,
+  entryId: StreamId,
+): boolean {
+  if (findValue(entry, JOB_FIELDS.replace) < 0) return false
+  const record = JobTable.of(state, queue)?.find(jobIdOf(entry), false, true)
+  if (record?.replaces !== true || record.addedAt <= entryId.ms) return false
+  // A restore may have given the job itself another entry than its record names.
+  if (record.location !== 'later') return true
+  return !equalIds(record.entryId, entryId) && exists(state, queue, record)
 }

@@ -94,7 +94,7 @@ export class TableAdd {
 
   #write(first: JobLocation, former: TableRecord | null, isReplaced: boolean): void {
     const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
-    const { isUnique } = this.#options
+    const { isUnique, replaces } = this.#options
     const { rememberMs, readyAt, takenUntil } = periodsOf(this.#job, this.#at)
     const record = newTableRecord(id, first, rememberMs, now)
     const { idKey, recordKey } = stringsOf(state, key, id)
@@ -102,7 +102,9 @@ export class TableAdd {
     let earlier = Math.max(former?.takenUntil ?? 0, idKey === null ? 0 : state.expiry(idKey))
     // The default period counts from the due time, which a replaced job no longer has.
     if (isReplaced) earlier = Math.min(earlier, now + (readRecord(state, key, id)?.rememberMs ?? 0))
-    record.isUnique = isUnique
+    // A plain add must not take the id of a delayed job, which a later `replace` would then miss.
+    record.isUnique = isUnique || replaces
+    record.replaces = replaces
     record.takenUntil = Math.max(isUnique ? 0 : takenUntil, earlier > now ? earlier : 0)
     record.keptUntil = readyAt + rememberMs
     for (const own of [idKey, recordKey]) if (own !== null) deleteKey(state, own)

@@ -20,6 +20,8 @@ import { recordWith, type TableRecord } from './table-record.ts'
 
 const [HEAD, GENERATION, ROWS] = [0, 1, 2]
 const OVERHEAD_BYTES = 256
+/** A request is shortened to no less, since its repetition would put old data in the place of new. */
+const REQUEST_MS_MIN: Ms = 3_600_000
 
 /** The records up to `last` count as if their jobs had been added with a time of at most `ms`. */
 export type Shortening = { readonly last: StreamId; readonly ms: Ms }
@@ -122,8 +124,9 @@ export class JobIndex {
 
   /** Applies the shortenings to a record that was just read. */
   shortened(record: TableRecord): TableRecord {
-    for (const { last, ms } of this.shortenings) {
-      if (compareIds(record.place as StreamId, last) > 0) continue
+    for (const shortening of this.shortenings) {
+      if (compareIds(record.place as StreamId, shortening.last) > 0) continue
+      const ms = Math.max(shortening.ms, record.isRequest ? REQUEST_MS_MIN : 0)
       record.takenUntil = Math.min(record.takenUntil, record.addedAt + ms)
       record.keptUntil -= Math.max(0, record.rememberMs - ms)
       record.rememberMs = Math.min(record.rememberMs, ms)

@@ -1,6 +1,6 @@
 // A record in the table of a queue. It is an entry with the fields `id` and `record`, and is never changed.
 //
-//   record := u8 flags, varint time of writing, ID of the entry, [ID of the first entry], varint x 2, time x 5,
+//   record := varint flags, varint time of writing, ID of the entry, [ID of the first entry], varint x 2, time x 5,
 //             text x 4
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
@@ -17,7 +17,15 @@ import type { EntryFields } from '../../delivery/notes.ts'
 import { equalIds, type StreamId } from '../../stream-id.ts'
 import { type JobLocation, type JobRecord, LOCATIONS } from '../job-record.ts'
 
-const FLAG = { gone: 4, unique: 8, wasDelayed: 16, request: 32, copy: 64, moved: 128 } as const
+const FLAG = {
+  gone: 4,
+  unique: 8,
+  wasDelayed: 16,
+  request: 32,
+  copy: 64,
+  moved: 128,
+  replaces: 256,
+} as const
 const LOCATION_BITS = 3
 const NAMES = 'idrecord'
 /** All that a record has beside its texts, at most. */
@@ -35,6 +43,8 @@ export type TableRecord = Omit<JobRecord, 'rememberMs'> & {
   isGone: boolean
   /** The id is also taken while the job is unfinished. */
   isUnique: boolean
+  /** The job was added with `replace`. */
+  replaces: boolean
   /** It repeats an earlier record, so its place does not tell when the job ended. */
   isCopy: boolean
   writtenAt: Ms
@@ -63,6 +73,7 @@ export function newTableRecord(
     isRequest,
     isGone: isRequest,
     isUnique: false,
+    replaces: false,
     isCopy: false,
     writtenAt: now,
     location: first.location,
@@ -114,8 +125,8 @@ export function fieldsOfRecord(record: TableRecord): Argv {
   const bytes = argv.buffer
   const start = writeText(bytes, NAMES.length, id)
   const hasMoved = !equalIds(entryId, first.entryId)
-  bytes[start] = flagsOf(record) | (hasMoved ? FLAG.moved : 0)
-  let at = writeEntryId(bytes, writeVarint(bytes, start + 1, writtenAt), entryId)
+  let at = writeVarint(bytes, start, flagsOf(record) | (hasMoved ? FLAG.moved : 0))
+  at = writeEntryId(bytes, writeVarint(bytes, at, writtenAt), entryId)
   if (hasMoved) at = writeEntryId(bytes, at, first.entryId)
   at = writeVarint(bytes, writeVarint(bytes, at, record.rememberMs), record.deliveries)
   at = writeTime(bytes, at, record.takenUntil, writtenAt)
@@ -140,6 +151,7 @@ function flagsOf(record: TableRecord): number {
     LOCATIONS.indexOf(record.location) |
     (record.isGone ? FLAG.gone : 0) |
     (record.isUnique ? FLAG.unique : 0) |
+    (record.replaces ? FLAG.replaces : 0) |
     (record.first.location === 'later' ? FLAG.wasDelayed : 0) |
     (record.isRequest ? FLAG.request : 0) |
     (record.isCopy ? FLAG.copy : 0)
@@ -219,7 +231,7 @@ function decode(
   bounds: readonly number[],
 ): TableRecord | null {
   const reader = new Reader(bytes, bounds[6], bounds[7], true)
-  const flags = reader.u8()
+  const flags = reader.count()
   const writtenAt = reader.count()
   const entryId = readId(reader)
   const record: TableRecord = {
@@ -227,6 +239,7 @@ function decode(
     isRequest: (flags & FLAG.request) !== 0,
     isGone: (flags & FLAG.gone) !== 0,
     isUnique: (flags & FLAG.unique) !== 0,
+    replaces: (flags & FLAG.replaces) !== 0,
     isCopy: (flags & FLAG.copy) !== 0,
     writtenAt,
     location: LOCATIONS[flags & LOCATION_BITS] as JobLocation['location'],

@@ -268,3 +268,41 @@ test('DUMP and RESTORE keep a table whole, and other streams stay what they are'
   assert.match(q.add('a1'), /^!WRONGTYPE/)
   q.followers.compare()
 })
+
+test('a plain add does not take the id of a job with replace that is still delayed', () => {
+  const q = new TableQueue()
+  const [entry] = q.add('a', replacing('1'))
+  q.pass(2_000)
+  assert.deepEqual(q.add('a'), [entry, 1])
+  assert.equal(q.add('a', replacing('2'))[1], 2)
+})
+
+test('a delayed job that comes back behind the back of a later replace does not run', () => {
+  const q = new TableQueue()
+  for (const id of ['a', 'b']) q.add(id, { ...replacing('old'), ms: DAY })
+  q.run('RENAME {q}:later {q}:lost')
+  q.run('DEL {q}:@jobs')
+  q.pass(1)
+  q.add('a', { data: 'new', fields: 'id-replace 1', ms: DAY })
+  q.add('b', { data: 'new', ms: DAY })
+  q.run('RENAME {q}:lost {q}:later')
+  q.pass(5_000)
+  const jobs = q
+    .run('XRANGE q - +')
+    .map(([, fields]) => `${mapOf(fields).id} ${mapOf(fields).data}`)
+  assert.deepEqual([jobs, q.run('XLEN {q}:later')], [['a new', 'b new', 'b old'], 0])
+})
+
+test('a request is known for an hour, however much the ids are shortened', () => {
+  const q = new TableQueue()
+  const [old, newer] = ['r1', 'r2'].map(name => ({
+    ...replacing(name, `id-request ${name}`),
+    ms: DAY,
+  }))
+  for (const each of [old, newer]) q.add('a', each)
+  q.run('XJOB SHORTEN q 1')
+  q.pass(3_599_999)
+  assert.equal(q.add('a', old)[1], 1)
+  q.pass(1)
+  assert.equal(q.add('a', old)[1], 0)
+})
