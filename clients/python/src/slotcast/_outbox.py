@@ -116,6 +116,8 @@ class Insertion:
             raise ValueError(f"a job may have {FURTHER_FIELDS_MAX} further fields")
         if options.get("partitions", 1) > _PARTITIONS_MAX:
             raise ValueError(f"a queue has at most {_PARTITIONS_MAX} partitions")
+        if options.get("unique", "unfinished") != "unfinished":
+            raise ValueError(f"unique is {options['unique'][:40]!r}, and can only be 'unfinished'")
         options.pop("id", None)
         order, run_at = options.pop("order", None), None
         match arrival(job.delay, job.at, job.every):
