@@ -9,7 +9,7 @@ from queue import SimpleQueue
 
 import grpc
 import pytest
-from support import Either, error, fake_node, until
+from support import Either, error, fake_node, soon, until
 
 import slotcast
 from slotcast import Added, Client, DeadlineError, NewJob, ReplyError, aio
@@ -92,3 +92,14 @@ async def test_an_add_that_cannot_learn_the_version_names_the_cause() -> None:
         async with aio.connect(address, lazy=True, deadline=0.5) as client:
             with pytest.raises(DeadlineError, match=address):
                 await client.queue("q").add(1, id="a")
+
+
+async def test_the_version_is_asked_for_again_when_a_large_job_leaves_its_session() -> None:
+    async with fake_node() as one, fake_node() as two:
+        one.outcomes, two.outcomes, two.version = [None], [error("NOPERM no ping"), STORED], 16
+        async with aio.connect(f"{one.address},{two.address}", lazy=True, deadline=2) as client:
+            queue = client.queue("q")
+            large = asyncio.ensure_future(queue.add("x" * 2**19, id="a"))
+            await soon(lambda: one.calls)
+            client._link.cluster.slots.suspect(one.address)  # as any other call does that fails there
+            assert (await asyncio.gather(large, queue.add(1)))[0] == "1-0"

@@ -265,6 +265,7 @@ class Lane:
     def _leave_session(self) -> None:
         if self._session and self._owns_session:
             self._session.task.cancel()
+            self._asks_version = False  # a cancelled session answers nothing
         self._session = None
 
     def _send(self, batch: Batch, before: Batch | None, session: Session) -> None:
