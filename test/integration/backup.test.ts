@@ -31,7 +31,7 @@ const CASES = [
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
-  ...variants(Object.entries(TABLES), 3),
+  ...variants(Object.entries(TABLES), 4),
   ...variants(Object.entries(LARGE), 0),
 ]
 

@@ -24,6 +24,7 @@ import {
 import { StoredRun } from '../../machine/stream/extents/stored-run.ts'
 import { holdsLocation } from '../../machine/stream/jobs/new-job.ts'
 import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/jobs/partition-list.ts'
+import { keyAt } from '../../machine/stream/jobs/queue-keys.ts'
 import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
 import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
 import { queueOfTable, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
@@ -47,6 +48,8 @@ export type PastKey = {
   /** The stream with which it comes along, as a companion; null: none. */
   readonly parent: string | null
   readonly queue: PastQueue | null
+  /** Only for a table: the streams of its queue that the backup does not have. */
+  readonly absentStreams?: readonly string[]
 }
 
 export type KeyFilter = {
@@ -167,10 +170,19 @@ export function* pastKeys(
       if (!(matches(record.key) || parent || queue?.isWhole)) continue
       const key = { database, record, parent, queue }
       if (comesLast(keyspace, key)) streams.push(key)
-      else yield key
+      else if (!isTable(record.value)) yield key
+      else yield { ...key, absentStreams: absentStreamsOf(keyspace, record.key) }
     }
     yield* streams
   }
+}
+
+function absentStreamsOf(keyspace: Keyspace, table: string): string[] {
+  const queue = queueOfTable(table)
+  if (queue === null) return []
+  return (['queue', 'later', 'dead'] as const)
+    .flatMap(location => keyAt(queue, null, location) ?? [])
+    .filter(name => !(keyspace.inspect(name) instanceof Stream))
 }
 
 function comesLast(keyspace: Keyspace, { queue, record: { key, value } }: PastKey): boolean {

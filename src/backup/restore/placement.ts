@@ -9,7 +9,11 @@ import type { Executor } from '../../client/executor.ts'
 import { ask, streamFacts } from '../../load/target.ts'
 import type { TargetState } from '../../load/target-state.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
-import { companionOf, deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
+import {
+  companionOf,
+  deadLetterKeysOf,
+  laterKeyOf,
+} from '../../machine/stream/delivery/companions.ts'
 import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
@@ -192,11 +196,16 @@ async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promi
     const bytes = Buffer.from(name, 'latin1')
     return String(await ask(executor, ['TYPE', bytes], bytes))
   }
-  const { parent, record } = key
+  const { parent, record, absentStreams = [] } = key
+  // Jobs in a stream that nothing replaces stay, and so must their ids.
+  for (const name of conflict === 'replace' ? absentStreams : [])
+    if ((await streamFacts(executor, target, key.database, name))?.length)
+      return placeKey(key, target, 'keep')
   if (typeof conflict !== 'string' && parent !== null && isTable(record.value)) {
-    // The table goes where its queue goes, whether or not the live queue has one.
-    const live = await streamFacts(executor, target, key.database, parent)
-    const isFree = live === null ? (await typeOf(parent)) === 'none' : live.isBlank
+    // The table goes where its jobs go, whether or not the live queue has one. They may all be delayed.
+    const jobs = (absentStreams.includes(parent) && laterKeyOf(parent)) || parent
+    const live = await streamFacts(executor, target, key.database, jobs)
+    const isFree = live === null ? (await typeOf(jobs)) === 'none' : live.isBlank
     if (isFree) return placeKey(key, target, 'keep')
     const name = renamed(key, conflict.rename)
     return fated(key, (await typeOf(name)) === 'none' ? 'renamed' : 'kept', name)

@@ -118,6 +118,22 @@ export const TABLES: Cases = {
     }
   },
 
+  async 'delayed jobs keep their ids, whether they stay or go into a copy'(rig) {
+    const delay = (key: string, id: string) =>
+      rig.lines(`XADD ${key} JOB ${HOUR} TABLE DELAY ${HOUR} * data 1 id ${id}`)
+    await fill(rig, 'q', ['old'])
+    await delay('r', 'old')
+    await rig.backUp()
+    await rig.lines('FLUSHALL')
+    await fill(rig, 'q', ['dropped'])
+    for (const key of ['q', 'r']) await delay(key, 'new')
+    await rig.restore('--keys', 'q', '--replace', '--yes')
+    await expectJobs(rig, 'q', ['old'], 'waiting')
+    await expectJobs(rig, 'q', ['new'], 'delayed')
+    await rig.restore('--keys', 'r', '--rename', '%k-copy')
+    assert.deepEqual([await add(rig, 'r-copy', 'old'), await add(rig, 'r', 'old')], [1, 0])
+  },
+
   async 'a table follows its queue into a copy, and is replaced with it'(_, rig) {
     await fill(rig, 'q', ['a'])
     await fill(rig, '{q}', ['twin'])
