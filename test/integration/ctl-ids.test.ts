@@ -61,7 +61,9 @@ test(
       assert.match(await ctl('health', 10), /OOM.*shorten-ids.*^Warning: n1: .* the queue emails/ms)
 
       assert.match(await ctl('shorten-ids emails soon --yes', 1), /the time/)
-      assert.match(await ctl('shorten-ids emails 1ms', 1), /--yes/)
+      assert.match(await ctl('shorten-ids emails 1ms', 1), /outbox .* second job.*--yes/s)
+      assert.match(await ctl('shorten-ids emails 0s', 1), /the time must be at least 1ms/)
+      assert.match(await ctl('shorten-ids nope 1h --yes', 1), /there is no queue nope/)
       await ctl('shorten-ids emails 1ms --yes')
       assert.match(
         cluster.node(1).log,
@@ -70,12 +72,10 @@ test(
       await eventually(async () => (await get<JobQueue>('streams/emails/queue')).ids?.count === 0)
       await eventually(async () => Array.isArray(await add()))
 
-      const post = { method: 'POST', headers: { 'content-type': 'application/json' } }
-      const answer = await fetch(url('streams/emails/queue/shorten'), {
-        ...post,
-        body: '{"rememberMs":1}',
-      })
-      assert.equal(answer.status, 200)
+      const headers = { 'content-type': 'application/json' }
+      const post = { method: 'POST', headers, body: '{"rememberMs":1}' }
+      assert.equal((await fetch(url('streams/nope/queue/shorten'), post)).status, 404)
+      assert.equal((await fetch(url('streams/emails/queue/shorten'), post)).status, 200)
       await eventually(async () => (await get<JobQueue>('streams/emails/queue')).ids?.count === 0)
     }),
 )

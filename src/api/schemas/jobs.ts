@@ -102,7 +102,10 @@ export const JobIds = z
 export type JobIds = z.infer<typeof JobIds>
 
 export const ShortenIds = z.strictObject({
-  rememberMs: Count.describe('The jobs are treated as if they had been added with this time.'),
+  rememberMs: z
+    .int()
+    .min(1)
+    .describe('The jobs are treated as if they had been added with this time.'),
 })
 
 export const JobQueue = z.object({

@@ -1,7 +1,7 @@
 // Shortens the time of the ids that a queue has: first those in its tables, and then those that are strings.
 
 import type { Ms } from '../../base/types.ts'
-import type { Reply } from '../../machine/replies/reply.ts'
+import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { companionOf } from '../../machine/stream/delivery/companions.ts'
 import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { type Done, type JobCommands, onSuccess } from './commands.ts'
@@ -9,8 +9,10 @@ import { inAll } from './fan-out.ts'
 import type { Layout } from './layout.ts'
 import { bytesIn, itemsOf, textIn } from './replies.ts'
 
+const noQueue = fail('ERR no such key: the queue does not exist, and has left no ids')
+
 export function shortenIds(commands: JobCommands, layout: Layout, ms: Ms, done: Done<null>): void {
-  const each = (key: string, end: Done<null>): void =>
+  const each = (key: string, end: Done<boolean>): void =>
     commands.persist(
       ['XJOB', 'SHORTEN', key, String(ms)],
       onSuccess(end, () => shortenStrings(commands, key, ms, end)),
@@ -18,19 +20,25 @@ export function shortenIds(commands: JobCommands, layout: Layout, ms: Ms, done: 
   inAll(
     layout,
     each,
-    onSuccess(done, () => done(null)),
+    onSuccess(done, found => done(layout.partitions > 0 || found.includes(true) ? null : noQueue)),
   )
 }
 
-/** Goes from the oldest keys to the newest, so that memory is freed from the first page on. */
-function shortenStrings(commands: JobCommands, key: string, ms: Ms, done: Done<null>): void {
+/**
+ * Goes from the oldest keys to the newest, so that memory is freed from the first page on.
+ *
+ * @param done false: the queue has no key at all, not even its stream
+ */
+function shortenStrings(commands: JobCommands, key: string, ms: Ms, done: Done<boolean>): void {
+  let hasKeys = false
   const page = (cursor: string): void =>
     commands.persist(
       ['XJOB', 'KEYS', key, cursor],
       onSuccess(done, reply => {
         const [next, keys] = itemsOf(reply)
+        hasKeys ||= itemsOf(keys).length > 0
         const ids = idsAmong(key, itemsOf(keys))
-        const turnPage = (): void => (textIn(next) === '0' ? done(null) : page(textIn(next)))
+        const turnPage = (): void => (textIn(next) === '0' ? done(hasKeys) : page(textIn(next)))
         if (ids.length === 0) turnPage()
         else
           commands.persist(['XJOB', 'EXPIRE', key, String(ms), ...ids], onSuccess(done, turnPage))

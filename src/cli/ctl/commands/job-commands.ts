@@ -32,7 +32,7 @@ import { markPartial } from '../partial.ts'
 import { isWord } from '../positions.ts'
 import { nextMark } from '../producer.ts'
 import { parseName, shownName } from '../shell-words.ts'
-import { asDuration, isOff, parseCount, parseDuration } from '../values.ts'
+import { asDuration, isOff, parseCount, parseDuration, parseMs } from '../values.ts'
 import { clusterVersion } from './queue-commands.ts'
 
 const LISTED = '100'
@@ -365,16 +365,17 @@ export async function storeSettings(on: OnQueue): Promise<void> {
 
 async function shortenIds(on: OnQueue, time: string): Promise<void> {
   const { flags, cluster, queue } = on
-  const remember = parseDuration('the time', time)
+  const remember = asDuration(parseMs('the time', time) || refuse('the time must be at least 1ms'))
   if (!flags.yes)
     await confirm(
-      `${shownName(queue)} would forget ids and results after ${time}, and a job with such an id could be added again`,
+      `${shownName(queue)} would forget ids and results after ${time}, and a job with such an id could be added again. A row of the outbox that is sent again after that time becomes a second job`,
       'nothing was changed',
     )
   const { address } = cluster
   await call(address, service.shorten, { queue, remember }, DELETE_MS).catch(error => {
     if (codeOf(error) === STATUS.UNIMPLEMENTED)
       refuse(`this needs cluster version ${TABLE_LEVEL}: see \`${flags.invocation} upgrade\``)
+    if (codeOf(error) === STATUS.NOT_FOUND) refuse(`there is no queue ${shownName(queue)}`)
     const failure = asOperational(address, error)
     if (isTransient(error)) refuse(`${failure.message}. Run it again to shorten the rest`)
     throw failure

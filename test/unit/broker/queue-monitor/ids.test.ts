@@ -203,6 +203,7 @@ test('shortening takes many pages, frees the ids of 0.3 and of trimmed jobs, and
   assert.equal(rig.shorten('mail', 1_000), null)
   rig.pass(5)
   assert.deepEqual(rig.ask('KEYS *'), ['{mail}:id:mine', '{mail}:job:mine'])
+  assert.match(`${rig.shorten('mail', 1_000)}`, /^ERR no such key: the queue does not exist/)
 })
 
 test('shortening refuses a bad time, a user without the right, and an earlier cluster version', () => {
