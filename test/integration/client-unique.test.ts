@@ -70,4 +70,6 @@ test('a wrong use of the options is refused by name', async () => {
   await assert.rejects(queue.run(1, { unique: 'unfinished' }), /unique needs an id/)
   await assert.rejects(queue.addInTransaction(db, 1, { replace: true }), /replace needs an id/)
   await assert.rejects(queue.add(1, { id: 'a', unique: 'always' as never }), /must be 'unfinished'/)
+  const flagged = { id: 'a', unique: true as never }
+  await assert.rejects(queue.addInTransaction(db, 1, flagged), /must be 'unfinished'/)
 })

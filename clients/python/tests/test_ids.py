@@ -41,6 +41,7 @@ def test_replace_keeps_the_last_data(either: Connect, name: str, partitions: int
     assert (api.do(queue.get, "a").data, api.do(queue.describe).counts["delayed"]) == (2, 1)
     copy = pickle.loads(pickle.dumps(added[1]))
     assert (copy, copy.replaced) == (Added(added[1].entry_id, False), True)
+    assert repr(added[0]).endswith("duplicate=False)") and repr(copy).endswith("duplicate=False, replaced=True)")
 
 
 async def test_the_last_of_concurrent_replacements_wins(addresses: str, name: str) -> None:
@@ -58,8 +59,9 @@ def test_a_unique_id_is_free_once_its_job_is_done(client: Client, name: str) -> 
         until(lambda: (job := queue.get("a")) and job.state == "done")
         assert not queue.add_one(3, id="a", unique="unfinished").duplicate
         assert [jobs.get(timeout=10).data for _ in range(2)] == [1, 3]
-    with pytest.raises(ReplyError, match="unfinished"):
-        queue.add(4, id="b", unique="always")
+    for wrong in ("always", True):
+        with pytest.raises(ValueError, match="unique must be 'unfinished'"):
+            queue.add(4, id="b", unique=wrong)  # type: ignore[arg-type]
 
 
 def test_the_options_need_an_id_of_the_caller(client: Client, name: str) -> None:

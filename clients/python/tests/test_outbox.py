@@ -157,6 +157,7 @@ def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[A
         "at must be a time": {"at": 1e15},
         "cannot have an id": {"id": "a", "every": ("a", 1)},
         "replace needs an id": {"replace": True},
+        "unique must be 'unfinished'": {"id": "a", "unique": "always"},
         "table must be": {"table": 'a"; --'},
         "unexpected keyword": {"priority": 1},
         "cannot be JSON": {"data": object()},

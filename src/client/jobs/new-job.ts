@@ -125,10 +125,10 @@ export const ENTRY_NAMES = Object.fromEntries(JOB_OPTIONS.map(({ key }) => [key,
 export function prepare(to: Destination, data: unknown, options: JobOptions): PreparedJob {
   const { id, replace = false, order = replace ? id : undefined, delayMs, at, every } = options
   const fields: Word[] = ['data', '']
-  const newest = addOptionWords(fields, options)
   // The cluster checks this too, but would refuse a whole batch, and the row of a transaction only after its commit.
   if (options.unique !== undefined && options.unique !== 'unfinished')
     throw new UsageError("unique must be 'unfinished'")
+  const newest = addOptionWords(fields, options)
   checkRecurrence(options)
   const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
   fields[1] = json

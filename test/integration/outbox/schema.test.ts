@@ -62,7 +62,7 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
     [{ fields: { data: 'x' } }, /field data/],
     [{ every: 'daily' }, /every must be an object/],
     [{ every: { name: 'x', rule: 'never' } }, /ERR/],
-    [{ unique: true }, /unique must be/],
+    [{ unique: true }, /unique must be 'unfinished'/],
     [{ unique: 'always' }, /unique must be 'unfinished'/],
     [{ replace: 'yes' }, /replace must be/],
     [{ partitions: 0 }, /partitions must be/],

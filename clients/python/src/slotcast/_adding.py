@@ -310,6 +310,9 @@ class Adder:
             if job.every is not None:
                 raise ValueError("a recurring job cannot have an id")
             options = [b"JOB", b"%d" % self._remember_ms, *options]
+        # The cluster checks this too, but the row of a transaction only after its commit.
+        if job.unique not in (None, "unfinished"):
+            raise ValueError("unique must be 'unfinished'")
         write_options(job, fields)
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:

@@ -43,6 +43,9 @@ class Added(_Pair):
     replaced: bool = False
     """With `replace`: it has taken the place of a delayed job with its `id`. It is no item of the tuple either."""
 
+    def __repr__(self) -> str:
+        return super().__repr__()[:-1] + (", replaced=True)" if self.replaced else ")")
+
 
 @dataclass(slots=True)
 class Caller:
