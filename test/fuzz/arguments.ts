@@ -399,7 +399,6 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
   'xjob|expire': words(stream, digit, digit),
-  'xjob|shorten': words(stream, digit),
   'xjob|remove': words(stream, job, ofGroup),
   'xjob|retry': words(stream, job, ofGroup),
   'xjob|shorten': words(stream, span),

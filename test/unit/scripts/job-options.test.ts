@@ -34,9 +34,8 @@ test('a field of NewJob that the libraries could not pass on is refused', () => 
 })
 
 test('the state machine reads the fields that job.proto names', () => {
-  // Only the outbox sets the request, so it is no option of the libraries.
   assert.deepEqual(
     Object.values(JOB_FIELDS).filter(name => !OWN_FIELDS.includes(name)),
-    [JOB_FIELDS.request],
+    [],
   )
 })
