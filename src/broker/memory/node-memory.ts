@@ -7,7 +7,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
 import type { ProcessPort } from '../../base/process.ts'
-import type { NodeId, ShardId } from '../../base/types.ts'
+import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { FullMemoryLog } from './full-memory-log.ts'
@@ -20,6 +20,9 @@ import { reachedText } from './nearest-limit.ts'
 
 /** The mark after the node's info. Older versions ignore marked info, and later get it again without the mark. */
 const FULL_WORD = Buffer.from(' full')
+
+/** An older message may still arrive over a connection that has broken, so a change is repeated after these times. */
+const REPEATS_MS = [1_000, 2_000, 4_000, 8_000, 16_000, 32_000]
 
 /** `info` with the mark of a full memory. */
 export function markFull(info: Uint8Array): Buffer {
@@ -42,6 +45,7 @@ export type MemoryPeers = {
 }
 
 export class NodeMemory {
+  readonly #clock: Clock
   readonly #grants: MemoryGrants
   #info: Uint8Array
   readonly #cluster: MemoryPeers
@@ -52,6 +56,8 @@ export class NodeMemory {
   readonly #release: MemoryRelease
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
+  /** When the last change is to be told again. Monotonic. */
+  #repeats: Ms[] = []
 
   /** @param info this node's `NodeInfo`, as it is sent to peers */
   constructor(
@@ -60,6 +66,7 @@ export class NodeMemory {
     info: Uint8Array,
     cluster: MemoryPeers,
   ) {
+    this.#clock = clock
     this.#info = info
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
@@ -74,7 +81,10 @@ export class NodeMemory {
       voterCount: shard => cluster.votersOf(shard).length,
     })
     this.#log = new FullMemoryLog(clock, logger)
-    this.#limit = new MemoryLimit(clock, process, settings, full => this.#send(full))
+    this.#limit = new MemoryLimit(clock, process, settings, full => {
+      this.#repeats = REPEATS_MS.map(ms => clock.monotonic() + ms)
+      this.#send(full)
+    })
     this.#send(this.#limit.full)
   }
 
@@ -112,6 +122,7 @@ export class NodeMemory {
     this.#release.releaseIfDue()
     this.#reviewKeys(shards)
     this.#limit.checkIfDue()
+    this.#repeatIfDue()
     this.#log.note(this.#limit.reached)
     this.#grants.tally.spareBytes = this.#limit.spareBytes
     this.#grants.handleRefusals()
@@ -153,6 +164,13 @@ export class NodeMemory {
   /** Sends `info` from now on. */
   replaceInfo(info: Uint8Array): void {
     this.#info = info
+    this.#send(this.#limit.full)
+  }
+
+  #repeatIfDue(): void {
+    const [dueAt] = this.#repeats
+    if (dueAt === undefined || this.#clock.monotonic() < dueAt) return
+    this.#repeats.shift()
     this.#send(this.#limit.full)
   }
 

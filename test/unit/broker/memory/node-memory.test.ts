@@ -43,3 +43,28 @@ test('a version that does not know the mark ignores the marked facts', () => {
   assert.equal(decodeNodeInfo(facts)?.id, 2)
   assert.equal(decodeNodeInfo(markFull(facts)), null)
 })
+
+test('a node repeats for a while that it has room again, since an older message may overtake that news', () => {
+  const sent = []
+  const clock = new FakeClock()
+  const { settings } = new Rig().broker
+  settings.memoryBytesMax = 1
+  const memory = new NodeMemory({ clock, process: idleProcess, logger: quiet }, settings, FACTS, {
+    votersOf: () => [1, 2],
+    isUp: () => true,
+    send: facts => sent.push(Buffer.from(facts).toString()),
+  })
+  const pass = seconds => {
+    sent.length = 0
+    for (let i = 0; i < seconds * 10; i++) {
+      clock.advance(100)
+      memory.check(new Map())
+    }
+    return sent
+  }
+  memory.expect(0)
+  assert.deepEqual(new Set(pass(40)), new Set(['facts full']))
+  settings.memoryBytesMax = 1 << 30
+  assert.deepEqual(pass(40), Array(7).fill('facts'))
+  assert.deepEqual(pass(100), [])
+})
