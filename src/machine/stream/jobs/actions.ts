@@ -17,7 +17,7 @@ import type { FoundJob, JobQueue, JobSelector } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
 import { keyAt } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
-import { readRecord, shortenId } from './records.ts'
+import { isTakenInTable, readRecord, shortenId } from './records.ts'
 import { removeFromFurtherGroups } from './removal.ts'
 import { moveJob } from './transitions.ts'
 
@@ -85,7 +85,7 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   if (job?.fields && job.state !== 'done') removeEntry(queue, job, at)
   const ownsId = job !== null && (job.hasRecord || isReplayed(queue, job, at))
   const id = typeof selector === 'string' ? selector : ownsId ? job.id : ''
-  if (readRecord(state, key, id) === null) return job !== null
+  if (readRecord(state, key, id) === null && !isTakenInTable(state, key, id)) return job !== null
   moveJob({ state, key, at }, { kind: 'removal', id })
   return true
 }

@@ -1,5 +1,6 @@
 // A job that XADD JOB is about to add: its options, its periods, and what a duplicate is told.
 
+import { Argv } from '../../../base/argv.ts'
 import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
@@ -7,7 +8,9 @@ import type { Value } from '../../keys/value.ts'
 import { bulk, type ErrorReply, fail, type Reply, text } from '../../replies/reply.ts'
 import { Text } from '../../string/text.ts'
 import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
+import { parseId } from '../id-text.ts'
 import { JOB_FIELDS, jobIdOf, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from './format.ts'
+import type { JobLocation } from './job-record.ts'
 
 const REQUEST_BYTES_MAX = 256
 
@@ -62,12 +65,20 @@ export function periodsOf(
   return { rememberMs, readyAt, takenUntil: (isDefault ? readyAt : now) + rememberMs }
 }
 
-const LOCATION = /^(?:later:)?\d+-\d+$/
+const LOCATION = /^(later:)?(\d+-\d+)$/
 const LOCATION_BYTES_MAX = 64
 
 export function holdsLocation(value: Value | null): boolean {
   if (!(value instanceof Text)) return false
   return value.length <= LOCATION_BYTES_MAX && LOCATION.test(value.view().latin1Slice())
+}
+
+/** Where the job of an id key was added. Null: the key holds something else. */
+export function firstLocationIn(value: Value | null): JobLocation | null {
+  if (!holdsLocation(value)) return null
+  const [, later, id = ''] = LOCATION.exec((value as Text).view().latin1Slice()) ?? []
+  const entryId = parseId(Argv.of(id), 0)
+  return entryId && { location: later === undefined ? 'queue' : 'later', entryId }
 }
 
 /** The caller may have no right to read this key, so it gets nothing but a location. */

@@ -66,8 +66,11 @@ export function stringsOf(
 }
 
 export function isIdTaken(state: Keyspace, queue: string, id: string): boolean {
-  if (state.has(idKeyOf(queue, id) as string)) return true
-  const record = JobTable.of(state, queue)?.find(id) ?? null
+  return state.has(idKeyOf(queue, id) as string) || isTakenInTable(state, queue, id)
+}
+
+export function isTakenInTable(state: Keyspace, queue: string, id: string): boolean {
+  const record = id === '' ? null : (JobTable.of(state, queue)?.find(id) ?? null)
   return record !== null && isTakenIn(state, queue, record)
 }
 

@@ -8,10 +8,18 @@ import type { EntryFields } from '../../delivery/notes.ts'
 import { foreseeCancel, storedAt } from '../../extents/forecasts.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
 import { removeEntry } from '../actions.ts'
+import { follow } from '../following.ts'
 import { jobIdOf, WORKERS } from '../format.ts'
-import { JobQueue, locationText } from '../job-queue.ts'
+import { type FoundJob, JobQueue, locationText } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
-import { type IdOptions, idOptionsOf, locationIn, type NewJob, periodsOf } from '../new-job.ts'
+import {
+  firstLocationIn,
+  type IdOptions,
+  idOptionsOf,
+  locationIn,
+  type NewJob,
+  periodsOf,
+} from '../new-job.ts'
 import { keyAt } from '../queue-keys.ts'
 import { idKeyOf } from '../record.ts'
 import { inspectRecord, isOfTwin, isTakenIn, readRecord, stringsOf } from '../records.ts'
@@ -56,7 +64,7 @@ export class TableAdd {
     const former = this.#table?.find(id) ?? null
     const queue = replaces || isUnique ? JobQueue.open(this.#state, key, this.#at.now) : null
     if (isError(queue)) return queue
-    const job = queue?.find(id) ?? null
+    const job = queue === null ? null : jobOf(queue, id)
     if (queue === null) {
       const duplicate = this.#duplicateOf(former, answered)
       if (duplicate !== null) return duplicate
@@ -130,6 +138,20 @@ export class TableAdd {
   }
 }
 
+function jobOf(queue: JobQueue, id: string): FoundJob | null {
+  const job = queue.find(id)
+  const location = job === null ? locateByIdKey(queue.state, queue.key, id) : null
+  const named = location === null ? null : queue.find(location)
+  return named?.id === id ? named : job
+}
+
+/** A producer of 0.3 writes no record, so only its id key leads to the job. */
+function locateByIdKey(state: Keyspace, queue: string, id: string): JobLocation | null {
+  const first = firstLocationIn(state.inspect(idKeyOf(queue, id) ?? ''))
+  const current = first === null ? null : follow(state, queue, first)
+  return isError(current) ? null : current
+}
+
 function found(first: JobLocation): Reply {
   return array([text(locationText(first)), ONE])
 }
@@ -152,7 +174,7 @@ export function foreseeAdds(
     if (options?.isUnique || options?.replaces) decided.push([id, options])
   }
   for (const [id, { replaces }] of decided) {
-    const record = inspectRecord(state, queue, id)
+    const record = inspectRecord(state, queue, id) ?? locateByIdKey(state, queue, id)
     if (record === null || record.location === 'done') continue
     const value = state.inspect(queue)
     const group = value?.type === 'stream' ? value.groups.get(WORKERS) : undefined

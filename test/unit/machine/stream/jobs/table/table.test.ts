@@ -107,6 +107,31 @@ test('the state of a job with strings decides an add with options, which then de
   assert.deepEqual(q.run('KEYS {q}:[ij]*'), [])
 })
 
+test('options see the job of a producer of 0.3, which has an id key and no record', () => {
+  const q = new TableQueue()
+  const [entry] = q.add('a', { word: '' })
+  q.add('b', { word: '', options: 'DELAY 5000' })
+  assert.equal(q.run('DEL {q}:job:a {q}:job:b'), 2)
+  assert.deepEqual(q.add('a', UNIQUE), [entry, 1])
+  q.finish()
+  assert.equal(q.add('a', UNIQUE)[1], 0)
+  assert.equal(q.add('b', replacing('2'))[1], 2)
+  assert.equal(q.run('XLEN {q}:later'), 1)
+})
+
+test('a removal frees an id that has outlasted its record', () => {
+  const q = new TableQueue()
+  q.add('a', { ms: DAY })
+  q.finish()
+  q.add('a', { ...UNIQUE, ms: 1000 })
+  q.finish()
+  q.pass(5000)
+  assert.equal(q.run('XJOB GET q ID a'), null)
+  assert.equal(q.add('a')[1], 1)
+  assert.equal(q.run('XJOB REMOVE q ID a'), 1)
+  assert.equal(q.add('a')[1], 0)
+})
+
 test('replace changes a job just before it arrives, and adds one behind it just after', () => {
   const q = new TableQueue()
   assert.equal(q.add('a', replacing('1'))[1], 0)
