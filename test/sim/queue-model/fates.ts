@@ -121,14 +121,19 @@ export function mayBeLost(queue: QueueHistory, attempt: Attempt, by: number): bo
   // A replay waits only for the running jobs that have a key.
   if (job.order === '' && queue.seeksOf(worker.group).some(seek => overlaps(seek, span)))
     return true
-  // A seek and a new group repeat the number of a delivery, and a worker's new call cannot tell its two attempts apart.
+  // A seek and a new group repeat the number of a delivery. A worker's new call cannot tell its two attempts apart, and
+  // neither can an XNACK that was on its way while the job was read again.
+  const isCrossed = (other: Attempt): boolean =>
+    other.outcome !== 'done' &&
+    other.end <= begin &&
+    queue.seeksOf(worker.group).some(seek => overlaps(seek, other))
   return job.attempts.some(
     other =>
       other.worker === worker &&
       other.delivery === attempt.delivery &&
       other.begin < begin &&
       other.confirmedAt >= span.begin &&
-      worker.openedAt.some(at => at > other.begin && at <= by),
+      (isCrossed(other) || worker.openedAt.some(at => at > other.begin && at <= by)),
   )
 }
 
