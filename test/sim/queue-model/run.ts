@@ -54,7 +54,8 @@ const DRAIN_ROUNDS_MAX = 60
 const ALL_OPTIONS = { leaseMs: 5_000, maxDeliveries: 4, backoffMs: [0, 0], rate: [0, 0] } as const
 /** A run with fewer acknowledged jobs proves nothing, and goes on for further rounds. */
 const JOBS_MIN = 15
-const ROUNDS_MAX = 12
+/** Services that disagree about partitions may have most of their adds refused. */
+const ROUNDS_MAX = 40
 const RESULTS_FETCHED = 6
 
 class Broken extends Error {
