@@ -125,7 +125,8 @@ export function silentSchedules(queue: QueueHistory, since: number): string[] {
   const { schedules, timeline } = queue
   const hasRun = ({ runs }: Schedule): boolean =>
     [...runs].some(
-      ([entry, { groups }]) => groups.has(WORKERS) && parseEntry(entry).ms >= timeline.wall(since),
+      ([entry, { groups }]) =>
+        groups.has(WORKERS) && parseEntry(entry).ms >= Math.floor(timeline.wall(since)),
     )
   return [...new Set(schedules.map(({ name }) => name))].filter(name => {
     const span = { begin: since, end: timeline.now }

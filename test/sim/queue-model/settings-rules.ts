@@ -23,6 +23,8 @@ const MISSED_AFTER_MS = 60_000
 const SIGNAL_MS = 200
 /** No time limit ends this soon after the worker has opened a new call. */
 const GRACE_MS = 1_000
+/** After this time a worker is ready without the partitions that it cannot reach, and joins them later. */
+const PATIENCE_MS = 3_000
 
 /** A write that is not acknowledged may never happen. */
 export type Write = Span & { readonly value: unknown; readonly isAcked: boolean }
@@ -58,7 +60,8 @@ function deleted(queue: QueueHistory, group: string, value: unknown): Write[] {
 /** A running worker joins again at some time after its group was deleted, or its queue has got partitions. */
 function rejoins(queue: QueueHistory, worker: Worker): boolean {
   const isDeleted = queue.deletionsOf(worker.group).some(call => overlaps(call, worker))
-  return isDeleted || queue.mayChangeShape(worker)
+  const isLate = worker.join.end - worker.join.begin >= PATIENCE_MS
+  return isDeleted || isLate || queue.mayChangeShape(worker)
 }
 
 function joinsOf(queue: QueueHistory, worker: Worker, value: unknown): Write[] {
