@@ -30,8 +30,10 @@ export function precedes(first: Job, second: Job): boolean {
 
 /** The jobs that a call may be about. An `id` names the newest job that was added with it. */
 export function subjectsOf(queue: QueueHistory, call: Call): Job[] {
-  const { job, byId } = call
+  const { job } = call
   if (job === undefined) return []
+  // A wait follows the `id`, even if it was given the entry.
+  const byId = call.byId || (call.method === 'wait' && job.id !== '')
   // The entry of a duplicate is that of the first job.
   const named = byId
     ? queue.jobs.filter(each => each.id === job.id)

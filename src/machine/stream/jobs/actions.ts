@@ -1,10 +1,11 @@
 // Retries and removes one job.
 
-import { SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { arriveNow } from '../delivery/due-entries.ts'
 import { giveBack } from '../delivery/failing.ts'
+import { idOf } from '../delivery/notes.ts'
 import { redrive } from '../delivery/redrive.ts'
 import { entriesRemoved, trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
@@ -90,11 +91,15 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   return true
 }
 
-/** After a seek back, a job waits or runs again while its record still says that it is done. */
+/** After a seek back, a job waits, runs or dies again while its record still says that it is done. */
 function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyContext): boolean {
-  if (at.level < SHARED_QUEUES_LEVEL || job.location !== 'queue') return false
+  if (at.level < SHARED_QUEUES_LEVEL) return false
+  const { location, notes } = job
+  const origin = at.level >= TABLE_LEVEL && location === 'dead' && notes ? idOf(notes, '@id') : null
+  const entryId = location === 'queue' ? job.entryId : origin
+  if (entryId === null) return false
   const record = readRecord(state, key, job.id)
-  return record?.location === 'done' && equalIds(record.entryId, job.entryId)
+  return record?.location === 'done' && equalIds(record.entryId, entryId)
 }
 
 export function removeEntry(

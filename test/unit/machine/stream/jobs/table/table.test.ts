@@ -132,6 +132,19 @@ test('a removal frees an id that has outlasted its record', () => {
   assert.equal(q.add('a')[1], 0)
 })
 
+test('the removal of a replayed job that has died frees its id', () => {
+  for (const word of ['', 'TABLE']) {
+    const q = new TableQueue()
+    q.run('XCFGSET q MAXLEN 10 ACKED')
+    const [entry] = q.add('a', { word, ms: DAY })
+    q.finish()
+    q.run('XGROUP SETID q workers 0')
+    assert.equal(q.run(`XNACK q workers FATAL IDS 1 ${q.take()}`), 1)
+    assert.equal(q.run(`XJOB REMOVE q ENTRY ${entry}`), 1)
+    assert.equal(q.add('a', { word })[1], 0)
+  }
+})
+
 test('replace changes a job just before it arrives, and adds one behind it just after', () => {
   const q = new TableQueue()
   assert.equal(q.add('a', replacing('1'))[1], 0)
