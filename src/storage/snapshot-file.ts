@@ -143,7 +143,7 @@ export class SnapshotWriterFile {
   /** Runs when the file is durable under its name. */
   readonly #committed: (content: SnapshotContent) => void
   readonly #frames: Frame[] = []
-  /** Memory for one frame. */
+  /** Memory for one write. */
   #scratch: Buffer = Buffer.alloc(0)
   readonly #shard: ShardId
   /** Offset in the file where the next frame begins. */
@@ -178,20 +178,27 @@ export class SnapshotWriterFile {
     this.#at = header.length
   }
 
-  /** Appends the next bytes of the state. They are copied before this returns. */
-  append(bytes: Uint8Array, done: DiskDone): void {
-    const length = bytes.length
-    const frame = this.#frame(FRAME_HEAD_BYTES + padded(length))
-    const cursor = new ByteCursor(frame, 0)
-    cursor.putU32(length)
-    cursor.putU32(crc32c(bytes))
-    cursor.putU64(this.#size)
-    cursor.putBytes(bytes)
-    cursor.pad()
-    this.#checksum = crc32c(frame.subarray(0, FRAME_HEAD_BYTES), this.#checksum)
-    this.#frames.push({ at: this.#at + FRAME_HEAD_BYTES, offset: this.#size, length })
-    this.#size += length
-    this.#put(frame, done)
+  /** Appends the next bytes of the state, in so many frames. They are copied before this returns. */
+  append(bytes: Uint8Array, done: DiskDone, frames = 1): void {
+    const share = Math.ceil(bytes.length / frames)
+    const memory = this.#frame(frames * (FRAME_HEAD_BYTES + padded(share)))
+    let from = 0
+    for (let i = 0; i < frames && (i === 0 || i * share < bytes.length); i += 1) {
+      const part = bytes.subarray(i * share, (i + 1) * share)
+      const { length } = part
+      const frame = memory.subarray(from, from + FRAME_HEAD_BYTES + padded(length))
+      const cursor = new ByteCursor(frame, 0)
+      cursor.putU32(length)
+      cursor.putU32(crc32c(part))
+      cursor.putU64(this.#size)
+      cursor.putBytes(part)
+      cursor.pad()
+      this.#checksum = crc32c(frame.subarray(0, FRAME_HEAD_BYTES), this.#checksum)
+      this.#frames.push({ at: this.#at + from + FRAME_HEAD_BYTES, offset: this.#size, length })
+      this.#size += length
+      from += frame.length
+    }
+    this.#put(memory.subarray(0, from), done)
   }
 
   /** Completes the file, syncs it and gives it its name. The caller then records it in the log (snapshot-store.ts). */
@@ -229,7 +236,7 @@ export class SnapshotWriterFile {
     removeLeftover(this.#disk, this.#temporary)
   }
 
-  /** Memory for a frame. All frames share it, since only one is written at a time. */
+  /** Memory for the frames of a write. All writes share it, since only one is in flight. */
   #frame(bytes: number): Buffer {
     if (this.#scratch.length < bytes) this.#scratch = Buffer.allocUnsafeSlow(bytes)
     return this.#scratch.subarray(0, bytes)

@@ -50,6 +50,14 @@ const REPLAY_PER_SNAPSHOT = 5
 const REST_MS: Ms = 1_000
 const RESTING_SHARE = 1 / 4
 
+/**
+ * Beyond LARGE_BYTES, a turn writes up to so many chunks while they take little time to make, as the index of a table
+ * of ids does. On a busy node, a chunk a turn would take very long, and so would the replay of the log behind it.
+ */
+const CHUNKS_MAX = 16
+const LARGE_BYTES = 16 * 1024 * 1024
+const STEP_MS: Ms = 3
+
 /** The size of a snapshot, and the time from its beginning until it was on disk. */
 type Cost = { readonly bytes: number; readonly ms: Ms }
 const NO_COST: Cost = { bytes: 0, ms: 0 }
@@ -64,6 +72,8 @@ type Taking = {
   readonly begunAt: Ms
   /** Bytes written so far. */
   bytes: number
+  /** How many chunks the next turn writes. */
+  chunks: number
 }
 
 export class SnapshotTaker {
@@ -230,7 +240,7 @@ export class SnapshotTaker {
     const begunAt = this.#clock.monotonic()
     const reader = subject.machine.snapshot()
     subject.machine.keeper?.beginSnapshot(index, reader.extents ?? [])
-    this.#taking = { subject, meta, reader, draft, begunAt, bytes: 0 }
+    this.#taking = { subject, meta, reader, draft, begunAt, bytes: 0, chunks: 1 }
     subject.snapshotBegun()
     this.#schedule()
   }
@@ -244,7 +254,9 @@ export class SnapshotTaker {
     if (subject.isRecovering) return false
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST
     const replayMsMax = subject.machine.wantsSnapshot === true ? 0 : REPLAY_MS_MAX
-    if (subject.msSinceSnapshot >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true
+    const replayMs = subject.msSinceSnapshot
+    if (replayMs >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true
+    if (replayMs >= Math.max(REPLAY_MS_MAX, last.ms) && this.#isResting(subject)) return true
     const bytes = subject.bytesSinceSnapshot
     const { logBytes } = this.#options
     if (bytes < Math.max(logBytes * RESTING_SHARE, last.bytes)) return false
@@ -267,18 +279,24 @@ export class SnapshotTaker {
   }
 
   #step(taking: Taking, busyUpTo: (shard: ShardId) => Index): void {
-    const chunk = taking.reader.next(limits.snapshotChunkBytes)
+    const { chunks } = taking
+    const since = this.#clock.monotonic()
+    const chunk = taking.reader.next(chunks * limits.snapshotChunkBytes)
     this.#writing = true
     if (chunk === null) {
       this.#commit(taking, error => this.#end(taking, error, busyUpTo))
       return
     }
     taking.bytes += chunk.length
-    taking.draft.append(chunk, error => {
+    const done = (error: Error | null): void => {
       this.#writing = false
       if (error !== null) this.#end(taking, error, busyUpTo)
       this.#schedule()
-    })
+    }
+    taking.draft.append(chunk, done, chunks)
+    if (taking.bytes < LARGE_BYTES) return
+    const fitting = Math.floor((chunks * STEP_MS) / (this.#clock.monotonic() - since))
+    taking.chunks = Math.max(1, Math.min(fitting, 2 * chunks, CHUNKS_MAX))
   }
 
   /** The log before the snapshot will go, so the extents that it names must be on disk first. */

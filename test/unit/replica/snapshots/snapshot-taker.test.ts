@@ -1,7 +1,9 @@
 // When a snapshot begins.
 
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
+import { limits } from '../../../../src/base/limits.ts'
 import { SnapshotTaker, type Subject } from '../../../../src/replica/snapshots/snapshot-taker.ts'
 import { FakeClock } from '../../../support/clock.ts'
 import { append, CONF, entries, Rig as StorageRig } from '../../storage/rig.ts'
@@ -50,7 +52,7 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     }
     return begun > before
   }
-  return { taker, takesAt, clock }
+  return { taker, takesAt, clock, replica, disk }
 }
 
 test('a snapshot is due when the log is as large as the setting, and as the last snapshot', () => {
@@ -74,6 +76,44 @@ test('slow-replay: a short log that took long to apply gets a snapshot, unless s
   const { takesAt } = rig({ ms: 1_000 })
   const taken = [1_999, 2_000, 4_999, 5_000].map(ms => takesAt({ msSinceSnapshot: ms }))
   assert.deepEqual(taken, [false, true, false, true])
+})
+
+test('after a second without writes, a log needs to take only as long as the last snapshot', () => {
+  const { takesAt, clock } = rig({ ms: 3_000 })
+  assert.equal(takesAt({ msSinceSnapshot: 2_000 }), true)
+  const takesAfter = (ms, msSinceSnapshot) => {
+    clock.advance(ms)
+    return takesAt({ applied: 5, msSinceSnapshot })
+  }
+  assert.deepEqual([takesAfter(0, 2_999), takesAfter(5_000, 2_999)], [false, false])
+  assert.deepEqual([takesAfter(0, 3_000), takesAfter(1_000, 3_000)], [false, true])
+})
+
+test('a large snapshot takes more chunks a turn while they are quick to make, and its file is whole', () => {
+  const { taker, replica, clock, disk } = rig()
+  const [asked, made] = [[], []]
+  replica.machine.snapshot = () => ({
+    next(bytes) {
+      if (asked.length === 74) return null
+      asked.push(bytes / limits.snapshotChunkBytes)
+      clock.time += (asked.length <= 70 ? 0.1 : 2) * asked.at(-1)
+      made.push(randomBytes(bytes + 3))
+      return made.at(-1)
+    },
+    close() {},
+  })
+  taker.want(SHARD)
+  for (let turn = 0; turn < 80; turn += 1) {
+    taker.slice(new Map([[SHARD, replica]]), () => Number.POSITIVE_INFINITY)
+    disk.loop.run()
+  }
+  assert.deepEqual(asked.slice(62), [1, 1, 2, 4, 8, 16, 16, 16, 16, 1, 1, 1])
+  const frames = []
+  disk.storage.snapshots
+    .open(SHARD, disk.storage.snapshots.newest(SHARD))
+    .readAll(bytes => frames.push(bytes))
+  assert.ok(frames.every(({ length }) => length <= limits.snapshotChunkBytes + 3))
+  assert.ok(Buffer.concat(frames).equals(Buffer.concat(made)))
 })
 
 test('snapshot-amid-a-replay: after a start, a snapshot waits for the end of the log, unless it is asked for', () => {
