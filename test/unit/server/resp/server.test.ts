@@ -126,13 +126,18 @@ test('a client that never reads is paused at its limit, and others are not affec
     async ({ rig, server }) => {
       const rude = connect(server.port, '127.0.0.1')
       await new Promise(resolve => rude.once('connect', resolve))
-      rude.pause()
+      rude.pause().on('error', () => {})
       const echo = `*2\r\n$4\r\nECHO\r\n$100000\r\n${'x'.repeat(100_000)}\r\n`
-      for (let i = 0; i < 400; i += 1) rude.write(echo)
+      // The client's half of the budget takes 64 MiB of replies, and the kernel's buffers up to 36 MiB.
+      for (let i = 0; i < 1_500; i += 1) rude.write(echo)
       assert.equal(await exchange(server.port, 'PING\r\n'), '+PONG\r\n')
-      await new Promise(resolve => setTimeout(resolve, 100))
-      const taken = rig.metrics.gauges.get('broker_commands_total')?.read()
-      assert.ok(typeof taken === 'number' && taken < 400, `${taken} commands were taken`)
+      const count = () => rig.metrics.gauges.get('broker_commands_total')?.read()
+      let taken = 0
+      while (taken !== count()) {
+        taken = count()
+        await new Promise(resolve => setTimeout(resolve, 100))
+      }
+      assert.ok(typeof taken === 'number' && taken < 1_200, `${taken} commands were taken`)
       rude.destroy()
     },
     { mode: 'standalone' },
