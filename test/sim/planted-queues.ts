@@ -83,7 +83,13 @@ export const queueBugs: readonly Planted[] = [
   {
     name: 'sweep-drops-unfinished-job',
     what: 'the sweep of a table drops the record of a job that has outlasted the time of its id',
-    edits: [{ file: `${TABLE}/sweep.ts`, from: '  if (!exists)\n', to: '  if (true)\n' }],
+    edits: [
+      {
+        file: `${TABLE}/sweep.ts`,
+        from: '  if (!exists && expiry <= now)',
+        to: '  if (expiry <= now)',
+      },
+    ],
     caughtBy: MODEL,
   },
   {

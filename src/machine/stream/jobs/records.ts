@@ -2,9 +2,6 @@
 
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { type EntryFields, findValue } from '../delivery/notes.ts'
-import { equalIds, type StreamId } from '../stream-id.ts'
-import { JOB_FIELDS, jobIdOf } from './format.ts'
 import type { JobRecord } from './job-record.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
@@ -30,21 +27,21 @@ function knownIn(state: Keyspace, queue: string, id: string): TableRecord | null
   return record !== null && isKnown(state, queue, record) ? record : null
 }
 
-function exists(state: Keyspace, queue: string, record: TableRecord): boolean {
+export function hasEntry(state: Keyspace, queue: string, record: TableRecord): boolean {
   return record.location !== 'done' && presenceOf(state, { queue, id: record.id, record }) !== false
 }
 
 /** Whether the record still tells of its job. The sweep drops it some time after that has ended. */
 export function isKnown(state: Keyspace, queue: string, record: TableRecord): boolean {
   if (record.isGone) return false
-  return record.keptUntil > state.shared.expiryNow || exists(state, queue, record)
+  return record.keptUntil > state.shared.expiryNow || hasEntry(state, queue, record)
 }
 
 /** Whether the record makes another job with its id a duplicate. */
 export function isTakenIn(state: Keyspace, queue: string, record: TableRecord): boolean {
   const { takenUntil, isUnique, isGone, location } = record
   if (takenUntil > state.shared.expiryNow) return true
-  return isUnique && !isGone && location !== 'dead' && exists(state, queue, record)
+  return isUnique && !isGone && location !== 'dead' && hasEntry(state, queue, record)
 }
 
 /** Whether the strings of an id belong to another queue with the same companions. */
@@ -105,19 +102,4 @@ export function mayHaveStrings(state: Keyspace, table: JobTable, queue: string):
   const streams = [queue, `${prefix}later`, `${prefix}dead:workers`]
   const known = streams.filter(key => state.recordOf(key) !== null).length
   return state.store.slots.count(state.recordOf(table.key)?.slot ?? 0) > known + 1
-}
-
-/** Whether a later `replace` has missed the delayed job `entry`, because a restore had yet to bring it back. */
-export function isReplaced(
-  state: Keyspace,
-  queue: string,
-  entry: EntryFields,
-  entryId: StreamId,
-): boolean {
-  if (findValue(entry, JOB_FIELDS.replace) < 0) return false
-  const record = JobTable.of(state, queue)?.find(jobIdOf(entry), false, true)
-  if (record?.replaces !== true || record.addedAt <= entryId.ms) return false
-  // A restore may have given the job itself another entry than its record names.
-  if (record.location !== 'later') return true
-  return !equalIds(record.entryId, entryId) && exists(state, queue, record)
 }

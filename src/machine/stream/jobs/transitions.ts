@@ -29,6 +29,7 @@ import {
 } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import { type BlockSlice, boundsIn } from '../block.ts'
 import { attemptOf, type DeliveryAttempt } from '../delivery/attempts.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
@@ -44,7 +45,7 @@ import { doneJobBytes } from './latest-done.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
-import { forgetInTable, mayHaveStrings, stringsOf, wakeWaiters } from './records.ts'
+import { forgetInTable, hasEntry, mayHaveStrings, stringsOf, wakeWaiters } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
 import { JobTable } from './table/job-table.ts'
 import { Trail } from './trail.ts'
@@ -171,6 +172,21 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
     case 'removal':
       forget(step, event.id)
   }
+}
+
+/** Whether a later `replace` has missed the delayed job `entry`, because a restore had yet to bring it back. */
+export function isReplaced(
+  state: Keyspace,
+  queue: string,
+  entry: EntryFields,
+  entryId: StreamId,
+): boolean {
+  if (findValue(entry, JOB_FIELDS.replace) < 0) return false
+  const record = JobTable.of(state, queue)?.find(jobIdOf(entry), false, true)
+  if (record?.replaces !== true || record.addedAt <= entryId.ms) return false
+  // A restore may have given the job itself another entry than its record names.
+  if (record.location !== 'later') return true
+  return !equalIds(record.entryId, entryId) && hasEntry(state, queue, record)
 }
 
 function add({ state, key, at }: OnQueue, { id, to, rememberMs, readyAt }: Add): void {
