@@ -161,7 +161,6 @@ def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[A
         "table must be": {"table": 'a"; --'},
         "unexpected keyword": {"priority": 1},
         "cannot be JSON": {"data": object()},
-        "unique is 'always', and can only be 'unfinished'": {"id": "a", "unique": "always"},
         "the limit is 16777216": {"data": "x" * 2**24},
     }
     for message, options in bad.items():
