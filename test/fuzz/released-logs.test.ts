@@ -162,6 +162,7 @@ function storeReplies(log: ReleasedLog): void {
     'XADDMANY q 2 JOB 9 TABLE * 1 id b 1 id c',
     'XADD q JOB 9 * id d id-unique always id-replace 1 id-request r',
     'XJOB SHORTEN q 5',
+    'XJOB EXPIRE q 5 a',
     'XJOB DESCRIBE q',
     'XADD q SKIP * id a',
     'XACK q workers RESULTS 1-0 VALUE 1',

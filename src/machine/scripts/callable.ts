@@ -11,6 +11,7 @@ import {
   PARTITIONS_LEVEL,
   REDIS_8_LEVEL,
   SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
 } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
@@ -90,6 +91,7 @@ const table = new CommandTable([
 
 const OF_PARTITIONS = ['CREATE', 'DROP', 'KEYS', 'PARTITIONS']
 const OF_DEFINITIONS = ['DEFINE', 'DISCARD', 'JOIN', 'RUNNING']
+const OF_TABLES = ['EXPIRE', 'SHORTEN']
 
 /** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()
@@ -98,6 +100,8 @@ const bySpec = new Map<CommandSpec, ResolvedCommand>()
 /** Whether `argv` names a command that came after `level`. To a script of that level it must stay unknown. */
 export function isLater(argv: Argv, level: Level): boolean {
   if (level < BATCH_LEVEL && argv.is(0, 'XADDMANY')) return true
+  if (level < TABLE_LEVEL && argv.count > 1 && argv.is(0, 'XJOB'))
+    if (OF_TABLES.some(name => argv.is(1, name))) return true
   if (level < SHARED_QUEUES_LEVEL && argv.is(0, 'XJOB')) {
     const later = level < PARTITIONS_LEVEL ? [...OF_PARTITIONS, ...OF_DEFINITIONS] : OF_DEFINITIONS
     return level < JOBS_LEVEL || (argv.count > 1 && later.some(name => argv.is(1, name)))

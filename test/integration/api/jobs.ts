@@ -45,6 +45,8 @@ test('a job is added, dies, is retried, awaited and removed', async () => {
   )
   await api.ask('addJobs', { params, body: { jobs: [{ ...later, id: 'c' }] } })
   assert.deepEqual(await redis('KEYS {pdf}:id:*'), [])
+  await api.ask('shortenJobIds', { params, body: { rememberMs: 60_000 } })
+  assert.ok(Number(await redis('PTTL {pdf}:id:c')) <= 3_660_000)
   for (const name of ['b', 'c']) await api.ask('removeJob', { params: { ...params, job: name } })
   assert.match(
     await api.refusal('addJobs', { params, body: { jobs: [{ data: '{' }] } }),
