@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { DATABASE_MARK } from '../../src/base/database.ts'
-import type { Level } from '../../src/base/level.ts'
+import { JOBS_LEVEL, type Level } from '../../src/base/level.ts'
 import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { type Watched, writeTransaction } from '../../src/base/transaction.ts'
 import type { Wait } from '../../src/base/wait.ts'
@@ -116,7 +116,9 @@ export class ReleasedLog {
     const spec = table.find(argv) as OldSpec
     if (isRefusal(spec) || (spec.level?.(argv) ?? 1) > this.#level) return null
     const args = spec.parse?.(argv)
-    if (isRefusal(args)) return isQueued ? this.#part(argv, this.database) : null
+    // Releases 0.3 and 0.4 word the error for a wrong option JOB differently, so no build can remember both.
+    const isDisputed = this.#level < JOBS_LEVEL && words.includes('JOB')
+    if (isRefusal(args)) return isQueued && !isDisputed ? this.#part(argv, this.database) : null
     const prepared = spec.prepared?.(args, argv, calendar, { now: () => this.now }) ?? argv
     return isRefusal(prepared) ? null : this.#part(prepared as OldArgv, this.database)
   }
