@@ -98,7 +98,8 @@ async def test_an_add_that_cannot_learn_the_version_names_the_cause() -> None:
 
 async def test_the_version_is_asked_for_again_when_a_large_job_leaves_its_session() -> None:
     async with fake_node() as one, fake_node() as two:
-        one.outcomes, two.outcomes, two.version = [None], [error("NOPERM no ping"), STORED], 16
+        # The question and the two jobs may reach the second node in any order.
+        one.outcomes, two.outcomes, two.version = [None], [STORED, STORED, STORED], 16
         async with aio.connect(f"{one.address},{two.address}", lazy=True, deadline=2) as client:
             queue = client.queue("q")
             large = asyncio.ensure_future(queue.add("x" * 2**19, id="a"))
