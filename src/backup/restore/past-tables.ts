@@ -73,7 +73,7 @@ export class NewTable {
     this.stream.jobIndex.generations.push(this.#generation)
   }
 
-  /** Of two records with one id, the later one counts. */
+  /** Appends a record to the table. It replaces any earlier record with its id. */
   add(record: TableRecord): void {
     const { ms, next: seq } = this.#generation
     this.stream.append({ ms, seq }, fieldsOfRecord(record), 0, blockLimits.records)

@@ -18,7 +18,7 @@ export class SlotCache {
   #bySlot: Shard[] = new Array(SLOT_COUNT).fill(UNKNOWN)
   #addresses: readonly string[] = []
   #ownerChanges = 0
-  /** That of the last map; 0: it has none. */
+  /** The cluster version in the last slot map; 0: that map names none. */
   clusterVersion = 0
 
   /** Rises whenever a slot may have got another shard. */

@@ -51,8 +51,8 @@ const REST_MS: Ms = 1_000
 const RESTING_SHARE = 1 / 4
 
 /**
- * Beyond LARGE_BYTES, a turn writes up to so many chunks while they take little time to make, as the index of a table
- * of ids does. On a busy node, a chunk a turn would take very long, and so would the replay of the log behind it.
+ * Once a snapshot has LARGE_BYTES, a turn writes as many chunks as fit into STEP_MS, up to this number. With one chunk
+ * a turn, a busy node would take so long that a restart had much log to replay.
  */
 const CHUNKS_MAX = 16
 const LARGE_BYTES = 16 * 1024 * 1024

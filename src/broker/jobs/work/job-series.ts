@@ -23,9 +23,9 @@ export function splitToken(token: string): { pattern: string; seq: number } | nu
   }
 }
 
-/** The last two are those of `Attempt`. */
+/** What the jobs of a series share. `deadline` and `limitMs` mean the same as in `Attempt`. */
 type Delivery = {
-  /** That of the first job. */
+  /** The `Attempt.serial` of the first job in the series. */
   readonly serial: number
   /** In monotonic time. */
   readonly deliveredAt: Ms

@@ -71,7 +71,7 @@ type Ack = Pending & {
 type Acks = Pending & {
   readonly kind: 'acks'
   readonly count: number
-  /** Those that have the field `id`. */
+  /** The acknowledged entries that have the field `id`. */
   readonly withIds: readonly BlockSlice[]
   readonly worker: string
 }
