@@ -31,7 +31,8 @@ export function writeVarint(target: Uint8Array, at: number, value: number | bigi
   let rest = value
   let position = at
   while (rest > 0x7fff_ffff) {
-    target[position] = (rest % MORE) | MORE
+    // The operator takes the low bits of any exact number, and is much faster than a remainder.
+    target[position] = (rest & LOW) | MORE
     rest = Math.floor(rest / MORE)
     position += 1
   }

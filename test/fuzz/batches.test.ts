@@ -9,6 +9,8 @@ import { LEVELS } from '../../src/base/level.ts'
 import { dump } from '../../src/machine/encoding/dump.ts'
 import type { Machine } from '../../src/machine/machine.ts'
 import { unfoldRuns } from '../../src/machine/stream/commands/reply-runs.ts'
+import { AlikeRecords } from '../../src/machine/stream/jobs/table/alike-records.ts'
+import { HASH_END } from '../../src/machine/stream/jobs/table/hash-rows.ts'
 import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
 import { Prng } from '../sim/prng.ts'
 import { IS_FULL } from '../support/full.ts'
@@ -146,9 +148,15 @@ function indexOf({ machine }: Runner, queue: string, jobs: readonly string[][]):
   return [index?.looksAt, generations]
 }
 
-test('the shortcut for the table leaves the records and the index of its XADDs', t => {
-  t.after(useSmallTables())
-  const random = new Prng('table')
+for (const hashes of [64, 4_096, HASH_END])
+  test(`the shortcut for the table leaves the records and the index of its XADDs, with ${hashes} hashes`, t => {
+    t.after(useSmallTables({ hashes, records: 1_000 }))
+    const alike = t.mock.method(AlikeRecords.prototype, 'addAfter')
+    compareTables(new Prng(`table ${hashes}`))
+    assert.ok(alike.mock.calls.some(({ result }) => result > 0))
+  })
+
+function compareTables(random: Prng): void {
   const [whole, singles] = [new Runner(LEVELS.max), new Runner(LEVELS.max)]
   const options = [
     ['id-unique', 'unfinished'],
@@ -166,8 +174,9 @@ test('the shortcut for the table leaves the records and the index of its XADDs',
     head.push(...random.pick([[], [], [], ['DELAY', 500]]), '*')
     const key = random.pick(keys)
     const optionShare = random.pick([0, 0, 0.1])
+    const [ids, lengths] = [random.pick([400, 400, 20_000]), random.pick([[0], [0, 70], [300]])]
     const jobs = Array.from({ length: random.pick([2, 40, 300]) }, () => [
-      ...['id', `${random.below(400)}`.padEnd(random.pick([0, 70]), 'é')],
+      ...['id', `${random.below(ids)}`.padEnd(random.pick(lengths), 'é')],
       ...(random.chance(optionShare) ? random.pick(options) : []),
     ])
     for (const r of [whole, singles]) r.now += 30
@@ -186,7 +195,7 @@ test('the shortcut for the table leaves the records and the index of its XADDs',
     for (const [, outcome] of replies) outcomes.add(outcome)
   }
   assert.deepEqual([...outcomes].sort(), [0, 1, 2])
-})
+}
 
 test('a batch that adds nothing trims nothing', () => {
   const r = new Runner(LEVELS.max)

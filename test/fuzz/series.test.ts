@@ -12,6 +12,8 @@ import { closeEstimateOf } from '../../src/machine/scripts/close-estimates.ts'
 import { BlockCursor } from '../../src/machine/stream/block.ts'
 import { SeriesAcks } from '../../src/machine/stream/delivery/series-acks.ts'
 import { Group } from '../../src/machine/stream/groups/group.ts'
+import { AlikeRecords } from '../../src/machine/stream/jobs/table/alike-records.ts'
+import { HASH_END } from '../../src/machine/stream/jobs/table/hash-rows.ts'
 import { Stream } from '../../src/machine/stream/stream.ts'
 import { formatId } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
@@ -194,6 +196,45 @@ test('series give the replies, events and state of their single entries', t => {
   }
   for (const { mock } of shortcuts) assert.ok(mock.callCount() > 0)
 })
+
+/** Each of these makes one job of a series unlike its neighbours, or hides its record. */
+const ODD_JOBS = [
+  (_, entry) => `XCLAIM q workers a RENEW ${entry} 1 half`,
+  (_, entry) => `XJOB REMOVE q ENTRY ${entry}`,
+  n => `DEL {q}:id:job${n}`,
+  n => `XADD q JOB 60000 TABLE * data 1 id job${n} id-replace 1`,
+  n => `XADD q JOB 60000 TABLE * data 1 id job${n}`,
+  n => `XADD q JOB 60000 * data 1 id job${n}`,
+  n => `SET {q}:job:job${n} text`,
+  () => 'XJOB SHORTEN q 5',
+  n => `slotcast.close {q}:@jobs ${n.toString(16).padStart(16, 'f')} 200`,
+]
+
+for (const hashes of [8_192, HASH_END])
+  test(`a series leaves the records of its single jobs, with ${hashes} hashes`, t => {
+    t.after(useSmallTables({ hashes, records: 1_500, blockRecords: 50 }))
+    const alike = t.mock.method(AlikeRecords.prototype, 'replaceAfter')
+    const random = new Prng(`records ${hashes}`)
+    for (const odd of ODD_JOBS) {
+      const r = new Replicas()
+      r.write('XGROUP CREATE q workers 0 MKSTREAM')
+      r.write('XGROUP CFGSET q workers LEASE 30000')
+      r.write(`XCFGSET q MAXLEN ${random.pick([0, 0, 5_000])} ACKED`)
+      for (let from = 0; from < 900; from += 300) {
+        const numbers = Array.from({ length: 300 }, (_, i) => from + i)
+        const more = random.pick(['', '', 'keep-result 1'])
+        const jobs = numbers.map(n => `${more ? 3 : 2} data 1 id job${n} ${more}`)
+        r.write(`XADDMANY q 300 JOB ${random.pick([1, 60_000])} TABLE * ${jobs.join(' ')}`)
+        r.write('XREADGROUP GROUP workers a STREAMS q >')
+        const pending = r.pending('workers').slice(-300)
+        r.now += 2
+        for (const i of [random.below(300), random.below(300)])
+          assert.doesNotMatch(String(r.write(odd(from + i, pending[i]))), /^!/)
+        r.write(`XACK q workers SERIES ${pending[0]} 300`)
+      }
+    }
+    assert.ok(alike.mock.calls.some(({ result }) => result > 20))
+  })
 
 test('MAXSIZE ends a read at the same entry, to the byte', () => {
   const r = new Replicas()

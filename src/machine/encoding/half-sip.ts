@@ -6,6 +6,9 @@
 const C2 = 0x6c796765
 const C3 = 0x74656462
 
+/** 32 more bits of the last hash. They come from its inner state, so no client may see them. */
+export let furtherBits = 0
+
 /** The hash of the bytes [from, to) of `bytes`, unsigned. */
 export function halfSip(
   key0: number,
@@ -52,11 +55,9 @@ export function halfSip(
     v2 = (v2 << 16) | (v2 >>> 16)
     v0 ^= word
   }
+  furtherBits = v0 ^ v2
   return (v1 ^ v3) >>> 0
 }
-
-/** 32 more bits of the last `halfSipOfText`. They come from its inner state, so no client may see them. */
-export let furtherBits = 0
 
 /** Like `halfSip`, for the bytes of `text` (latin1), as a signed number. It saves a copy of the text. */
 export function halfSipOfText(key0: number, key1: number, text: string): number {

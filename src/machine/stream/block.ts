@@ -470,6 +470,11 @@ export class BlockCursor {
     return this.#bytes
   }
 
+  /** Where the words of the current entry begin; -1: it has names of its own. */
+  get valuesAt(): number {
+    return this.#shape === 0 ? this.#words : -1
+  }
+
   /** Number of fields and values of the current entry. */
   get wordCount(): number {
     return (this.#shape === 0 ? this.#namePairs : this.#shape) * 2

@@ -240,10 +240,15 @@ export class Stream implements Value {
    *
    * @returns how many it has added
    */
-  appendPacked(run: PackedRun, blockEntries: number, copier: ByteCopier): number {
+  appendPacked(
+    run: PackedRun,
+    blockEntries: number,
+    copier: ByteCopier,
+    most = Number.POSITIVE_INFINITY,
+  ): number {
     const block = this.runs.tail.last()
     if (block?.lastMs !== this.#lastMs || block.lastSeq !== this.#lastSeq) return 0
-    const countMax = blockEntries > 0 ? blockEntries - block.count : Number.POSITIVE_INFINITY
+    const countMax = blockEntries > 0 ? Math.min(blockEntries - block.count, most) : most
     const endMax = Math.min(block.start + BLOCK_BYTES_MAX, block.bytes.length)
     const count = appendPacked(block, run, countMax, endMax, copier)
     this.#length += count

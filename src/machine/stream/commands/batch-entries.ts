@@ -198,6 +198,23 @@ export class PackedEntries implements BatchEntries, PackedRun {
     return { entry, firstField, position: this.#entryAt, end: this.position }
   }
 
+  /** Visits word `word` of up to `most` entries after the current one, as long as they have its names. */
+  lookAhead(word: number, most: number, visit: (from: number, to: number) => void): void {
+    const { buffer, count } = this.entry
+    for (
+      let at = this.position, left = most;
+      left > 0 && at < this.end && buffer[at] === 0;
+      left -= 1
+    ) {
+      at += 1
+      for (let i = this.firstField + 1; i < count; i += 2) {
+        const length = checkedLength(buffer, at, this.end)
+        at = lengthEnd + length
+        if (i === word) visit(at - length, at)
+      }
+    }
+  }
+
   #takeNames(): void {
     const { entry, firstField } = this
     entry.count = firstField + 2 * checkedLength(entry.buffer, this.position, this.end)

@@ -12,11 +12,14 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import { hasIdOptions, jobIdWord, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from '../jobs/format.ts'
 import { idKeyOf, recordKeyOf } from '../jobs/record.ts'
 import { mayHaveStrings } from '../jobs/records.ts'
+import { AlikeRecords } from '../jobs/table/alike-records.ts'
 import { JobTable } from '../jobs/table/job-table.ts'
 import { newTableRecord } from '../jobs/table/table-record.ts'
 import type { Stream } from '../stream.ts'
 import { type BatchEntries, PackedEntries } from './batch-entries.ts'
 import type { XaddArgs } from './xadd.ts'
+
+const AHEAD_MAX = 256
 
 export interface Shortcut {
   /**
@@ -63,12 +66,29 @@ class NextEntries implements Shortcut {
   }
 
   append(entries: BatchEntries): number {
-    const { shared, queues } = this.#state
     this.appendOne(entries)
-    if (!(entries instanceof PackedEntries) || shared.listener !== null) return 1
-    const more = this.stream.appendPacked(entries, shared.blockEntries, this.#copier)
-    if (more > 0) queues?.wrote(this.#key, this.stream, more, this.#at)
-    return 1 + more
+    return this.mayCopy(entries) ? 1 + this.#fillBlock(entries) : 1
+  }
+
+  /** Whether many entries may be added in one step. */
+  mayCopy(entries: BatchEntries): entries is PackedEntries {
+    return entries instanceof PackedEntries && this.#state.shared.listener === null
+  }
+
+  /** Adds exactly `count` entries after the current one. */
+  appendFollowing(entries: PackedEntries, count: number): void {
+    for (let left = count - this.#fillBlock(entries, count); left > 0; ) {
+      entries.next()
+      this.appendOne(entries)
+      left -= 1 + this.#fillBlock(entries, left - 1)
+    }
+  }
+
+  #fillBlock(entries: PackedEntries, most?: number): number {
+    const { shared, queues } = this.#state
+    const count = this.stream.appendPacked(entries, shared.blockEntries, this.#copier, most)
+    if (count > 0) queues?.wrote(this.#key, this.stream, count, this.#at)
+    return count
   }
 
   appendOne(entries: BatchEntries): void {
@@ -98,6 +118,8 @@ class NextJobs implements Shortcut {
   readonly #idBytesMax: number
   /** What the keys of the queue's strings begin with. It is empty if there can be none. */
   readonly #prefixes: readonly string[]
+  /** How many ids are hashed in advance. A duplicate wastes those behind it. */
+  #ahead = AHEAD_MAX
 
   constructor(table: JobTable, key: string, entries: NextEntries, rememberMs: Ms, now: Ms) {
     const prefixes = [idKeyOf(key, '') as string, recordKeyOf(key, '') as string] as const
@@ -111,14 +133,28 @@ class NextJobs implements Shortcut {
 
   append(entries: BatchEntries): number {
     const { entry, firstField } = entries
-    const table = this.#table
-    const id = entry.latin1(jobIdWord(entry, firstField, entry.count))
-    if (id.length > this.#idBytesMax || hasIdOptions(entry, firstField)) return 0
-    for (const prefix of this.#prefixes) if (table.state.recordOf(prefix + id) !== null) return 0
-    if (table.find(id) !== null) return 0
+    const word = jobIdWord(entry, firstField, entry.count)
+    const id = entry.latin1(word)
+    if (id.length > this.#idBytesMax || hasIdOptions(entry, firstField) || !this.#isNew(id))
+      return 0
     this.#entries.appendOne(entries)
     const first = { location: 'queue', entryId: this.#entries.stream.lastId } as const
-    table.append(newTableRecord(id, first, this.#rememberMs, this.#now), null, this.#now)
-    return 1
+    const record = newTableRecord(id, first, this.#rememberMs, this.#now)
+    this.#table.append(record, null, this.#now)
+    if (!this.#entries.mayCopy(entries)) return 1
+    const alike = new AlikeRecords(this.#table, entry.buffer)
+    entries.lookAhead(word, this.#ahead, (from, to) => alike.noteId(from, to))
+    const needsLook = this.#prefixes.length > 0 || this.#table.index.generations.length > 1
+    const count = alike.addAfter(record, this.#idBytesMax, needsLook ? id => this.#isNew(id) : null)
+    this.#entries.appendFollowing(entries, count)
+    this.#ahead = Math.min(4 * count + 1, AHEAD_MAX)
+    return 1 + count
+  }
+
+  #isNew(id: string): boolean {
+    const table = this.#table
+    for (const prefix of this.#prefixes)
+      if (table.state.recordOf(prefix + id) !== null) return false
+    return table.find(id) === null
   }
 }

@@ -47,7 +47,9 @@ import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
 import { forgetInTable, hasEntry, mayHaveStrings, stringsOf, wakeWaiters } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
+import { AlikeRecords } from './table/alike-records.ts'
 import { JobTable } from './table/job-table.ts'
+import type { TableRecord } from './table/table-record.ts'
 import { Trail } from './trail.ts'
 
 /** Latin1 text. `error` says why there is no result. */
@@ -254,11 +256,56 @@ function finishAll(step: DeliveryStep, acks: Acks): void {
   const { table } = recordsOf(step)
   const records = { table, hasStrings: !table || mayHaveStrings(step.state, table, step.key) }
   const startedAt = queueStateOf(step.stream).renewals.startedAt(group, acks.entryId)
-  for (const slice of withIds)
-    for (const [i, bounds] of boundsIn(slice).entries()) {
+  for (const slice of withIds) {
+    const { bytes } = slice
+    const entries = boundsIn(slice)
+    const alike = table && alikeIn(table, slice, entries)
+    const hasRoom = step.state.shared.growth.spares(bytesToFinish(slice, worker))
+    for (let i = 0; i < entries.length; i += 1) {
       const ack = { group, entryId: idIn(slice, i), worker, sent: null }
-      noteDone(step, ack, { bytes: slice.bytes, bounds }, records, startedAt)
+      const done = noteDone(
+        step,
+        ack,
+        { bytes, bounds: entries[i] as number[] },
+        records,
+        startedAt,
+      )
+      if (alike && done && hasRoom) i += finishAlike(step, alike, done, i, records.hasStrings)
     }
+  }
+}
+
+function alikeIn(table: JobTable, { bytes }: BlockSlice, entries: number[][]): AlikeRecords {
+  const alike = new AlikeRecords(table, bytes)
+  const at = findValue({ bytes, bounds: entries[0] as number[] }, JOB_FIELDS.id)
+  for (const bounds of entries) alike.noteId(bounds[at] as number, bounds[at + 1] as number)
+  return alike
+}
+
+/** More than `noteDone` reserves for all jobs of `slice`. */
+function bytesToFinish({ count, from, to }: BlockSlice, worker: string): number {
+  return to - from + count * doneJobBytes(worker + NOT_SENT.error)
+}
+
+/** Does for the jobs after number `i` what `noteDone` has done for that one. @returns for how many */
+function finishAlike(
+  step: DeliveryStep,
+  alike: AlikeRecords,
+  done: TableRecord,
+  i: number,
+  hasStrings: boolean,
+): number {
+  const { state, key } = step
+  const { endedAt, entryId, worker, error } = done
+  const inTable = (id: string): boolean => state.recordOf(recordKeyOf(key, id) ?? '') === null
+  const count = alike.replaceAfter(done, i, hasStrings ? inTable : null)
+  spares(step, count * (worker.length + error.length))
+  for (let k = 1; k <= count; k += 1) {
+    const id = alike.idAt(i + k)
+    noteLatest(step, id, endedAt, { ms: entryId.ms, seq: (entryId.seq as number) + k })
+    wakeWaiters(state, key, id)
+  }
+  return count
 }
 
 /** @param startedAt absent: the job is under the cursor of its group */
@@ -268,22 +315,25 @@ function noteDone(
   entry: EntryFields,
   records: Records,
   startedAt?: Ms,
-): void {
+): TableRecord | null {
   const change = (record: JobRecord, id: string): void => {
     const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
     const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
     noteEnd(step, group, record, attemptOf(worker, step.at.now, error), startedAt)
     record.location = 'done'
     record.result = result
-    if (step.at.level < SHARED_QUEUES_LEVEL) return
-    const { latestDone } = queueStateOf(step.stream)
-    const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
-    latestDone.add(id, record.endedAt, entryId, mayGrow)
+    if (step.at.level >= SHARED_QUEUES_LEVEL) noteLatest(step, id, record.endedAt, entryId)
   }
   const tailBytes = records.table?.stream.runs.tail.sealedBytes ?? 0
   const isFull = step.state.shared.growth.isShort && tailBytes > FULL_TABLE_BYTES
   const reached = isFull ? { ...records, table: null } : records
-  update(step, entry, { location: 'queue', entryId }, change, reached)
+  return update(step, entry, { location: 'queue', entryId }, change, reached)
+}
+
+function noteLatest(step: DeliveryStep, id: string, endedAt: Ms, entryId: StreamId): void {
+  const { latestDone } = queueStateOf(step.stream)
+  const mayGrow = !latestDone.isFull && spares(step, doneJobBytes(id))
+  latestDone.add(id, endedAt, entryId, mayGrow)
 }
 
 function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: Death): void {
@@ -344,33 +394,34 @@ function names(record: JobRecord | null, { location, entryId }: JobLocation): re
   return record?.location === location && equalIds(record.entryId, entryId)
 }
 
-/** Changes the record of the job `entry`, if it has one that names this location. */
+/** Changes the record of the job `entry`, if it has one that names this location. @returns it, if it is in the table */
 function update(
   queue: OnQueue,
   entry: EntryFields,
   named: JobLocation,
   change: (record: JobRecord, id: string) => void,
   records: Records | null = null,
-): void {
+): TableRecord | null {
   const { state, key, at } = queue
   const id = jobIdOf(entry)
-  if (id === '') return
+  if (id === '') return null
   const { table, hasStrings, from = 0, isNews } = records ?? recordsOf(queue)
   const recordKey = hasStrings ? recordKeyOf(key, id) : null
   const string = recordKey === null ? null : decodeRecord(key, state.peek(recordKey))
   if (names(string, named)) {
     change(string, id)
     writeRecord(state, key, recordKey as string, string, Math.max(from, at.now))
-    return
+    return null
   }
   const record = table?.find(id, false, true) ?? null
   if (record === null || record.isGone || !names(record, named) || isNews?.(record) === false)
-    return
+    return null
   change(record, id)
   record.keptUntil = Math.max(from, at.now) + record.rememberMs
   record.isCopy = false
   table?.append(record, record, at.now)
   if (record.location === 'done' || record.location === 'dead') wakeWaiters(state, key, id)
+  return record
 }
 
 /** @returns null: the queue keeps no step of this entry, which is no job */

@@ -5,7 +5,7 @@
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import type { Ms } from '../../../../base/types.ts'
-import { furtherBits, halfSipOfText } from '../../../encoding/half-sip.ts'
+import { furtherBits, halfSip, halfSipOfText } from '../../../encoding/half-sip.ts'
 import { HASH_END, HashRows, PREFIX_UNIT } from './hash-rows.ts'
 
 /** These decide the state, so they change only with a level. Tests lower them for all replicas alike. */
@@ -19,6 +19,16 @@ export type Seed = readonly [number, number]
 
 /** A lookup and the append after it hash the same text. */
 const last = { seed: [0, 0] as Seed, id: '', hash: -1 }
+
+/** Adds a prefix to the hash that was just computed. */
+function widened(rest: number): number {
+  return (furtherBits >>> 22) * PREFIX_UNIT + (rest >>> 0)
+}
+
+function narrowed(hash: number): number {
+  const { hashes } = generationLimits
+  return hashes === HASH_END ? hash : (hash % hashes) * (HASH_END / hashes)
+}
 
 export class Generation {
   readonly ms: Ms
@@ -55,13 +65,15 @@ export class Generation {
   hashOf(id: string): number {
     const { seed } = this
     if (last.id !== id || last.seed !== seed) {
-      const rest = halfSipOfText(seed[0], seed[1], id) >>> 0
-      last.hash = (furtherBits >>> 22) * PREFIX_UNIT + rest
+      last.hash = widened(halfSipOfText(seed[0], seed[1], id))
       last.seed = seed
       last.id = id
     }
-    const { hashes } = generationLimits
-    return hashes === HASH_END ? last.hash : (last.hash % hashes) * (HASH_END / hashes)
+    return narrowed(last.hash)
+  }
+
+  hashOfBytes(bytes: Uint8Array, from: number, to: number): number {
+    return narrowed(widened(halfSip(this.seed[0], this.seed[1], bytes, from, to)))
   }
 
   /** The numbers of the current records that may have `id`, newest first. */
@@ -71,16 +83,16 @@ export class Generation {
     return found.length > 1 ? found.sort((a, b) => b - a) : found
   }
 
-  /** @param second see `expirySecondOf` @param sign 1: a record is current from now on; -1: it no longer is */
-  count(second: number, sign: number, now: Ms): void {
-    this.currentCount += sign
+  /** @param second see `expirySecondOf` @param gained how many more records are current from now on */
+  count(second: number, gained: number, now: Ms): void {
+    this.currentCount += gained
     if (second === 0) return
     if (second > this.#foldedTo && !this.#expiries.has(second)) this.#fold(Math.floor(now / 1_000))
     if (second <= this.#foldedTo) {
-      this.#foldedCount += sign
+      this.#foldedCount += gained
       return
     }
-    const count = (this.#expiries.get(second) ?? 0) + sign
+    const count = (this.#expiries.get(second) ?? 0) + gained
     if (count === 0) this.#expiries.delete(second)
     else this.#expiries.set(second, count)
   }

@@ -10,31 +10,32 @@
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'
+import { CHANGE, RowChanges } from './row-changes.ts'
 
 const PREFIXES = 1024
 export const PREFIX_UNIT = 2 ** 32
 export const HASH_END = PREFIXES * PREFIX_UNIT
-/** In place of a record's number. */
-export const NO_NUMBER = -1
 
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const rowLimits = { changesMin: 256, bucketRows: 8_192 }
 /** A merge copies so many rows for each change. */
 const ROWS_PER_CHANGE = 32
-const CHANGE = 3
 const BUCKET_BYTES = 600
 
 const NO_STARTS = new Uint32Array(PREFIXES + 1)
 const NO_ROWS = new Uint32Array(0)
 const NO_CHANGES = new Float64Array(0)
+/** The compiler would drop reads whose values go nowhere. */
+const touched = new Float64Array(1)
 
 class Bucket {
   readonly first: number
   /** The rows of prefix `first + i` begin at row `starts[i]`. */
   readonly starts: Uint32Array
   readonly rows: Uint32Array
-  changes: Float64Array = NO_CHANGES
-  changeCount = 0
+  changes: RowChanges
+  /** The bucket merges when it has so many changes. */
+  readonly changesMax: number
   /** Only the `HashRows` that has this object may add changes. */
   owner: object | null = null
 
@@ -42,109 +43,91 @@ class Bucket {
     this.first = first
     this.starts = starts
     this.rows = rows
+    this.changes = new RowChanges(first * PREFIX_UNIT, (starts.length - 1) * PREFIX_UNIT)
+    this.changesMax = Math.max(rowLimits.changesMin, Math.ceil(rows.length / 2 / ROWS_PER_CHANGE))
   }
 
   get size(): number {
-    return this.rows.length / 2 + this.changeCount
+    return this.rows.length / 2 + this.changes.count
   }
 
   get memoryBytes(): number {
     const starts = this.rows.length === 0 ? 0 : this.starts.byteLength
-    return BUCKET_BYTES + starts + this.rows.byteLength + this.changeCount * CHANGE * 8
+    return BUCKET_BYTES + starts + this.rows.byteLength + this.changes.count * CHANGE * 8
   }
 
   get isFull(): boolean {
-    return (
-      this.changeCount >= Math.max(rowLimits.changesMin, this.rows.length / 2 / ROWS_PER_CHANGE)
-    )
+    return this.changes.count >= this.changesMax
   }
 
-  /** The position of the first change whose hash is not below `hash`. */
-  #changeFrom(hash: number): number {
-    const { changes, changeCount } = this
-    const share = (hash / PREFIX_UNIT - this.first) / (this.starts.length - 1)
-    let at = Math.floor(share * changeCount) * CHANGE
-    while (at > 0 && (changes[at - CHANGE] as number) >= hash) at -= CHANGE
-    while (at < changeCount * CHANGE && (changes[at] as number) < hash) at += CHANGE
-    return at
+  /** Hashes are spread evenly, so two guesses come within a few rows. */
+  #rowNear(rest: number, low: number, high: number): number {
+    const density = (high - low) / PREFIX_UNIT
+    const row = low + ((rest * density) | 0)
+    const better = row + (((rest - (this.rows[2 * row] as number)) * density) | 0)
+    return Math.min(Math.max(better, low), high)
   }
 
-  /** Whether one of the changes from position `from` on replaces this row. */
-  #replaces(from: number, hash: number, number: number): boolean {
-    const { changes, changeCount } = this
-    for (let at = from; at < changeCount * CHANGE && changes[at] === hash; at += CHANGE)
-      if (changes[at + 2] === number) return true
-    return false
+  /** Reads the memory at which `find` makes its first or its second guess. */
+  touch(hash: number, isFirst: boolean): number {
+    const prefix = (hash / PREFIX_UNIT) | 0
+    const rest = hash - prefix * PREFIX_UNIT
+    const low = this.starts[prefix - this.first] as number
+    const high = this.starts[prefix - this.first + 1] as number
+    if (low === high) return 0
+    if (!isFirst) return this.rows[2 * Math.min(this.#rowNear(rest, low, high), high - 1)] as number
+    const row = low + (((rest / PREFIX_UNIT) * (high - low)) | 0)
+    return (this.rows[2 * row] as number) + this.changes.touch(hash)
   }
 
   find(hash: number, floor: number, found: number[]): void {
-    const { changes, changeCount, rows, starts } = this
-    const from = this.#changeFrom(hash)
-    for (let at = from; at < changeCount * CHANGE && changes[at] === hash; at += CHANGE)
-      if ((changes[at + 1] as number) >= floor) found.push(changes[at + 1] as number)
-    const prefix = Math.floor(hash / PREFIX_UNIT)
+    const { changes, rows, starts } = this
+    changes.find(hash, floor, found)
+    const prefix = (hash / PREFIX_UNIT) | 0
     const rest = hash - prefix * PREFIX_UNIT
     const low = starts[prefix - this.first] as number
     const high = starts[prefix - this.first + 1] as number
     if (low === high) return
-    // Hashes are spread evenly, so two guesses come within a few rows.
-    const density = (high - low) / PREFIX_UNIT
-    let row = low + Math.floor(rest * density)
-    row = Math.min(Math.max(row + (((rest - (rows[2 * row] as number)) * density) | 0), low), high)
+    let row = this.#rowNear(rest, low, high)
     while (row > low && (rows[2 * row - 2] as number) >= rest) row -= 1
     while (row < high && (rows[2 * row] as number) < rest) row += 1
     for (; row < high && rows[2 * row] === rest; row += 1) {
       const number = rows[2 * row + 1] as number
-      if (number >= floor && !this.#replaces(from, hash, number)) found.push(number)
+      if (number >= floor && !changes.replaces(hash, number)) found.push(number)
     }
-  }
-
-  put(hash: number, number: number, replaced: number): void {
-    const from = this.#changeFrom(hash)
-    const end = this.changeCount * CHANGE
-    for (let at = from; at < end && this.changes[at] === hash; at += CHANGE)
-      if (replaced !== NO_NUMBER && this.changes[at + 1] === replaced) {
-        this.changes[at + 1] = number
-        return
-      }
-    if (end === this.changes.length) {
-      const grown = new Float64Array(Math.max(4, Math.ceil(this.changeCount * 1.5) + 1) * CHANGE)
-      grown.set(this.changes)
-      this.changes = grown
-    }
-    const { changes } = this
-    changes.copyWithin(from + CHANGE, from, end)
-    changes[from] = hash
-    changes[from + 1] = number
-    changes[from + 2] = replaced
-    this.changeCount += 1
   }
 
   copy(): Bucket {
     const copy = new Bucket(this.first, this.starts, this.rows)
-    copy.changes = this.changes.slice()
-    copy.changeCount = this.changeCount
+    copy.changes = this.changes.copy()
     return copy
   }
 
   /** An equal bucket without changes, and without the rows whose numbers are below `floor`. */
   merged(floor: number): Bucket {
-    const { rows, changes, first } = this
-    const end = this.changeCount * CHANGE
+    const { rows, first } = this
+    const changes = this.changes.sorted()
+    const end = changes.length
     const all = new Uint32Array(2 * this.size)
     const starts = new Uint32Array(this.starts.length)
-    let [at, to] = [0, 0]
+    let at = 0
+    let to = 0
     for (let prefix = 0; prefix < starts.length - 1; prefix += 1) {
       const base = (first + prefix) * PREFIX_UNIT
       const high = 2 * (this.starts[prefix + 1] as number)
       for (let from = 2 * (this.starts[prefix] as number); ; at += CHANGE) {
         const next = at < end ? Math.min((changes[at] as number) - base, PREFIX_UNIT) : PREFIX_UNIT
-        // A row comes before the changes with its hash, which may replace it.
-        for (; from < high && (rows[from] as number) <= next; from += 2) {
+        for (; from < high && (rows[from] as number) < next; from += 2) {
           const number = rows[from + 1] as number
-          if (number < floor || (rows[from] === next && this.#replaces(at, base + next, number)))
-            continue
           all[to] = rows[from] as number
+          all[to + 1] = number
+          if (number >= floor) to += 2
+        }
+        // A row comes before the changes with its hash, which may replace it.
+        for (; from < high && rows[from] === next; from += 2) {
+          const number = rows[from + 1] as number
+          if (number < floor || this.changes.replaces(base + next, number)) continue
+          all[to] = next
           all[to + 1] = number
           to += 2
         }
@@ -191,8 +174,20 @@ export class HashRows {
 
   /** Adds the numbers from `floor` on that have this hash to `found`, in any order. */
   find(hash: number, floor: number, found: number[]): void {
-    const bucket = this.#buckets[this.#placeOf(hash)] as Bucket
-    bucket.find(hash, floor, found)
+    this.#bucketOf(hash).find(hash, floor, found)
+  }
+
+  /**
+   * Brings the rows near these hashes into the processor's cache. It waits for many of them at once, which the
+   * branches of `find` would prevent.
+   */
+  prefetch(hashes: Float64Array, count: number): void {
+    let sum = 0
+    for (let i = 0; i < count; i += 1)
+      sum += this.#bucketOf(hashes[i] as number).touch(hashes[i] as number, true)
+    for (let i = 0; i < count; i += 1)
+      sum += this.#bucketOf(hashes[i] as number).touch(hashes[i] as number, false)
+    touched[0] = sum
   }
 
   /** Adds the row `number` in place of the row `replaced`. Either may be NO_NUMBER. */
@@ -204,10 +199,10 @@ export class HashRows {
       bucket.owner = this.#owner
       this.#buckets[place] = bucket
     }
-    const before = bucket.changeCount
-    bucket.put(hash, number, replaced)
-    this.size += bucket.changeCount - before
-    this.memoryBytes += (bucket.changeCount - before) * CHANGE * 8
+    const before = bucket.changes.count
+    bucket.changes.put(hash, number, replaced, bucket.changesMax)
+    this.size += bucket.changes.count - before
+    this.memoryBytes += (bucket.changes.count - before) * CHANGE * 8
     if (bucket.isFull) this.#merge(place, floor)
   }
 
@@ -228,8 +223,12 @@ export class HashRows {
     return hash
   }
 
+  #bucketOf(hash: number): Bucket {
+    return this.#buckets[this.#placeOf(hash)] as Bucket
+  }
+
   #placeOf(hash: number): number {
-    return this.#byPrefix === null ? 0 : (this.#byPrefix[Math.floor(hash / PREFIX_UNIT)] as number)
+    return this.#byPrefix === null ? 0 : (this.#byPrefix[(hash / PREFIX_UNIT) | 0] as number)
   }
 
   #merge(place: number, floor: number): void {
@@ -240,7 +239,7 @@ export class HashRows {
     this.#buckets[place] = lower
     if (upper === undefined) {
       // The list of changes is about to grow to the same size again.
-      if (old.isFull) lower.changes = new Float64Array(old.changes.length)
+      if (old.isFull) lower.changes.fill(NO_CHANGES, lower.changesMax)
       lower.owner = this.#owner
       return
     }
@@ -306,9 +305,9 @@ export class HashRows {
     const starts = rows === 0 && prefixes === PREFIXES ? NO_STARTS : new Uint32Array(prefixes + 1)
     const bucket = new Bucket(first, starts, new Uint32Array(2 * rows))
     if (starts !== NO_STARTS) bytesIn(starts).set(reader.raw(starts.byteLength))
-    bucket.changes = new Float64Array(changes * CHANGE)
-    bucket.changeCount = changes
-    bytesIn(bucket.changes).set(reader.raw(bucket.changes.byteLength))
+    const sorted = new Float64Array(changes * CHANGE)
+    bytesIn(sorted).set(reader.raw(sorted.byteLength))
+    bucket.changes.fill(sorted)
     if (first === 0) this.#count(this.#buckets.pop() as Bucket, -1)
     this.#buckets.push(bucket)
     this.#count(bucket, 1)
@@ -318,9 +317,10 @@ export class HashRows {
 }
 
 function writeBucket(tag: number, writer: Writer, bucket: Bucket): void {
-  const { first, starts, rows, changes, changeCount } = bucket
+  const { first, starts, rows, changes } = bucket
   writer.u8(tag)
-  for (const value of [first, starts.length - 1, rows.length / 2, changeCount]) writer.varint(value)
+  for (const value of [first, starts.length - 1, rows.length / 2, changes.count])
+    writer.varint(value)
   if (rows.length > 0 || starts.length <= PREFIXES) writer.raw(bytesIn(starts))
-  writer.raw(bytesIn(changes), 0, changeCount * CHANGE * 8)
+  writer.raw(bytesIn(changes.sorted()))
 }

@@ -15,7 +15,7 @@ import type { IdRange } from '../../extents/extent.ts'
 import type { Runs } from '../../runs.ts'
 import { compareIds, MIN_ID, type StreamId } from '../../stream-id.ts'
 import { Generation } from './generation.ts'
-import { NO_NUMBER } from './hash-rows.ts'
+import { NO_NUMBER } from './row-changes.ts'
 import { recordWith, type TableRecord } from './table-record.ts'
 
 const [HEAD, GENERATION, ROWS] = [0, 1, 2]
@@ -47,8 +47,8 @@ function blockOf(runs: Runs, ms: number, seq: number): Block | null {
   return i === run.end ? null : run.at(i)
 }
 
-/** @returns null: the record was lost, and forgotten */
-function cursorOn(runs: Runs, ms: number, seq: number): BlockCursor | null {
+/** The cursor is valid until the next call. @returns null: the record was lost, and forgotten */
+export function cursorOn(runs: Runs, ms: number, seq: number): BlockCursor | null {
   const block = blockOf(runs, ms, seq)
   if (block === null) return null
   cursorRuns = runs

@@ -1,10 +1,12 @@
 // A record in the table of a queue. It is an entry with the fields `id` and `record`, and is never changed.
 //
-//   record := varint flags, varint time of writing, ID of the entry, [ID of the first entry], varint x 2, time x 5,
-//             text x 4
+//   record := varint sequence of the entry, body
+//   body   := varint flags, varint time of writing, varint time of the entry, [ID of the first entry], varint x 2,
+//             time x 5, text x 4
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
-// The numbers, times and texts are in the order of `TableRecord`. Clients can load any bytes as such an entry.
+// The numbers, times and texts are in the order of `TableRecord`. The jobs of a batch have equal bodies
+// (alike-records.ts). Clients can load any bytes as such an entry.
 
 import { Argv } from '../../../../base/argv.ts'
 import { isTextAt } from '../../../../base/ascii.ts'
@@ -125,9 +127,10 @@ export function fieldsOfRecord(record: TableRecord): Argv {
   const bytes = argv.buffer
   const start = writeText(bytes, NAMES.length, id)
   const hasMoved = !equalIds(entryId, first.entryId)
-  let at = writeVarint(bytes, start, flagsOf(record) | (hasMoved ? FLAG.moved : 0))
-  at = writeEntryId(bytes, writeVarint(bytes, at, writtenAt), entryId)
-  if (hasMoved) at = writeEntryId(bytes, at, first.entryId)
+  let at = writeVarint(bytes, start, entryId.seq)
+  at = writeVarint(bytes, at, flagsOf(record) | (hasMoved ? FLAG.moved : 0))
+  at = writeVarint(bytes, writeVarint(bytes, at, writtenAt), entryId.ms)
+  if (hasMoved) at = writeVarint(bytes, writeVarint(bytes, at, first.entryId.ms), first.entryId.seq)
   at = writeVarint(bytes, writeVarint(bytes, at, record.rememberMs), record.deliveries)
   at = writeTime(bytes, at, record.takenUntil, writtenAt)
   at = writeTime(bytes, at, record.keptUntil, writtenAt)
@@ -156,10 +159,6 @@ function flagsOf(record: TableRecord): number {
     (record.isRequest ? FLAG.request : 0) |
     (record.isCopy ? FLAG.copy : 0)
   )
-}
-
-function writeEntryId(bytes: Buffer, at: number, { ms, seq }: StreamId): number {
-  return writeVarint(bytes, writeVarint(bytes, at, ms), seq)
 }
 
 function writeTime(bytes: Buffer, at: number, time: Ms, writtenAt: Ms): number {
@@ -231,9 +230,10 @@ function decode(
   bounds: readonly number[],
 ): TableRecord | null {
   const reader = new Reader(bytes, bounds[6], bounds[7], true)
+  const seq = reader.varint()
   const flags = reader.count()
   const writtenAt = reader.count()
-  const entryId = readId(reader)
+  const entryId = { ms: reader.varint(), seq }
   const record: TableRecord = {
     id,
     isRequest: (flags & FLAG.request) !== 0,

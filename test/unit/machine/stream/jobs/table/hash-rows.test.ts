@@ -2,11 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Reader, Writer } from '../../../../../../src/base/bytes.ts'
 import { cutOf } from '../../../../../../src/machine/encoding/part.ts'
-import {
-  HASH_END,
-  HashRows,
-  NO_NUMBER,
-} from '../../../../../../src/machine/stream/jobs/table/hash-rows.ts'
+import { HASH_END, HashRows } from '../../../../../../src/machine/stream/jobs/table/hash-rows.ts'
+import { NO_NUMBER } from '../../../../../../src/machine/stream/jobs/table/row-changes.ts'
 import { Prng } from '../../../../../sim/prng.ts'
 import { useSmallTables } from '../../../../../support/small-tables.ts'
 
