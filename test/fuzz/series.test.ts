@@ -224,7 +224,7 @@ for (const hashes of [8_192, HASH_END])
         const numbers = Array.from({ length: 300 }, (_, i) => from + i)
         const more = random.pick(['', '', 'keep-result 1'])
         const jobs = numbers.map(n => `${more ? 3 : 2} data 1 id job${n} ${more}`)
-        r.write(`XADDMANY q 300 JOB ${random.pick([1, 60_000])} TABLE * ${jobs.join(' ')}`)
+        r.write(`XADDMANY q 300 JOB ${from === 300 ? 1 : 60_000} TABLE * ${jobs.join(' ')}`)
         r.write('XREADGROUP GROUP workers a STREAMS q >')
         const pending = r.pending('workers').slice(-300)
         r.now += 2
