@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import type { LocalCluster } from '../../chaos/cluster.ts'
 import { entriesOf, type Plain } from '../../chaos/connection.ts'
 import { type Ask, keysOf } from '../../compat/migrate/every-type.ts'
-import { asking, runLines } from '../../support/backup/asking.ts'
+import { asking, runLines, WITHIN_MS } from '../../support/backup/asking.ts'
 import { command, jsonOf } from '../../support/backup/command-line.ts'
 import { contentsOf } from '../../support/backup/samples.ts'
+import { until } from '../../support/until.ts'
 import { run, SLOTCAST } from '../ctl-process.ts'
 
 /** By name. The first node has no slots, and the second has. */
@@ -46,6 +47,17 @@ export class Rig {
 
   lines(...lines: readonly string[]): Promise<Plain> {
     return runLines(this.ask, ...lines)
+  }
+
+  /** Runs a command, and waits for a later ms. `--before` it, the other shards keep all writes of its own ms. */
+  async mistake(line: string): Promise<void> {
+    const now = async (): Promise<number> => {
+      const [seconds, micros] = ((await this.ask('TIME')) as string[]).map(Number)
+      return seconds * 1_000 + Math.floor(micros / 1_000)
+    }
+    await this.lines(line)
+    const then = await now()
+    await until(async () => (await now()) > then, 'the next ms', WITHIN_MS, 1)
   }
 
   async contents(): Promise<Record<string, unknown>> {
