@@ -15,7 +15,7 @@ const SILENCE_MS: Ms = 8_000
 const ANSWER_MS: Ms = 5_000
 /** A lock that is free twice, this far apart, is not merely being renewed. */
 const RENEWAL_MS: Ms = 400
-/** The look of a relay that stands by holds the lock for less than this. */
+/** The look of another relay holds the lock for a moment, so a renewal that fails is tried again after this pause. */
 const LOOK_MS: Ms = 20
 
 export class RelayLock {
@@ -45,8 +45,7 @@ export class RelayLock {
   /** Takes or renews the lock, unless another relay has it. @throws DatabaseFailure */
   async take(): Promise<void> {
     try {
-      if (this.#takenAt !== null) await this.#connection.commit(ANSWER_MS)
-      const isTaken = this.isStandingBy ? await this.#takeOver() : await this.#renew()
+      const isTaken = this.#takenAt === null ? await this.#takeOver() : await this.#renew()
       this.isStandingBy = !isTaken
       if (!isTaken) this.#takenAt = null
     } catch (error) {
@@ -66,9 +65,12 @@ export class RelayLock {
   }
 
   async #renew(): Promise<boolean> {
-    if (await this.#hold()) return true
-    await this.#clock.sleep(LOOK_MS)
-    return await this.#hold()
+    await this.#connection.commit(ANSWER_MS)
+    for (let waitedMs = 0; !(await this.#hold()); waitedMs += LOOK_MS) {
+      if (waitedMs >= RENEWAL_MS) return false
+      await this.#clock.sleep(LOOK_MS)
+    }
+    return true
   }
 
   async #takeOver(): Promise<boolean> {

@@ -91,6 +91,7 @@ async function queueIsLost(cluster: LocalCluster) {
   await drained(database, 'lost')
   await rig.backUp()
   using standby = await startRelay(database.url, seeds, 'lost')
+  await standby.prints(['stands by'])
 
   await cluster.node(1).kill()
   await insert('lost', 'orders', 'ann', 10, 15)
