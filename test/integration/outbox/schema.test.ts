@@ -14,6 +14,7 @@ import {
 } from '../../support/earlier-build.ts'
 import { startPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
+import type { Watched } from '../../support/watched.ts'
 import { drained, jobsIn, runRelay, startRelay, WAIT_MS } from './relays.ts'
 
 const [database, cluster] = await Promise.all([
@@ -95,6 +96,18 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
     assert.equal((await client.queue(name).get('disagrees'))?.state, 'waiting')
 })
 
+/** A relay of 0.5 takes the lock if its first look meets a renewal by `active`. It is then started again. */
+async function standingBy(start: () => Watched, active: Awaited<ReturnType<typeof startRelay>>) {
+  for (;;) {
+    const old = start()
+    await old.prints(['relay works'])
+    if (old.output.includes('stands by')) return old
+    old.child.kill('SIGKILL')
+    await old.ended
+    await active.shows({ active: 1 })
+  }
+}
+
 test('a table of 0.5 works, is upgraded under a running relay, and is then closed to a relay of 0.5', async t => {
   const build = earlierBuild(RELEASE_0_5)
   if (build === null) return t.skip(NO_EARLIER_BUILD)
@@ -114,8 +127,7 @@ test('a table of 0.5 works, is upgraded under a running relay, and is then close
   using relay = await startRelay(database.url, cluster.seeds, name)
   await database.sql(insertion(1))
   await drained(database, name)
-  using old = startOld()
-  await old.prints(['stands by'])
+  using old = await standingBy(startOld, relay)
   // A relay of 0.5 that gets the lock would make the upgrade refuse.
   old.child.kill('SIGSTOP')
 
