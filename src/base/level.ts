@@ -91,6 +91,8 @@ export const FENCE_LEVEL: Level = 16
 export const LIVE_RESTORE_LEVEL: Level = 16
 /** From this level on a queue can keep the ids of its jobs in a table (machine/stream/jobs/table). */
 export const TABLE_LEVEL: Level = 16
+/** From this level on jobs may have tenants (machine/stream/tenants). */
+export const TENANTS_LEVEL: Level = 16
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

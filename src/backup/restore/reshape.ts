@@ -244,7 +244,7 @@ class Reshaping {
   }
 
   #placeOf(from: string, { location, entryId }: JobLocation): Place | undefined {
-    return this.#places.get(nameOf(from, SUFFIXES[location], entryId))
+    return this.#places.get(nameOf(from, SUFFIXES[location as keyof typeof SUFFIXES], entryId))
   }
 
   #moved(from: string, { location, entryId }: JobLocation): JobLocation {

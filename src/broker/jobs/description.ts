@@ -96,6 +96,8 @@ function deadOfGroupsIn(all: readonly Figures[]): Map<string, number> {
 function settingsIn(figures: Figures): QueueDescription['settings'] {
   const number = (name: string): number => numberIn(figures.get(name))
   return {
+    maxRunning: number('maxinflight'),
+    tenants: JSON.parse(textIn(figures.get('tenant-defaults')) || '{}'),
     leaseMs: number('lease'),
     maxDeliveries: number('maxdeliveries'),
     backoffMs: [number('backoff-min'), number('backoff-max')],

@@ -76,6 +76,7 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
     unique: undefined,
     replace: undefined,
     request: undefined,
+    tenant: undefined,
     others: [],
   }
   if (reply?.kind !== 'bulks') return found

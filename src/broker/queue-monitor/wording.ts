@@ -2,7 +2,7 @@
 
 import { counted, spellAge, spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
-import { FOR_EVER } from '../../machine/stream/delivery/management.ts'
+import { FOR_EVER } from '../../machine/stream/delivery/group-settings.ts'
 import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { type GroupCause, type GroupProblem, isStuck } from './group-problems.ts'

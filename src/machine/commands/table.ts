@@ -41,6 +41,7 @@ import { groupCommands } from '../stream/commands/xgroup.ts'
 import { xinfoCommands } from '../stream/commands/xinfo.ts'
 import { closeBlocks, rewriteExtent } from '../stream/extents/closing.ts'
 import { tableCommands } from '../stream/jobs/table/commands.ts'
+import { refillCommand } from '../stream/tenants/refill.ts'
 import { bitFieldCommands } from '../string/commands/bit-fields.ts'
 import { bitmapCommands } from '../string/commands/bitmaps.ts'
 import { conditionalCommands } from '../string/commands/conditional.ts'
@@ -215,6 +216,7 @@ export const machineTable = new CommandTable([
   ...COMMANDS,
   ...alarmCommands,
   ...tableCommands,
+  refillCommand,
   closeBlocks,
   rewriteExtent,
   expireDueKeys,

@@ -32,11 +32,12 @@ import type { Prng } from '../prng.ts'
 import { MemberSet } from '../set/member-set.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
-import { PART_QUEUE, partsOfCut } from '../stream/stream-cut.ts'
+import { PART_QUEUE } from '../stream/stream-cut.ts'
 import { MIN_ID } from '../stream/stream-id.ts'
 import { contentFrom, Text } from '../string/text.ts'
 import { type Cut, cutOf } from './part.ts'
 import { payloadOf } from './rdb/values.ts'
+import { partsOfCut } from './tagged-parts.ts'
 
 const MAGIC = Buffer.from('SLD')
 const VERSION = 1

@@ -6,7 +6,7 @@
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { type FixedRows, halfAt, ID_WORDS } from '../stream/rows.ts'
 import type { StreamId } from '../stream/stream-id.ts'
-import { type SnapshotParts, writeItems } from './part.ts'
+import { type Cut, type SnapshotParts, writeItems } from './part.ts'
 
 const WORD_MAX = 0xffff_ffff
 
@@ -18,6 +18,15 @@ export function writeId(writer: Writer, id: StreamId): void {
 export function readId(reader: Reader): StreamId {
   const ms = reader.varint()
   return { ms, seq: reader.varint() }
+}
+
+/** Writes the parts of `cut`, each after the number `kind`. */
+export function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
+  for (let isLast = false; !isLast; ) {
+    const { writer, bytesMax } = yield
+    writer.u8(kind)
+    isLast = cut.write(writer, bytesMax)
+  }
 }
 
 export function* partsOfList<T>(

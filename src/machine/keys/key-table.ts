@@ -7,6 +7,7 @@ import type { Index, Ms } from '../../base/types.ts'
 import { Alarms } from '../stream/delivery/alarms.ts'
 import { LongStreams } from '../stream/extents/long-streams.ts'
 import { Stream } from '../stream/stream.ts'
+import { BacklogKeys } from '../stream/tenants/backlog-keys.ts'
 import { KeyGuards } from './key-guards.ts'
 import { placeOf } from './key-order.ts'
 import type { KeyFacts, KeyGuard, KeyRecord } from './key-record.ts'
@@ -18,6 +19,7 @@ export class KeyTable {
   /** Not part of the state. */
   alarms = new Alarms()
   longStreams = new LongStreams()
+  backlogs = new BacklogKeys()
   readonly guards = new KeyGuards()
   savepoint: Required<Omit<KeyGuard, 'afterReturn'>> | null = null
   /** The number of the next new key. */
@@ -30,7 +32,7 @@ export class KeyTable {
     this.nextNumber = number + 1
     if (expiry !== 0) this.store.setExpiry(record, expiry)
     if (!(value instanceof Stream)) return record
-    if (value.needsAlarm) this.alarms.adopt(key)
+    if (this.backlogs.note(key) || value.needsAlarm) this.alarms.adopt(key)
     this.longStreams.note(key, value)
     return record
   }
@@ -48,6 +50,7 @@ export class KeyTable {
     this.store.remove(record)
     this.alarms.remove(record.key)
     this.longStreams.remove(record.key)
+    this.backlogs.remove(record.key)
   }
 
   /** Removes all keys without a visit to any. Their numbers are not used again. */
@@ -55,6 +58,7 @@ export class KeyTable {
     this.store = new KeyStore()
     this.alarms = new Alarms()
     this.longStreams = new LongStreams()
+    this.backlogs = new BacklogKeys()
   }
 
   /** Visits all keys, also the expired and the hidden ones, in order. */

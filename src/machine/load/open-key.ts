@@ -13,6 +13,7 @@ import { SPREAD } from '../command-runner.ts'
 import { allFrames, beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
 import { type Builder, cutOf, PART_BYTES } from '../encoding/part.ts'
 import { MAKERS, type WordsKind } from '../encoding/rdb/makers.ts'
+import { partsOfCut } from '../encoding/tagged-parts.ts'
 import { type AnyValue, waryBuilderOf } from '../keys/value-types.ts'
 import { Prng } from '../prng.ts'
 import type { ExtentTable } from '../stream/extents/extent-table.ts'
@@ -21,7 +22,7 @@ import { JobIndex } from '../stream/jobs/table/job-index.ts'
 import { queueOfTable } from '../stream/jobs/table/table-key.ts'
 import type { Runs } from '../stream/runs.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
-import { PART_BLOCKS, PART_JOBS, PART_RUNS, partsOfCut, partsOfRuns } from '../stream/stream-cut.ts'
+import { PART_BLOCKS, PART_JOBS, PART_RUNS, partsOfRuns } from '../stream/stream-cut.ts'
 import {
   FRAME,
   FRAME_HEAD_BYTES,

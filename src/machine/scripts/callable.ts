@@ -91,7 +91,9 @@ const table = new CommandTable([
 
 const OF_PARTITIONS = ['CREATE', 'DROP', 'KEYS', 'PARTITIONS']
 const OF_DEFINITIONS = ['DEFINE', 'DISCARD', 'JOIN', 'RUNNING']
-const OF_TABLES = ['EXPIRE', 'SHORTEN']
+/** Below TABLE_LEVEL, XJOB WAIT has exactly so many words. */
+const WAIT_WORDS = 5
+const OF_TABLES = ['EXPIRE', 'SHORTEN', 'TENANT', 'TENANTS']
 
 /** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()
@@ -123,6 +125,8 @@ function hasJobOptions(argv: Argv): boolean {
 export function findCallable(argv: Argv, level: Level = LEVELS.max): ResolvedCommand | ErrorReply {
   if (isLater(argv, level)) return unknown
   if (level < SHARED_QUEUES_LEVEL && hasJobOptions(argv)) return wrongCount
+  if (level < TABLE_LEVEL && argv.count > WAIT_WORDS && argv.is(0, 'XJOB') && argv.is(1, 'WAIT'))
+    return wrongCount
   const hash = nameHash(argv, 0)
   const known = byHash.get(hash)
   const isKnown = known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv)

@@ -8,6 +8,7 @@ import {
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
+  TENANTS_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
@@ -106,7 +107,12 @@ export class StreamBuilder implements Builder<Stream> {
     if (part === PART_JOBS && this.level >= TABLE_LEVEL) return this.#readJobIndex(reader)
     if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
-    const queue = QueueState.read(reader, this.#queue, this.#sharesQueues)
+    const queue = QueueState.read(
+      reader,
+      this.#queue,
+      this.#sharesQueues,
+      this.takesQueue || this.level >= TENANTS_LEVEL,
+    )
     if (typeof queue === 'string') return queue
     this.#queue = queue
     return null
@@ -186,7 +192,8 @@ export class StreamBuilder implements Builder<Stream> {
     if (before !== undefined && before[0] >= name) return 'groups are in the order of their names'
     this.#name = name
     this.#group = new GroupBuilder()
-    this.#group.mayRepeat = this.#sharesQueues
+    this.#group.management.isShared = this.#sharesQueues
+    this.#group.management.knowsTenants = this.level >= TENANTS_LEVEL
     return flaw
   }
 

@@ -25,7 +25,7 @@ import {
   TABLE_LEVEL,
 } from '../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
-import { writeId } from '../encoding/tagged-parts.ts'
+import { partsOfCut, writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
 import { Blocks, type Run } from './blocks.ts'
 import { foresee } from './extents/look-ahead.ts'
@@ -62,15 +62,6 @@ type Cuttable = Head & {
   readonly jobIndex: { cut(): Cut } | null
   readonly lineage: Lineage
   readonly groups: Groups
-}
-
-/** Writes the parts of `cut`, each after the number `kind`. */
-export function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
-  for (let isLast = false; !isLast; ) {
-    const { writer, bytesMax } = yield
-    writer.u8(kind)
-    isLast = cut.write(writer, bytesMax)
-  }
 }
 
 function writeHead(writer: Writer, head: Head, blocks: number, groups: number): void {

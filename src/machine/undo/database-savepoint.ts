@@ -12,6 +12,7 @@ import type { Alarms } from '../stream/delivery/alarms.ts'
 import type { LongStreams } from '../stream/extents/long-streams.ts'
 import { Stream } from '../stream/stream.ts'
 import { StreamSavepoint } from '../stream/stream-savepoint.ts'
+import type { BacklogKeys } from '../stream/tenants/backlog-keys.ts'
 
 /** Keys that are restored between two pauses. */
 const SLICE_KEYS = 2048
@@ -34,6 +35,7 @@ export class DatabaseSavepoint {
   readonly #store: KeyStore
   readonly #alarms: Alarms
   readonly #longStreams: LongStreams
+  readonly #backlogs: BacklogKeys
   /** Keys from this number on are new. */
   readonly #nextNumber: number
   readonly #swapped: Index
@@ -51,6 +53,7 @@ export class DatabaseSavepoint {
     this.#store = table.store
     this.#alarms = table.alarms
     this.#longStreams = table.longStreams
+    this.#backlogs = table.backlogs
     this.#nextNumber = table.nextNumber
     this.#swapped = history.swapped
     table.savepoint = this
@@ -100,6 +103,7 @@ export class DatabaseSavepoint {
     table.store = this.#store
     table.alarms = this.#alarms
     table.longStreams = this.#longStreams
+    table.backlogs = this.#backlogs
     this.#keyspace.take(table)
     this.#keyspace.shared.wakeAll()
   }
@@ -145,7 +149,8 @@ export class DatabaseSavepoint {
   #finish(record: KeyRecord, { key, expiry }: SavedKey): void {
     this.#store.setExpiry(record, expiry)
     this.#store.noteFields(record)
-    if (record.value instanceof Stream && record.value.needsAlarm) this.#alarms.adopt(key)
+    if (record.value instanceof Stream && (this.#backlogs.note(key) || record.value.needsAlarm))
+      this.#alarms.adopt(key)
     else this.#alarms.remove(key)
     if (record.value instanceof Stream) this.#longStreams.note(key, record.value)
     this.#keyspace.queues?.keys.count(record, 1)

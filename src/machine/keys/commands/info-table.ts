@@ -111,6 +111,8 @@ slotcast.arrive -4 1.0.0 write, key 1 RW UPDATE
   Lets delayed entries arrive from disk.
 slotcast.forget -4 1.0.0 write, key 1 RW DELETE
   Deletes consumers that have been silent for long.
+slotcast.refill 4 1.0.0 write, key 1 RW DELETE
+  Moves jobs from the backlog of a tenant into its queue.
 slotcast.sweep-ids 3 1.0.0 write, key 1 RW DELETE
   Frees the oldest records in a table of ids.
 slotcast.lost-ids 4 1.0.0 write, key 1 RW UPDATE

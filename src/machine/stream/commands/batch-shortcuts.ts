@@ -37,7 +37,7 @@ export function shortcutFor(
   { delivery, producer, id }: XaddArgs,
   at: ApplyContext,
 ): Shortcut | null {
-  if (producer > 0 || id !== null || delivery?.isDelayed === true) return null
+  if (producer > 0 || id !== null || delivery?.isDelayed || delivery?.hasTenants) return null
   const stream = state.stream(key) as Stream
   // With so much room, all IDs of the batch are exact numbers with the same time, and ReplyRuns folds them.
   if (!Number.isSafeInteger(Number(stream.lastId.seq) + 2 * limits.batchEntriesMax)) return null

@@ -109,7 +109,9 @@ xjob|running 7 1.0.0 readonly noscript no_multi, key 2 RO, traits givesUp announ
   Tells the leader whether the workers that gave some options are still running.
 xjob|shorten 4 1.0.0 write noscript, key 2 RW UPDATE
   Shortens the time for which a queue remembers its present ids and results.
-xjob|wait 5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
+xjob|tenant 5 1.0.0 write noscript no_multi, key 2 RW UPDATE
+  Sets the limits of one tenant of a queue.
+xjob|wait -5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns a job once it is done or dead. Blocks until then.
 xlen 2 5.0.0 readonly fast, key 1 RO
   Return the number of messages in a stream.

@@ -4,7 +4,7 @@
 // because a shard remembers only 256 KiB of a producer's replies.
 
 import { limits } from '../../../base/limits.ts'
-import { array, fail, integer, type Reply, text, ZERO } from '../../replies/reply.ts'
+import { array, bulk, fail, integer, type Reply, text, ZERO } from '../../replies/reply.ts'
 import { formatId } from '../stream-id.ts'
 
 const notOfBatch = fail('ERR the producer has used this sequence for another request')
@@ -45,8 +45,7 @@ export class ReplyRuns {
 /** The location in the reply to an XADD JOB that has added its job, or null. */
 function addedJobIn(reply: Reply): string | null {
   if (reply.kind !== 'array' || reply.items[1] !== ZERO) return null
-  const location = reply.items[0] as Reply
-  return location.kind === 'text' ? location.text : null
+  return locationIn(reply.items[0])
 }
 
 /** A location such as `later:5-0`, with its last number raised. Null: that would not be exact. */
@@ -61,9 +60,11 @@ function follows(reply: Reply, first: Reply, steps: number): boolean {
     const { ms, seq } = first.id
     return typeof seq === 'number' && reply.id.seq === seq + steps && reply.id.ms === ms
   }
-  // Nothing else appends to a stream during a batch, so its added jobs have consecutive IDs unless those overflow.
-  const location = addedJobIn(reply) === null ? null : addedJobIn(first)
-  return location !== null && (steps > 1 || raised(location, limits.batchEntriesMax) !== null)
+  // The jobs of tenants go to several streams.
+  const [location, firstLocation] = [addedJobIn(reply), addedJobIn(first)]
+  if (location === null || firstLocation === null || raised(firstLocation, steps) !== location)
+    return false
+  return steps > 1 || raised(firstLocation, limits.batchEntriesMax) !== null
 }
 
 /** The ID or location in a reply of XADD, which may have come from another node. */
@@ -86,7 +87,8 @@ export function unfoldRuns(reply: Reply, count: number): Reply[] {
     replies.push(first)
     const location = locationIn(first)
     for (let steps = 1; steps < length.value; steps += 1) {
-      const next = text(raised(location, steps) ?? '')
+      const own = raised(location, steps) ?? ''
+      const next = own.startsWith('tenant:') ? bulk(Buffer.from(own, 'latin1')) : text(own)
       replies.push(first.kind === 'array' ? array([next, ZERO]) : next)
     }
   }

@@ -1,4 +1,4 @@
-// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK, and JOB with TABLE.
+// The options of XADD that Redis lacks: TTL, DELAY, AT, EVERY with FIRST and SKIP, ACK, JOB with TABLE, and TENANTS.
 
 import { Argv } from '../../../base/argv.ts'
 import {
@@ -8,6 +8,7 @@ import {
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
+  TENANTS_LEVEL,
 } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -50,6 +51,9 @@ const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
 const skipAlone = fail('ERR syntax error, SKIP needs EVERY')
 const tableAlone = fail('ERR syntax error, TABLE needs JOB')
 const jobMixed = fail('ERR syntax error, JOB does not go with EVERY, ACK or IDMP')
+const tenantsMixed = fail(
+  'ERR syntax error, TENANTS needs the ID *, and does not go with TTL, ACK, IDMP or a trimming option',
+)
 const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and no trimming option')
 
 type Ack = { readonly keyAt: number; readonly id: StreamId }
@@ -71,6 +75,7 @@ const OPTIONS = [
   ['JOB', 2, JOBS_LEVEL],
   ['SKIP', 1, JOBS_LEVEL],
   ['TABLE', 1, TABLE_LEVEL],
+  ['TENANTS', 1, TENANTS_LEVEL],
 ] as const
 
 export type DeliveryOption = (typeof OPTIONS)[number]
@@ -87,6 +92,7 @@ export class XaddDelivery {
   /** The value of JOB. */
   rememberMs: Ms | null = null
   usesTable = false
+  hasTenants = false
   #skips = false
   readonly acks: Ack[] = []
   #when: 'DELAY' | 'AT' | 'EVERY' | null = null
@@ -115,6 +121,7 @@ export class XaddDelivery {
   }
 
   get level(): Level {
+    if (this.hasTenants) return TENANTS_LEVEL
     if (this.usesTable) return TABLE_LEVEL
     return this.rememberMs !== null || this.#skips ? JOBS_LEVEL : DELIVERY_LEVEL
   }
@@ -133,6 +140,10 @@ export class XaddDelivery {
   }
 
   parse(argv: Argv, i: number, [name]: DeliveryOption): ErrorReply | null {
+    if (name === 'TENANTS') {
+      this.hasTenants = true
+      return null
+    }
     if (name === 'JOB' || name === 'SKIP' || name === 'TABLE')
       return this.#parseOfJobs(argv, i, name)
     if (name === 'ACK') return this.#parseAck(argv, i)
@@ -182,6 +193,8 @@ export class XaddDelivery {
     if (this.usesTable && this.rememberMs === null) return tableAlone
     const isMixed = this.#every !== null || this.acks.length > 0 || hasProducer
     if (this.rememberMs !== null && isMixed) return jobMixed
+    const needsStream = this.ttl !== null || this.acks.length > 0 || hasProducer || !isPlain
+    if (this.hasTenants && needsStream) return tenantsMixed
     return this.isDelayed && !isPlain ? notPlain : null
   }
 

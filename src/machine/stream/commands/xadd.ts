@@ -11,6 +11,7 @@ import {
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
+  TENANTS_LEVEL,
 } from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
@@ -18,12 +19,14 @@ import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {
+  array,
   type ErrorReply,
   fail,
   invalidStreamId,
   NULL,
   type Reply,
   wrongType,
+  ZERO,
 } from '../../replies/reply.ts'
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
@@ -39,6 +42,8 @@ import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
 import { addOnce } from '../jobs/add-once.ts'
 import { JOB_FIELDS, jobIdOf } from '../jobs/format.ts'
+import type { JobLocation } from '../jobs/job-record.ts'
+import { locationReply } from '../jobs/location-text.ts'
 import { idOptionsOf } from '../jobs/new-job.ts'
 import { hasUnlistedPartitions } from '../jobs/partition-list.ts'
 import { foreseeAdds } from '../jobs/table/adding.ts'
@@ -54,6 +59,9 @@ import {
   nextId,
   type StreamId,
 } from '../stream-id.ts'
+import { appendToBacklog, locationFor, noteEntered, tenantJobFault } from '../tenants/backlogs.ts'
+import { scopedId, tenantOf } from '../tenants/names.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
 import { Trim } from './trim-options.ts'
 import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
 
@@ -374,17 +382,62 @@ function applyWithDelivery(
   return reply
 }
 
-function applyJob(state: Keyspace, args: XaddArgs, rememberMs: number, at: ApplyContext): Reply {
-  const [argv, delivery] = [args.argv as Argv, args.delivery as XaddDelivery]
-  const fields = fieldsOf(argv, args.firstField)
-  const id = jobIdOf(fields)
+/** Adds the entry to the stream that `locationFor` has chosen for its tenant. */
+function appendForTenant(
+  state: Keyspace,
+  args: XaddArgs,
+  { tenant, location }: Placement,
+  at: ApplyContext,
+): Reply {
+  const argv = args.argv as Argv
+  const key = argv.key(1)
+  if (tenantAt(location) === null) {
+    const reply = applyWithDelivery(state, args, args.delivery as XaddDelivery, at)
+    if (reply.kind === 'id' && location === 'queue')
+      noteEntered(state.stream(key) as Stream, tenant)
+    return reply
+  }
+  if (!args.makeStream && !state.has(key)) return NULL
+  if (hasUnlistedPartitions(state, key, at)) return wrongType
+  const queue = targetOf({ state, at, budget: new TaskBudget() }, key)
+  const id = isError(queue)
+    ? queue
+    : appendToBacklog(queue, tenant, fieldsOf(argv, args.firstField))
+  return isError(id) ? id : { kind: 'id', id }
+}
+
+/** The tenant of an entry, which is empty without the option TENANTS, and the stream that gets it. */
+type Placement = { readonly tenant: string; readonly location: JobLocation['location'] }
+
+/** XADD with JOB or TENANTS, whose reply is a location and an outcome. */
+function applyJob(
+  state: Keyspace,
+  args: XaddArgs,
+  delivery: XaddDelivery,
+  at: ApplyContext,
+): Reply {
+  const argv = args.argv as Argv
+  const [key, fields] = [argv.key(1), fieldsOf(argv, args.firstField)]
+  const fault = delivery.hasTenants ? tenantJobFault(key, fields) : null
+  if (fault !== null) return fault
+  const tenant = delivery.hasTenants ? tenantOf(fields) : ''
+  const location = delivery.isDelayed ? 'later' : locationFor(state, key, tenant)
+  const { rememberMs } = delivery
+  if (rememberMs === null) {
+    const added = appendForTenant(state, args, { tenant, location }, at)
+    return added.kind === 'id'
+      ? array([locationReply({ location, entryId: added.id }), ZERO])
+      : added
+  }
+  const own = jobIdOf(fields)
+  const id = at.level >= TENANTS_LEVEL ? scopedId(tenantOf(fields), own) : own
   const options = at.level >= TABLE_LEVEL ? idOptionsOf(fields) : null
   if (isError(options)) return options
   const dueAt = delivery.isDelayed ? delivery.dueAt(at) : null
-  const job = { key: argv.key(1), id, rememberMs, dueAt, usesTable: delivery.usesTable, options }
+  const usesTable = delivery.usesTable || id !== own
   const needsOrder = options?.replaces === true && findValue(fields, JOB_FIELDS.order) < 0
-  return addOnce(state, job, at, () =>
-    applyWithDelivery(state, needsOrder ? withOrder(args, id) : args, delivery, at),
+  return addOnce(state, { key, id, rememberMs, dueAt, location, usesTable, options }, at, () =>
+    appendForTenant(state, needsOrder ? withOrder(args, own) : args, { tenant, location }, at),
   )
 }
 
@@ -401,14 +454,13 @@ export function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Re
   if (delivery === null) return append(state, args, at)
   // Earlier builds take the first of these options for the ID.
   if (at.level < delivery.level) return invalidStreamId
-  const { rememberMs } = delivery
-  return rememberMs === null
+  return delivery.rememberMs === null && !delivery.hasTenants
     ? applyWithDelivery(state, args, delivery, at)
-    : applyJob(state, args, rememberMs, at)
+    : applyJob(state, args, delivery, at)
 }
 
-/** `XADD key TTL ms * field value` */
-const DELIVERY_WORDS_MIN = 7
+/** `XADD key TENANTS * field value` */
+const DELIVERY_WORDS_MIN = 6
 
 /** The options of an XADD that Redis does not have; null: none, or the command is wrong. */
 function deliveryOf(argv: Argv): XaddDelivery | null {

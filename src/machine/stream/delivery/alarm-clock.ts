@@ -4,7 +4,7 @@
 // readers, which time may have served, and sets the alarm anew.
 
 import type { Argv } from '../../../base/argv.ts'
-import { type Level, RECLAIM_LEVEL } from '../../../base/level.ts'
+import { type Level, RECLAIM_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms, Term } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -16,6 +16,8 @@ import { tasksOfTable } from '../jobs/table/commands.ts'
 import { sweepLimits } from '../jobs/table/sweep.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
+import { backlogNameOf } from '../tenants/names.ts'
+import { refillOf } from '../tenants/refill.ts'
 import type { Election } from './election.ts'
 import type { Management } from './management.ts'
 import { numberOf, readNotes } from './notes.ts'
@@ -29,6 +31,9 @@ const LOOKS_MAX = 500
 const PRODUCERS_A_LOOK = 16
 /** Records of a table that count as one look if they are swept. */
 const RECORDS_A_LOOK = 32
+/** Jobs of a backlog that count as one look if they are moved, and their bytes. */
+const REFILLED_A_LOOK = 4
+const REFILLED_BYTES_A_LOOK = 4 * 1024
 /** Streams with tasks in one log entry. The same for consumers that are forgotten. */
 const NAMED_MAX = 250
 /** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
@@ -145,6 +150,10 @@ export class AlarmClock {
       this.#lookAfterTable(keyspace, key, stream, pass)
       return
     }
+    if (backlogNameOf(key) !== null && this.#machine.clusterLevel() >= TENANTS_LEVEL) {
+      this.#lookAfterBacklog(keyspace, key, stream, pass)
+      return
+    }
     const known = commands.length
     pass.looks += stream.groups.managed.length
     this.#plan(keyspace, key, stream, pass)
@@ -175,6 +184,16 @@ export class AlarmClock {
     }
     pass.looks += Math.min(stream.length, tasks.length * sweepLimits.stepRecords) / RECORDS_A_LOOK
     for (const task of tasks) pass.commands.push(commandIn(keyspace, task))
+  }
+
+  #lookAfterBacklog(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {
+    const refill = refillOf(keyspace, key, stream, this.#machine.isFull(), pass.now)
+    if (typeof refill === 'number') {
+      keyspace.alarms.set(key, refill)
+      return
+    }
+    pass.looks += Math.max(refill.count / REFILLED_A_LOOK, refill.bytes / REFILLED_BYTES_A_LOOK)
+    pass.commands.push(commandIn(keyspace, refill.command))
   }
 
   /** Has the idempotent IDs of silent producers dropped, which takes no tasks. */

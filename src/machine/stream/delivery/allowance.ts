@@ -20,11 +20,16 @@ export function allowanceOf(group: Group, consumer: Consumer | null, now: Ms): n
   return Math.max(0, most)
 }
 
-/** Entries that the group has come to before, and may deliver at `now`. */
-export function readyCountOf(group: Group, now: Ms): number {
+/** Entries that the group has come to before, and that wait neither for their retry nor for their ordering key. */
+export function dueCountOf(group: Group, now: Ms): number {
   const { management } = group
   if (management === null) return group.releasedCount
   return group.order.countReady(now) + (management.lanes?.readyCount ?? 0)
+}
+
+/** About how many of those the limits of their tenants allow at `now`. It is 0 only if they allow none. */
+export function readyCountOf(group: Group, now: Ms): number {
+  return group.turns?.readyCount(now) ?? dueCountOf(group, now)
 }
 
 /** The most readers of the group that can get something at `now`. */
@@ -40,5 +45,5 @@ export function opensAt(group: Group, management: Management, now: Ms): Ms {
   const { settings, pausedUntil, debt } = management
   if (pausedUntil > now) return pausedUntil
   const token = nextTokenAt(debt, settings)
-  return token > now ? token : group.order.nextRetry(now)
+  return token > now ? token : (group.turns?.opensAfter(now) ?? group.order.nextRetry(now))
 }

@@ -1,15 +1,17 @@
 // Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL, redrives and skips.
+//
+// A group that takes turns receives none at once. Its entries pass into the lines of their tenants.
 
 import { SHARED_QUEUES_LEVEL, UNDO_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
-import { halfSip } from '../../encoding/half-sip.ts'
 import { UNLIMITED } from '../../glob-piece.ts'
 import type { BlockCursor, BlockSlice } from '../block.ts'
 import type { Group } from '../groups/group.ts'
 import { isSkipped, skipsReach } from '../lineage.ts'
 import type { StreamId } from '../stream-id.ts'
+import { Lining } from '../tenants/lining.ts'
 import { hasExpired } from './due-entries.ts'
-import type { Lanes } from './lanes.ts'
+import { hashOf, type Lanes } from './lanes.ts'
 import type { Management } from './management.ts'
 import { countNamed, type EntryFields, findValue, wordAt } from './notes.ts'
 import { settle } from './settle.ts'
@@ -29,19 +31,21 @@ export class DeliveryFilter {
   readonly #noAck: boolean
   /** Settling may change the stream, so it waits until the read is over. */
   readonly #done: StreamId[] = []
+  readonly #lining: Lining | null
 
   constructor(step: DeliveryStep, name: string, group: Group, noAck: boolean) {
     this.#step = step
     this.#name = name
     this.#group = group
     this.#noAck = noAck
+    this.#lining = group.turns === null ? null : new Lining(step, group)
   }
 
   /** Whether `judge` would deliver each entry of `slice`, and do nothing else but count it. */
   passesWhole(slice: BlockSlice): boolean {
     const { lineage, delivery } = this.#step.stream
     const { management } = this.#group
-    if (this.#noAck || skipsReach(lineage, this.#name, slice)) return false
+    if (this.#noAck || this.#lining !== null || skipsReach(lineage, this.#name, slice)) return false
     if (delivery !== null && (delivery.redrives.reaches(slice) || delivery.ends.hasAnyOf(slice)))
       return false
     if (management === null) return true
@@ -66,6 +70,7 @@ export class DeliveryFilter {
       return 'stop'
     }
     if (!isWanted) return this.#pass(fields, () => this.#noteDone(id))
+    if (this.#lining !== null) return this.#inTurn(this.#lining, id, fields as EntryFields)
     if (!looks || management.lanes === null) return this.#deliver(id)
     const hash = hashOf(management.lanes, fields as EntryFields, management.settings.orderBy)
     return hash === null ? this.#deliver(id) : this.#inLane(id, fields, management.lanes, hash)
@@ -89,6 +94,14 @@ export class DeliveryFilter {
     at.taking.matchLeft -= limits.matchWorkMax - own.matchLeft
     state.shared.strain += limits.matchWorkMax - own.matchLeft
     return passes
+  }
+
+  #inTurn(lining: Lining, id: StreamId, fields: EntryFields): FilterVerdict {
+    if (this.#group.passedCount >= limits.heldEntriesMax) return 'stop'
+    return this.#pass(fields, () => {
+      if (lining.isSkipped(id, fields)) this.#noteDone(id)
+      else lining.add(id, fields)
+    })
   }
 
   #inLane(id: StreamId, fields: EntryFields | null, lanes: Lanes, hash: number): FilterVerdict {
@@ -142,12 +155,4 @@ export class DeliveryFilter {
 
 function hasFilter({ settings }: Management): boolean {
   return settings.filterField !== ''
-}
-
-/** @returns null: the entry has no such field, and so no order */
-export function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
-  const at = findValue(fields, name)
-  if (at < 0) return null
-  const { bytes, bounds } = fields
-  return halfSip(secret[0], secret[1], bytes, bounds[at] as number, bounds[at + 1] as number)
 }

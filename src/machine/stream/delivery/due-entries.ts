@@ -2,7 +2,7 @@
 // and arrives in its stream. A recurring one arrives as a copy, and waits again.
 
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -10,9 +10,14 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
-import { isReplaced, moveJob } from '../jobs/transitions.ts'
+import type { JobLocation } from '../jobs/job-record.ts'
+import { locationOf, locationText } from '../jobs/location-text.ts'
+import { isReplaced } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
+import { admit } from '../tenants/arrivals.ts'
+import { backlogIn } from '../tenants/backlogs.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
@@ -149,7 +154,13 @@ export function arriveNow(step: DeliveryStep, id: StreamId): boolean {
 }
 
 /** Whether a group has yet to get the entry `last`. It reads no entry, since that one may be on disk. */
-function isWaiting(stream: Stream, last: string): boolean {
+function isWaiting({ state, key, stream, at }: DeliveryStep, last: string): boolean {
+  const stored = at.level < TENANTS_LEVEL ? null : locationOf(last)
+  const tenant = stored && tenantAt(stored.location)
+  if (stored !== null && tenant !== null) {
+    const backlog = backlogIn(state, key, tenant)
+    return backlog !== null && compareIds(backlog.firstId(), stored.entryId) <= 0
+  }
   const id = parseId(Argv.of(last), 0)
   if (id === null || stream.length === 0) return false
   if (compareIds(id, stream.firstId()) < 0 || compareIds(id, stream.topId()) > 0) return false
@@ -180,25 +191,32 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false)
   const bytes = recurs ? PENDING_BYTES + bytesOfWords(noted.own) : movedBytes(noted.own)
   const target = fittingTarget(step, targetKey, bytes, recurs)
   if (isError(target)) {
-    const wait = Math.min(Math.max(at.now - dueAt, REFUSED_RETRY_MS), REFUSED_WAIT_MAX)
-    ends.set(end.id, at.now + wait, 'arrives')
-    if (at.counters !== null) at.counters.refused += 1
+    putOff(step, end.id, dueAt)
     return
   }
   const last = recurs && at.level >= JOBS_LEVEL ? noted.notes.get('@last') : undefined
-  if (last !== undefined && isWaiting(target.stream, last)) {
+  if (last !== undefined && isWaiting(target, last)) {
     recur(step, end.id, noted, dueAt, null)
     return
   }
-  const id = append(target, noted.own)
-  moveJob(target, { kind: 'arrival', entry: noted.own, from: end.id, entryId: id, recurs })
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
-  if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
+  const arrived = admit(target, noted.own, { from: end.id, recurs, expires: ttl !== null })
+  if (isError(arrived)) {
+    putOff(step, end.id, dueAt)
+    return
+  }
+  if (ttl !== null) setEnd(target.stream, arrived.entryId, at.now + ttl, 'expires')
   trimAndReschedule(target)
-  if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : id)
+  if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : arrived)
   else if (stays) ends.set(end.id, at.now + REFUSED_RETRY_MS, 'expires')
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')
+}
+
+function putOff({ stream, at }: DeliveryStep, id: StreamId, dueAt: Ms): void {
+  const wait = Math.min(Math.max(at.now - dueAt, REFUSED_RETRY_MS), REFUSED_WAIT_MAX)
+  setEnd(stream, id, at.now + wait, 'arrives')
+  if (at.counters !== null) at.counters.refused += 1
 }
 
 /** @param arrived the new entry, if the next arrival depends on it */
@@ -207,9 +225,9 @@ function recur(
   id: StreamId,
   { own, notes }: Noted,
   last: Ms,
-  arrived: StreamId | null,
+  arrived: JobLocation | null,
 ): void {
-  const noted = { own, notes: arrived ? new Map(notes).set('@last', formatId(arrived)) : notes }
+  const noted = { own, notes: arrived ? new Map(notes).set('@last', locationText(arrived)) : notes }
   const interval = intervalOf(notes.get('@rule') ?? '')
   if (interval !== null && isValidInterval(interval)) {
     plan(step, id, noted, nextByInterval(last, interval, step.at.now))

@@ -7,7 +7,7 @@ import { lagOf } from '../groups/lag.ts'
 import { type IdRange, skipsWithin } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
-import { readyCountOf } from './allowance.ts'
+import { dueCountOf } from './allowance.ts'
 import { deadLetterKeyOf } from './companions.ts'
 
 export type Lag = (name: string, group: Group) => number | bigint
@@ -72,7 +72,7 @@ export function figuresOf(
   now: Ms,
   next = stream.idAfter(group.lastId),
 ): GroupFigures {
-  const ready = readyCountOf(group, now)
+  const ready = dueCountOf(group, now)
   const readyInLanes = group.management?.lanes?.readyCount ?? 0
   const deadKey = deadLetterKeyOf(key, name, group)
   const dead = deadKey === null ? null : state.peek(deadKey)

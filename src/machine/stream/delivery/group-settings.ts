@@ -28,6 +28,9 @@ type NamesOf<T> = { [K in keyof GroupSettings]: GroupSettings[K] extends T ? K :
 export type NumberSetting = NamesOf<number>[keyof GroupSettings]
 export type TextSetting = NamesOf<string>[keyof GroupSettings]
 
+/** The end of a pause that lasts until it is lifted. */
+export const FOR_EVER: Ms = Number.MAX_SAFE_INTEGER
+
 const DAY_MS: Ms = 24 * 60 * 60 * 1000
 const COUNT_MAX = 0xffff_ffff
 

@@ -7,10 +7,18 @@
 //
 // A pending entry that the group comes to again after XGROUP SETID is `repeated`. It stays active until its delivery
 // ends, and is then held (seeking.ts).
+//
+// In a group that takes turns (tenants/turns.ts), each row also names its tenant, and a ready entry waits in that
+// tenant's line. An entry without the field then has a row too, but is in no lane, and so is never held.
 
 import type { IdSeries } from '../../../base/id-series.ts'
+import { halfSip } from '../../encoding/half-sip.ts'
+import { PENDING_OWNER, PENDING_TIME } from '../groups/pending.ts'
 import { type FixedRows, ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import type { Tenant } from '../tenants/tenant.ts'
+import type { Turns } from '../tenants/turns.ts'
+import { type EntryFields, findValue } from './notes.ts'
 
 /** By their numbers in snapshots. */
 const STATES = ['held', 'ready', 'taken', 'repeated'] as const
@@ -23,10 +31,16 @@ function isPendingState(state: LaneState): boolean {
 const HASH = ID_WORDS
 const STATE = ID_WORDS + 1
 export const LANE_WORDS = ID_WORDS + 2
+/** The word of the state has a flag above these bits, and then the number of the tenant. */
+const STATE_BITS = 3
+const WITHOUT_LANE = 4
+const TENANT_SHIFT = 3
 
 export class Lanes {
   /** The key of the hash, so that producers cannot choose values that share a lane. */
   readonly secret: readonly [number, number]
+  /** Null: all ready entries are delivered in the order of their IDs. */
+  turns: Turns | null = null
   /** ID, hash, state. */
   #byId = new Rows(LANE_WORDS)
   /** Timed rows with the hash in place of the time. */
@@ -45,7 +59,7 @@ export class Lanes {
   }
 
   get readyCount(): number {
-    return this.#ready.size
+    return this.turns?.linedCount ?? this.#ready.size
   }
 
   /** The lowest ID in any lane, or null. */
@@ -93,7 +107,35 @@ export class Lanes {
   }
 
   #stateHere(): LaneState {
-    return STATES[this.#byId.word(STATE)] as LaneState
+    return STATES[this.#byId.word(STATE) & STATE_BITS] as LaneState
+  }
+
+  #setStateHere(state: LaneState): void {
+    this.#byId.setWord(STATE, (this.#byId.word(STATE) & ~STATE_BITS) | STATES.indexOf(state))
+  }
+
+  #hashHere(): number | null {
+    return (this.#byId.word(STATE) & WITHOUT_LANE) === 0 ? this.#byId.word(HASH) : null
+  }
+
+  #numberHere(): number {
+    return this.#byId.word(STATE) >>> TENANT_SHIFT
+  }
+
+  #tenantHere(): Tenant {
+    return this.turns?.numbered(this.#numberHere()) as Tenant
+  }
+
+  /** The group must take turns. A pending entry without a row belongs to the tenant without a name. */
+  tenantOf(id: StreamId): Tenant {
+    return this.turns?.numbered(this.#byId.seek(id) ? this.#numberHere() : 0) as Tenant
+  }
+
+  /** The entry `id`, which is under the cursor, becomes ready, or with -1 is so no longer. */
+  #countReadyHere(id: StreamId, change: number): void {
+    if (this.turns !== null) this.turns.countLined(this.#tenantHere(), id, change)
+    else if (change > 0) this.#ready.place(id)
+    else if (this.#ready.seek(id)) this.#ready.remove()
   }
 
   /** The lowest ID of a lane; null: the lane is empty. */
@@ -103,13 +145,15 @@ export class Lanes {
     return rows.valid && rows.word(1) === hash ? rows.id() : null
   }
 
-  /** @returns false: the entry is in a lane already, and stays as it is */
-  add(id: StreamId, hash: number, state: LaneState): boolean {
+  /** @param hash null: the entry has no order @returns false: the entry is in a lane already, and stays as it is */
+  add(id: StreamId, hash: number | null, state: LaneState, tenantNumber = 0): boolean {
     if (!this.#byId.place(id)) return false
-    this.#byId.setWord(HASH, hash)
-    this.#byId.setWord(STATE, STATES.indexOf(state))
-    this.#byLane.placeTimed(0, hash, id)
-    if (state === 'ready') this.#ready.place(id)
+    const marks = (tenantNumber << TENANT_SHIFT) | (hash === null ? WITHOUT_LANE : 0)
+    this.#byId.setWord(HASH, hash ?? 0)
+    this.#byId.setWord(STATE, marks | STATES.indexOf(state))
+    if (hash !== null) this.#byLane.placeTimed(0, hash, id)
+    this.turns?.countRow(this.#tenantHere(), 1)
+    if (state === 'ready') this.#countReadyHere(id, 1)
     if (isPendingState(state)) this.#taken += 1
     return true
   }
@@ -118,28 +162,29 @@ export class Lanes {
   take(id: StreamId): void {
     const state = this.stateOf(id)
     if (state === null || isPendingState(state)) return
-    this.#byId.setWord(STATE, STATES.indexOf('taken'))
+    this.#setStateHere('taken')
     this.#taken += 1
-    if (this.#ready.seek(id)) this.#ready.remove()
+    if (state === 'ready') this.#countReadyHere(id, -1)
   }
 
   /** The group has come to a pending entry again. */
   repeat(id: StreamId): void {
-    if (this.#byId.seek(id)) this.#byId.setWord(STATE, STATES.indexOf('repeated'))
+    if (this.#byId.seek(id)) this.#setStateHere('repeated')
   }
 
   /** The delivery of the repeated entry `id` has ended. It waits for its turn, and the lowest ID becomes ready. */
   requeue(id: StreamId): void {
     this.#byId.seek(id)
-    this.#byId.setWord(STATE, STATES.indexOf('held'))
+    this.#setStateHere('held')
     this.#taken -= 1
-    this.#advance(this.#byId.word(HASH))
+    const hash = this.#hashHere()
+    this.#release(hash === null ? id : this.headOf(hash))
   }
 
   forgetRepeats(): void {
     const rows = this.#byId
     for (rows.first(); rows.valid; rows.next())
-      if (this.#stateHere() === 'repeated') rows.setWord(STATE, STATES.indexOf('taken'))
+      if (this.#stateHere() === 'repeated') this.#setStateHere('taken')
   }
 
   get hasRepeated(): boolean {
@@ -152,20 +197,21 @@ export class Lanes {
   remove(id: StreamId): boolean {
     const state = this.stateOf(id)
     if (state === null) return false
-    const hash = this.#byId.word(HASH)
+    const [hash, tenant] = [this.#hashHere(), this.#tenantHere()]
+    if (state === 'ready') this.#countReadyHere(id, -1)
     this.#byId.remove()
-    if (this.#byLane.seekTimed(0, hash, id)) this.#byLane.remove()
+    if (hash !== null && this.#byLane.seekTimed(0, hash, id)) this.#byLane.remove()
     if (isPendingState(state)) this.#taken -= 1
-    if (state === 'ready' && this.#ready.seek(id)) this.#ready.remove()
-    if (state !== 'held') this.#advance(hash)
+    if (hash !== null && state !== 'held') this.#release(this.headOf(hash))
+    this.turns?.countRow(tenant, -1)
     return true
   }
 
-  #advance(hash: number): void {
-    const head = this.headOf(hash)
+  /** Makes the first entry of a lane ready if it is held. */
+  #release(head: StreamId | null): void {
     if (head === null || this.stateOf(head) !== 'held') return
-    this.#byId.setWord(STATE, STATES.indexOf('ready'))
-    this.#ready.place(head)
+    this.#setStateHere('ready')
+    this.#countReadyHere(head, 1)
   }
 
   /** New lanes with the entries up to `last` as they are, and the others only if they are pending. */
@@ -174,10 +220,49 @@ export class Lanes {
     const rows = this.#byId
     if (last !== null)
       for (rows.first(); rows.valid && compareIds(rows.id(), last) <= 0; rows.next())
-        lanes.add(rows.id(), rows.word(HASH), this.#stateHere())
+        lanes.add(rows.id(), this.#hashHere(), this.#stateHere(), this.#numberHere())
     for (pending.first(); pending.valid; pending.next())
-      if (rows.seek(pending.id())) lanes.add(pending.id(), rows.word(HASH), 'taken')
+      if (rows.seek(pending.id()))
+        lanes.add(pending.id(), this.#hashHere(), 'taken', this.#numberHere())
+    if (this.turns !== null) lanes.takeTurns(this.turns.copy(), pending)
+    lanes.turns?.fileAll()
     return lanes
+  }
+
+  /** Whether `turns` has the tenant of each row. Without turns, no row may have one. */
+  fits(turns: Turns | null): boolean {
+    const rows = this.#byId
+    for (rows.first(); rows.valid; rows.next()) {
+      const isKnown =
+        turns === null
+          ? rows.word(STATE) <= STATE_BITS
+          : turns.numbered(this.#numberHere()) !== undefined
+      if (!isKnown) return false
+    }
+    return turns === null || turns.numbered(0) !== undefined
+  }
+
+  /** Hands the ready entries to `turns`, which must fit and have counted no row yet. */
+  takeTurns(turns: Turns, pending: Rows): void {
+    const rows = this.#byId
+    this.turns = turns
+    this.#ready = new Rows(ID_WORDS)
+    turns.countAll(() => {
+      for (rows.first(); rows.valid; rows.next()) {
+        turns.countRow(this.#tenantHere(), 1)
+        if (this.#stateHere() === 'ready') this.#countReadyHere(rows.id(), 1)
+      }
+      for (pending.first(); pending.valid; pending.next())
+        this.countPendingHere(pending, pending.id(), 1)
+    })
+  }
+
+  /** Tells the turns of the entry `id`, which is under the cursor of `pending`: it has got its owner and time, or with -1 loses them. */
+  countPendingHere(pending: Rows, id: StreamId, change: number): void {
+    const { turns } = this
+    if (turns === null) return
+    if (pending.word(PENDING_OWNER) !== 0) turns.countRunning(this.tenantOf(id), change)
+    else turns.countRetry(this.tenantOf(id), id, pending.wide(PENDING_TIME), change)
   }
 
   /** Visits the IDs of all lanes. `visit` must not use the lanes. */
@@ -193,28 +278,40 @@ export class Lanes {
     isPending: boolean,
     mayRepeat: boolean,
   ): string | null {
-    const state = STATES[number]
-    const isKnown = state !== undefined && (mayRepeat || state !== 'repeated')
+    const state = STATES[number & STATE_BITS] as LaneState
+    const isKnown = number < 2 ** 31 && (mayRepeat || state !== 'repeated')
     if (!isKnown || isPendingState(state) !== isPending)
       return 'the taken entries of lanes are the pending ones'
-    return this.add(id, hash, state) ? null : 'an entry is in one lane'
+    const lane = (number & WITHOUT_LANE) === 0 ? hash : null
+    if (lane === null && state === 'held') return 'an entry is held by its lane'
+    return this.add(id, lane, state, number >>> TENANT_SHIFT) ? null : 'an entry is in one lane'
   }
 
   cut(): FixedRows {
     return this.#byId.cut()
   }
 
-  copy(): Lanes {
+  /** @param pending of the copy's group */
+  copy(pending: Rows): Lanes {
     const lanes = new Lanes(this.secret)
     lanes.#byId = this.#byId.copy()
     lanes.#byLane = this.#byLane.copy()
     lanes.#ready = this.#ready.copy()
     lanes.#taken = this.#taken
+    if (this.turns !== null) lanes.takeTurns(this.turns.copy(), pending)
     return lanes
   }
 
   memoryBytes(): number {
-    const ready = rowsBytes(this.#ready.size, ID_WORDS)
+    const ready = rowsBytes(this.readyCount, ID_WORDS) + (this.turns?.memoryBytes() ?? 0)
     return rowsBytes(this.#byId.size, LANE_WORDS + TIMED_WORDS) + ready
   }
+}
+
+/** @returns null: the entry has no such field, and so no order */
+export function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
+  const at = findValue(fields, name)
+  if (at < 0) return null
+  const { bytes, bounds } = fields
+  return halfSip(secret[0], secret[1], bytes, bounds[at] as number, bounds[at + 1] as number)
 }

@@ -45,7 +45,8 @@ export function runsAlone(group: Group, id: StreamId, at: ApplyContext): boolean
 
 /** Whether the entry that is first in line must be delivered alone. */
 export function goesAlone(group: Group, at: ApplyContext): boolean {
-  const first = managementOf(group, at) === null ? null : group.order.firstReady(at.now)
+  if (managementOf(group, at) === null) return false
+  const first = group.turns === null ? group.order.firstReady(at.now) : group.turns.peek()
   return first !== null && isLastAttempt(group, first, at)
 }
 

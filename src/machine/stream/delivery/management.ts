@@ -6,12 +6,14 @@
 //   finished := 3, histories
 //   detailed := 4, histories, each followed by its starts and its error     (replaces `failing` from level 15 on)
 //   renewals := 5, rows                                                     (from level 15 on)
+//   turns    := 6, a part of tenants/turns.ts                               (from level 16 on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { FAILURES_LEVEL, type Level } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import {
+  partsOfCut,
   partsOfList,
   partsOfRows,
   readId,
@@ -23,6 +25,7 @@ import { Glob } from '../../glob.ts'
 import type { MatchBudget } from '../../glob-piece.ts'
 import type { Rows } from '../rows.ts'
 import { MIN_ID, type StreamId } from '../stream-id.ts'
+import { Turns } from '../tenants/turns.ts'
 import {
   Attempts,
   hasDetails,
@@ -35,8 +38,6 @@ import { type GroupSettings, readSettings, writeSettings } from './group-setting
 import { LANE_WORDS, Lanes } from './lanes.ts'
 import { RENEWAL_WORDS, Renewals } from './renewals.ts'
 
-/** `pausedUntil` of a group that is paused until it is told to go on. */
-export const FOR_EVER: Ms = Number.MAX_SAFE_INTEGER
 const OVERHEAD_BYTES = 512
 
 const HEAD = 0
@@ -45,6 +46,7 @@ const FAILING = 2
 const FINISHED = 3
 const DETAILED = 4
 const RENEWALS = 5
+const TURNS = 6
 
 export class Management {
   settings: GroupSettings
@@ -95,12 +97,13 @@ export class Management {
     return OVERHEAD_BYTES + rows + bytes + failing.errorBytes
   }
 
-  copy(): Management {
+  /** @param pending of the copy's group */
+  copy(pending: Rows): Management {
     const copy = new Management(this.settings)
     copy.pausedUntil = this.pausedUntil
     copy.debt = this.debt
     copy.searchedTo = this.searchedTo
-    copy.lanes = this.lanes?.copy() ?? null
+    copy.lanes = this.lanes?.copy(pending) ?? null
     copy.attempts = this.attempts.copy()
     copy.renewals = this.renewals?.copy() ?? null
     return copy
@@ -114,6 +117,7 @@ export class Management {
   *#parts(withDetails: boolean): SnapshotParts {
     const { settings, pausedUntil, debt, searchedTo, lanes } = this
     const rows = lanes?.cut()
+    const turns = lanes?.turns?.cut()
     const renewals = withDetails ? this.renewals?.cut() : undefined
     const failing = this.attempts.failing.all()
     const finished = this.attempts.finished.all()
@@ -129,6 +133,7 @@ export class Management {
     else yield* partsOfList(FAILING, failing, writeHistory)
     yield* partsOfList(FINISHED, finished, writeHistory)
     if (renewals !== undefined) yield* partsOfRows(RENEWALS, renewals)
+    if (turns !== undefined) yield* partsOfCut(TURNS, turns)
   }
 }
 
@@ -144,21 +149,48 @@ function readHead(reader: Reader): Management | string {
   return isDebtValid ? management : 'a rate is not exceeded'
 }
 
-/**
- * Reads one part.
- *
- * @param before    the result for the part before; null: this is the first one
- * @param pending   the group's pending entries
- * @param isShared  what level 15 brings is known: repeated entries in lanes, detailed histories, and renewals
- * @returns what was read so far, or what is wrong
- */
-export function readManagement(
+/** Reads the parts of a cut. */
+export class ManagementBuilder {
+  /** What level 15 brings is known: repeated entries in lanes, detailed histories, and renewals. */
+  isShared = true
+  knowsTenants = true
+  #management: Management | null = null
+  #turns: Turns | null = null
+
+  /** @param pending the group's pending entries @returns what is wrong with the part, or null */
+  read(reader: Reader, pending: Rows): string | null {
+    const tag = reader.u8()
+    const before = this.#management
+    if (before !== null && tag === TURNS && this.knowsTenants) {
+      const turns = Turns.read(reader, this.#turns)
+      if (typeof turns === 'string') return turns
+      this.#turns = turns
+      return null
+    }
+    const management = readPart(reader, tag, before, pending, this.isShared)
+    if (typeof management === 'string') return management
+    this.#management = management
+    return null
+  }
+
+  finish(pending: Rows): Management | string {
+    const [management, turns] = [this.#management, this.#turns]
+    if (management === null) return 'a managed group has settings'
+    const { lanes } = management
+    if (!(lanes?.fits(turns) ?? turns === null)) return 'the entries of lanes have known tenants'
+    if (turns !== null) lanes?.takeTurns(turns, pending)
+    return management
+  }
+}
+
+/** @param before the result for the part before @returns what was read so far, or what is wrong */
+function readPart(
   reader: Reader,
+  tag: number,
   before: Management | null,
   pending: Rows,
   isShared: boolean,
 ): Management | string {
-  const tag = reader.u8()
   if (before === null) return tag === HEAD ? readHead(reader) : 'the settings of a group come first'
   const { lanes, attempts } = before
   if (tag === LANES && lanes !== null) {

@@ -11,13 +11,13 @@ import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
+import { beginTurns } from '../tenants/configuring.ts'
 import { companionOf, noCompanion, ownDeadLetter } from './companions.ts'
-import { hashOf } from './delivery-filter.ts'
 import { NO_DEBT } from './delivery-rate.ts'
-import { DEFAULT_SETTINGS, type GroupSettings } from './group-settings.ts'
+import { DEFAULT_SETTINGS, FOR_EVER, type GroupSettings } from './group-settings.ts'
 import { HOLDER_BYTES, INDEXED_BYTES } from './growth.ts'
-import { Lanes } from './lanes.ts'
-import { FOR_EVER, Management } from './management.ts'
+import { hashOf, Lanes } from './lanes.ts'
+import { Management } from './management.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
 
 const orderInUse = fail('ERR ORDERBY can only change while nothing is pending')
@@ -120,6 +120,7 @@ export function manageGroup(
   state.shared.strain += management === null ? group.releasedCount * ROW_WORK : 0
   if (management === null) stream.queue?.forgetGroup(name)
   stream.groups.manage(name, group, management)
+  beginTurns(stream, group)
   state.alarms.advance(key, at.now)
   state.wake(key)
   state.notify(EVENT.STREAM, 'xgroup-cfgset', key)

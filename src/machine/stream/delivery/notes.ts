@@ -99,8 +99,12 @@ function bufferFor(size: number): Buffer {
 }
 
 /** Valid until the next call. */
-export function withNotes({ bytes, bounds }: EntryFields, notes: Notes): EntryFields {
-  const words = [...notes, [COUNT, String(notes.size)]].flat()
+export function withNotes(entry: EntryFields, notes: Notes): EntryFields {
+  return withFields(entry, [...notes, [COUNT, String(notes.size)]].flat())
+}
+
+/** Valid until the next call. @param words further names and values, as latin1 text */
+export function withFields({ bytes, bounds }: EntryFields, words: readonly string[]): EntryFields {
   let size = words.reduce((sum, word) => sum + word.length, 0)
   for (let i = 0; i < bounds.length; i += 2)
     size += (bounds[i + 1] as number) - (bounds[i] as number)

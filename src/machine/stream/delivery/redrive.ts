@@ -1,5 +1,6 @@
 // Gives dead letters back to the group that has failed them (XGROUP REDRIVE).
 
+import { TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
@@ -7,6 +8,8 @@ import type { Group } from '../groups/group.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.ts'
+import { noteEntered } from '../tenants/backlogs.ts'
+import { tenantOf } from '../tenants/names.ts'
 import { deadLetterKeyOf } from './companions.ts'
 import { deliveryOf } from './due-entries.ts'
 import { PENDING_BYTES } from './growth.ts'
@@ -131,6 +134,7 @@ export function redrive(
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
     const entryId = append(step, own)
+    if (at.level >= TENANTS_LEVEL) noteEntered(stream, tenantOf(own))
     const diedAs = notes === undefined ? null : idOf(notes, '@id')
     moveJob(step, { kind: 'retry', groupName: name, entry: own, from: id, entryId, diedAs })
     isInReplay ||= diedAs !== null && compareIds(diedAs, group.lastId) > 0

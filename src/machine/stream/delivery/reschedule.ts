@@ -7,6 +7,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
+import { refillDrained } from '../tenants/window.ts'
 import { opensAt } from './allowance.ts'
 import { UNPLANNED } from './deadlines.ts'
 import { firstLease, futureLease } from './leases.ts'
@@ -85,6 +86,7 @@ export function trimAndReschedule(step: DeliveryStep, group: Group | null = null
     budget.spend()
   }
   state.alarms.advance(key, streamAlarmAt(stream, at.now))
+  if (stream.queue?.tenants) refillDrained(step)
 }
 
 /** A group was created, destroyed or moved, so references have changed without `settle`. */

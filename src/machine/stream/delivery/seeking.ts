@@ -12,7 +12,7 @@ import { FENCE_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, type StreamId } from '../stream-id.ts'
+import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { settle } from './settle.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
 
@@ -48,6 +48,9 @@ export function seek(step: DeliveryStep, group: Group, id: StreamId): void {
   // A seek back skips nothing, also when it is repeated. So earlier entries that still wait for their keys stay.
   const isBack = compareIds(id, group.lastId) <= 0 && compareIds(id, stream.lastId) < 0
   stream.groups.place(group, id, isBack)
+  const [turns, tenants] = [group.turns, stream.queue?.tenants]
+  if (turns && tenants)
+    turns.skipsTo = compareIds(id, stream.lastId) < 0 ? MIN_ID : tenants.lastBacklogId
   const { pending } = group
   const failed: StreamId[] = []
   for (pending.seek(id); pending.valid; pending.next())

@@ -78,6 +78,7 @@ export class SeriesAcks {
     if (queue?.renewals.hasAnyOf(series) || delivery?.ends.hasAnyOf(series)) return true
     if (management === null) return false
     const { settings, lanes, renewals, attempts } = management
+    if (this.#group.turns !== null) return true
     if (settings.history > 0 || lanes?.hasAnyOf(series) || renewals?.hasAnyOf(series)) return true
     return attempts.failing.hasAnyOf(series)
   }

@@ -27,6 +27,7 @@ import {
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { LINED_BYTES_MAX, LINED_MAX } from '../tenants/lining.ts'
 import { foreseeAlone, Removals } from './removals.ts'
 import { StoredRun } from './stored-run.ts'
 
@@ -342,8 +343,8 @@ function foreseeKnown(
   const foresee = noAck ? foreseeRemoval : foreseeEntry
   if (minIdle !== null)
     for (const { id } of group.order.leases(0, now - minIdle, most)) foresee(stream, id)
-  // Backoffs end in any order.
-  for (const id of group.order.ready(now, most))
+  // Backoffs end in any order, and so do turns.
+  for (const id of group.turns?.upcoming(now, most) ?? group.order.ready(now, most))
     if (noAck) foreseeRemoval(stream, id)
     else foreseeAlone(stream.runs, id)
   for (const id of lanes?.ready(most) ?? []) foresee(stream, id)
@@ -364,6 +365,10 @@ function foreseeNew(
   const passes =
     management !== null && (management.lanes !== null || management.settings.filterField !== '')
   const more = passes || stream.lineage.skips.size > 0 ? limits.deliveryTasksMax : 0
+  if (group.turns !== null && from !== null) {
+    stream.foresee({ from, count: LINED_MAX + 1, bytesMax: LINED_BYTES_MAX })
+    return
+  }
   const takesOutlines = !asked && management === null && stream.delivery === null
   if (from !== null) stream.foresee({ from, count: count + more, bytesMax, takesOutlines })
 }

@@ -2,7 +2,7 @@
 
 import type { Reader } from '../../../base/bytes.ts'
 import { type Builder, flawAtEnd } from '../../encoding/part.ts'
-import { type Management, readManagement } from '../delivery/management.ts'
+import { ManagementBuilder } from '../delivery/management.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { type Consumer, Group } from './group.ts'
 import { MARK_ENTRIES_READ, MARK_MANAGED, MARK_RELEASES } from './group-cut.ts'
@@ -20,9 +20,7 @@ export class GroupBuilder implements Builder<Group> {
   #rowsMissing = 0
   #nextRelease = 1
   #isManaged = false
-  /** See `readManagement`. */
-  mayRepeat = true
-  #management: Management | null = null
+  readonly management = new ManagementBuilder()
   /** ID of the last row that was read; null: none. */
   #last: StreamId | null = null
 
@@ -30,7 +28,8 @@ export class GroupBuilder implements Builder<Group> {
     const hasHead = this.#group !== null
     const group = this.#group ?? this.#readHead(reader)
     const isWhole = hasHead && this.#consumersMissing === 0 && this.#rowsMissing === 0
-    if (isWhole && this.#isManaged) return this.#readManagement(reader, group)
+    if (isWhole && this.#isManaged)
+      return this.management.read(reader, group.pending) ?? flawAtEnd(reader)
     const consumers = reader.things32(CONSUMER_BYTES_MIN)
     let flaw: string | null = null
     for (let i = 0; i < consumers && flaw === null; i += 1) flaw = this.#readConsumer(reader, group)
@@ -39,13 +38,6 @@ export class GroupBuilder implements Builder<Group> {
     this.#consumersMissing -= consumers
     this.#rowsMissing -= rows
     return flaw ?? flawAtEnd(reader)
-  }
-
-  #readManagement(reader: Reader, group: Group): string | null {
-    const management = readManagement(reader, this.#management, group.pending, this.mayRepeat)
-    if (typeof management === 'string') return management
-    this.#management = management
-    return flawAtEnd(reader)
   }
 
   #readConsumer(reader: Reader, group: Group): string | null {
@@ -106,8 +98,10 @@ export class GroupBuilder implements Builder<Group> {
       return 'a count of entries is within its limit'
     if (this.#consumersMissing !== 0) return 'a group has all its consumers'
     if (this.#rowsMissing !== 0) return 'a group has all its pending entries'
-    if (this.#isManaged && this.#management === null) return 'a managed group has settings'
-    if (this.#isManaged) group.manage(this.#management)
+    if (!this.#isManaged) return group
+    const management = this.management.finish(group.pending)
+    if (typeof management === 'string') return management
+    group.manage(management)
     return group
   }
 }

@@ -1,10 +1,10 @@
 // Gives a live group the settings and the unsettled entries of its old copy (join.ts).
 
-import { hashOf } from '../delivery/delivery-filter.ts'
-import { Lanes } from '../delivery/lanes.ts'
+import { hashOf, Lanes } from '../delivery/lanes.ts'
 import { Management } from '../delivery/management.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { enterLine } from '../tenants/lining.ts'
 import type { Consumer, Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import { PENDING_COUNT } from './pending.ts'
@@ -58,6 +58,7 @@ function enterLane(stream: Stream, group: Group, id: StreamId): 'ready' | 'held'
   if (management === null || management.lanes === null) return null
   const { lanes, settings } = management
   const entry = stream.get(id)
+  if (entry !== null && group.turns !== null) return enterLine(stream, group, id, entry)
   const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
   if (hash === null) return null
   const state = lanes.headOf(hash) === null ? 'ready' : 'held'

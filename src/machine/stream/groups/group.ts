@@ -15,6 +15,7 @@ import type { RateMeter } from '../../queue-monitor/rate-meter.ts'
 import type { Management } from '../delivery/management.ts'
 import { ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import type { Half, StreamId } from '../stream-id.ts'
+import type { Turns } from '../tenants/turns.ts'
 import type { DeliveryOrder } from './delivery-order.ts'
 import { GroupCut } from './group-cut.ts'
 import { decrement, increment } from './lag.ts'
@@ -133,7 +134,7 @@ export class Group implements Referring {
     const copy = new Group(this.lastId, this.entriesRead, this.#nextRelease, this.pending.copy())
     copy.#index = this.#index?.copy() ?? null
     copy.#released = this.#released
-    copy.management = this.management?.copy() ?? null
+    copy.management = this.management?.copy(copy.pending) ?? null
     copy.#numbered = this.#numbered.map(consumer => consumer?.copy() ?? null)
     copy.#freeNumbers = this.#freeNumbers.slice()
     for (const consumer of copy.#numbered)
@@ -147,6 +148,11 @@ export class Group implements Referring {
 
   consumer(name: string): Consumer | null {
     return this.#consumers.get(name) ?? null
+  }
+
+  /** Null: the group does not tell tenants apart. */
+  get turns(): Turns | null {
+    return this.management?.lanes?.turns ?? null
   }
 
   get releasedCount(): number {
@@ -198,7 +204,7 @@ export class Group implements Referring {
     for (const id of ids) {
       pending.seek(id)
       this.#leaveHere(id)
-      this.#setReleased(pending.wide(PENDING_COUNT), 0)
+      this.#setReleased(id, pending.wide(PENDING_COUNT), 0)
       this.#index?.add(id, 0, pending.wide(PENDING_TIME))
     }
     if (pending.size >= INDEXED_MIN) this.#indexed()
@@ -339,7 +345,7 @@ export class Group implements Referring {
     const { pending } = this
     this.#changeAllOf(consumer, id => {
       this.#leaveHere(id)
-      this.#setReleased(decrement(pending.wide(PENDING_COUNT)), 0)
+      this.#setReleased(id, decrement(pending.wide(PENDING_COUNT)), 0)
       this.#index?.add(id, 0, pending.wide(PENDING_TIME))
       pending.next()
     })
@@ -403,11 +409,13 @@ export class Group implements Referring {
     pending.setWide(PENDING_TIME, time)
     pending.setWide(PENDING_COUNT, count)
     this.#joinIndexHere(id)
+    this.management?.lanes?.countPendingHere(pending, id, 1)
   }
 
   /** Takes the entry `id`, which is under the cursor, from its owner or from the released ones. */
   #leaveHere(id: StreamId): void {
     this.#leaveIndexHere(id)
+    this.management?.lanes?.countPendingHere(this.pending, id, -1)
     const owner = this.ownerHere()
     if (owner === null) this.#released -= 1
     else owner.pendingCount -= 1
@@ -438,7 +446,7 @@ export class Group implements Referring {
    */
   releaseHere(id: StreamId, count: Half, retryAt: Ms = 0): void {
     this.#leaveHere(id)
-    this.#setReleased(count, retryAt)
+    this.#setReleased(id, count, retryAt)
     this.#joinIndexHere(id)
   }
 
@@ -447,17 +455,18 @@ export class Group implements Referring {
     const isNew = this.pending.place(id)
     assert(isNew, 'the entry was not pending')
     this.#becamePending(id)
-    this.#setReleased(count, 0)
+    this.#setReleased(id, count, 0)
     this.#joinIndexHere(id)
   }
 
-  #setReleased(count: Half, retryAt: Ms): void {
+  #setReleased(id: StreamId, count: Half, retryAt: Ms): void {
     const place = Math.min(this.#nextRelease, PLACE_MAX)
     this.#released += 1
     this.pending.setWord(PENDING_OWNER, 0)
     this.pending.setWide(PENDING_TIME, retryAt === 0 ? place : RETRY_BASE + retryAt)
     this.pending.setWide(PENDING_COUNT, count)
     if (retryAt === 0) this.#nextRelease = place + 1
+    this.management?.lanes?.countPendingHere(this.pending, id, 1)
   }
 
   /** The delivery count of the entry under the cursor plus one, up to its maximum. */

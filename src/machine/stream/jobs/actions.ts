@@ -13,6 +13,7 @@ import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { remove } from '../delivery/target.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds } from '../stream-id.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
 import { WORKERS } from './format.ts'
 import type { FoundJob, JobQueue, JobSelector } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
@@ -116,6 +117,8 @@ export function removeEntry(
       queueStateOf(step.stream).renewals.noteRemoval(group, entryId)
     else settle(step, group, entryId)
   }
+  // The leader deletes a backlog that is empty.
+  if (tenantAt(location) !== null) step.state.alarms.advance(step.key, at.now)
   if (location === 'queue') removeFromFurtherGroups(step, entryId)
   entriesRemoved(step)
 }

@@ -6,8 +6,8 @@ import { type ApplyContext, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { array, fail, ONE, type Reply, text, ZERO } from '../../replies/reply.ts'
 import { Text } from '../../string/text.ts'
-import { locationText } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
+import { locationReply, locationText } from './location-text.ts'
 import { locationIn, type NewJob, periodsOf } from './new-job.ts'
 import { setText } from './queue-keys.ts'
 import { idKeyOf, recordKeyOf } from './record.ts'
@@ -36,7 +36,7 @@ export function addOnce(
   at: ApplyContext,
   append: () => Reply,
 ): Reply {
-  const { key, id, dueAt } = job
+  const { key, id } = job
   if (id === '') return needsId
   if (recordKeyOf(key, id) === null)
     return at.level < SHARED_QUEUES_LEVEL ? noRecordKey : unfitId(key, id)
@@ -48,12 +48,12 @@ export function addOnce(
   const table = JobTable.of(state, key)
   const former = table?.find(id) ?? null
   if (former !== null && isTakenIn(state, key, former))
-    return array([text(locationText(former.first)), ONE])
+    return array([locationReply(former.first), ONE])
   const added = append()
   if (added.kind !== 'id') return added
   // The former job must not be found again once the strings have expired.
   if (table !== null) forgetInTable(table, former, at.now)
-  const location: JobLocation = { location: dueAt === null ? 'queue' : 'later', entryId: added.id }
+  const location: JobLocation = { location: job.location, entryId: added.id }
   const name = locationText(location)
   const { rememberMs, readyAt, takenUntil } = periodsOf(job, at)
   setText(state, idKey, new Text(name), takenUntil)

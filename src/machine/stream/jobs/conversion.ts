@@ -1,16 +1,18 @@
 // Lets a plain queue that holds no job give its name to a partitioned one, which takes over its groups and settings.
 
 import { isUtf8 } from 'node:buffer'
-import type { Level } from '../../../base/level.ts'
-import type { Ms } from '../../../base/types.ts'
+import { type Level, TENANTS_LEVEL } from '../../../base/level.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import type { KeyspaceShared } from '../../keys/keyspace-shared.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import { companionOf, deadLetterKeysOf, laterKeyOf } from '../delivery/companions.ts'
-import { FOR_EVER } from '../delivery/management.ts'
+import { FOR_EVER } from '../delivery/group-settings.ts'
 import { NO_RETENTION } from '../delivery/stream-delivery.ts'
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
+import { backlogCountOf } from '../tenants/backlogs.ts'
+import { settingsFor } from '../tenants/limits.ts'
 import { isConfigured, optionIn, QUEUE_GROUP } from './definition.ts'
 import { GROUPS_MAX, WORKERS } from './format.ts'
 import { givenKeepFinished } from './keeping.ts'
@@ -27,11 +29,13 @@ const FOREIGN_SETTINGS = [
 ] as const
 const DELETE_IT = 'or delete the queue'
 
-function groupObstacle(name: string, group: Group, now: Ms): string | null {
+function groupObstacle(name: string, group: Group, { now, level }: KeyspaceShared): string | null {
   const { management } = group
   const shown = utf8Of(name)
   if (group.referenceCount > 0) return `still has a job of the group ${shown}. Wait for it`
   if (management?.settings.rateCount) return 'has a rate. Lift that'
+  if (name === WORKERS && management?.settings.maxInFlight && level >= TENANTS_LEVEL)
+    return 'has maxRunning. Lift that'
   // The stored settings can only pause `workers`, and only until it is resumed.
   const pausedUntil = management?.pausedUntil ?? 0
   if (pausedUntil > now && (name !== WORKERS || pausedUntil !== FOR_EVER))
@@ -48,6 +52,9 @@ function groupObstacle(name: string, group: Group, now: Ms): string | null {
 function obstacleIn(state: Keyspace, key: string, stream: Stream | null): string | null {
   if (hasEntries(state, laterKeyOf(key)))
     return 'has delayed jobs or schedules. Wait for them or remove them'
+  if (backlogCountOf(state, key) > 0)
+    return 'has jobs in the backlogs of tenants. Wait for them or remove them'
+  if (stream?.queue?.tenants?.own.size) return 'has tenants with settings of their own. Reset those'
   const dead = [
     companionOf(key, `dead:${WORKERS}`),
     ...(stream ? deadLetterKeysOf(key, stream) : []),
@@ -59,7 +66,7 @@ function obstacleIn(state: Keyspace, key: string, stream: Stream | null): string
   if (stream.groups.size - Number(stream.groups.has(WORKERS)) > GROUPS_MAX)
     return `has over ${GROUPS_MAX} further groups. Delete some`
   for (const [name, group] of stream.groups) {
-    const obstacle = groupObstacle(name, group, state.shared.now)
+    const obstacle = groupObstacle(name, group, state.shared)
     if (obstacle !== null) return obstacle
   }
   return null
@@ -86,6 +93,7 @@ export function lastingSettingsOf(stream: Stream | null, level: Level): QueueSet
     retentionMs: maxAge > 0 ? maxAge : undefined,
     timeoutMs: queue?.timeout || undefined,
     paused: management?.pausedUntil === FOR_EVER || undefined,
+    tenants: settingsFor(queue?.tenants?.defaults ?? {}),
     groups: groups.managed.flatMap(([name]) => (name === WORKERS ? [] : utf8Of(name))),
   }
   for (const option of GROUP_OPTIONS)

@@ -27,6 +27,7 @@ import { Group } from '../groups/group.ts'
 import { addSkips } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
+import { configureDefaults } from '../tenants/configuring.ts'
 import { JOB_FIELDS, OPTION_BITS, WORKERS } from './format.ts'
 import { keepFinishedOf, limitsFor, maxLengthFor } from './keeping.ts'
 import {
@@ -184,12 +185,13 @@ export function configureQueue(
   isPartition: boolean,
 ): number | ErrorReply {
   const { stream } = step
-  const { timeoutMs, paused } = settings
+  const { timeoutMs, paused, maxRunning, tenants } = settings
   const given = fieldsOf(settings)
   const groups = [...new Set(settings.groups?.map(latin1Of))]
     .filter(name => name !== WORKERS && settingsOf(stream, name) === undefined)
     .map(name => groupChange(stream, name, QUEUE_GROUP))
   const workers = { ...(settingsOf(stream, WORKERS) ?? QUEUE_GROUP), ...given }
+  if (maxRunning !== undefined) workers.maxInFlight = maxRunning
   groups.push(groupChange(stream, WORKERS, workers, paused))
   const kept = limitsFor(stream, settings, step.at.level)
   const retention = kept ?? (isPartition ? KEEPS_NONE : {})
@@ -198,6 +200,7 @@ export function configureQueue(
   for (const field of [...Object.keys(given), ...(kept === null ? [] : ['maxLength'])])
     queueStateOf(stream).pin(field)
   if (timeoutMs !== undefined) queueStateOf(stream).storeTimeout(timeoutMs)
+  if (tenants !== undefined) configureDefaults(step, tenants)
   return deleted
 }
 

@@ -7,9 +7,13 @@ import { finishedTo } from '../join-plan.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
+import { anonymousId } from '../tenants/names.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
 import { WORKERS } from './format.ts'
 import type { JobLocation } from './job-record.ts'
+import { locationText } from './location-text.ts'
 import { hasPassed, inspectStreamAt } from './queue-keys.ts'
+import { JobTable } from './table/job-table.ts'
 import type { Origin } from './trail.ts'
 
 /** A job that has died and was retried more often than half of this is not followed. */
@@ -21,6 +25,26 @@ export const LETTER_BYTES_MAX = 1024 * 1024
 export const lostTrack = fail(
   'ERR the job needs an id: it has left this entry, and the queue cannot tell where it is now. Name it by its id, or by the entry that a list of the jobs shows',
 )
+
+/**
+ * The table follows a job without an `id` from the time when it passes through a backlog.
+ *
+ * @returns its name there; null: it has none, so `start` stands for itself
+ */
+export function followBacklog(
+  state: Keyspace,
+  key: string,
+  start: JobLocation,
+): string | ErrorReply | null {
+  const isBacklog = tenantAt(start.location) !== null
+  const table = isBacklog || start.location === 'later' ? JobTable.of(state, key) : null
+  const id = anonymousId(locationText(start))
+  if (table === null || inspectStreamAt(state, key, start.location)?.has(start.entryId)) return null
+  if (table.find(id) !== null) return id
+  return isBacklog && inspectStreamAt(state, key, 'queue')?.queue?.tenants?.hasMovedIds
+    ? lostTrack
+    : null
+}
 
 /** Returns the last entry that the job of `start` is known to have had. That entry may be gone. */
 export function follow(state: Keyspace, key: string, start: JobLocation): JobLocation | ErrorReply {
@@ -40,7 +64,7 @@ function stepFrom(
   key: string,
   { location, entryId }: JobLocation,
 ): JobLocation | ErrorReply | null {
-  if (location === 'done') return null
+  if (location !== 'queue' && location !== 'later' && location !== 'dead') return null
   const queue = inspectStreamAt(state, key, 'queue')
   const dead = inspectStreamAt(state, key, 'dead')
   const own = inspectStreamAt(state, key, location)

@@ -18,6 +18,7 @@ export const JOB_FIELDS = {
   unique: 'id-unique',
   replace: 'id-replace',
   request: 'id-request',
+  tenant: '@tenant',
 } as const
 
 /**
@@ -60,10 +61,13 @@ export function jobIdWord(argv: Argv, from: number, to: number): number {
   return -1
 }
 
-/** False: none of the fields from word `from` on is an option of the id. They all begin with `id-`. */
+/** False: none of the fields from word `from` on is an option of the id, which begin with `id-`, or its tenant. */
 export function hasIdOptions(argv: Argv, from: number): boolean {
   for (let i = from; i < argv.count; i += 2)
-    if (argv.length(i) > 3 && isTextAt('id-', argv.buffer, argv.from(i), argv.from(i) + 3))
+    if (
+      (argv.length(i) > 3 && isTextAt('id-', argv.buffer, argv.from(i), argv.from(i) + 3)) ||
+      isTextAt(JOB_FIELDS.tenant, argv.buffer, argv.from(i), argv.to(i))
+    )
       return true
   return false
 }

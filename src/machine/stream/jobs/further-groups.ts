@@ -1,14 +1,22 @@
 // Finds a job as a further group sees it. Records and the trail tell only of `workers`, so this searches within
 // bounds. It changes nothing, so forecasts use it too.
 
+import { isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { bytesOfWords, type EntryFields, readNotes } from '../delivery/notes.ts'
 import { finishedTo } from '../join-plan.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MAX_ID, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
-import { LETTER_BYTES_MAX, LETTERS_MAX, lostTrack, searchLetters } from './following.ts'
-import { jobIdOf } from './format.ts'
+import { scopedIdOf } from '../tenants/names.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
+import {
+  followBacklog,
+  LETTER_BYTES_MAX,
+  LETTERS_MAX,
+  lostTrack,
+  searchLetters,
+} from './following.ts'
 import type { JobSelector } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
 import { hasPassed, inspectStreamAt } from './queue-keys.ts'
@@ -33,6 +41,9 @@ export function locateInGroup(
   const dead = inspectStreamAt(state, key, 'dead', name)
   if (queue === null) return NO_ENTRY
   if (typeof job !== 'string') {
+    const followed = followBacklog(state, key, job)
+    if (followed !== null)
+      return isError(followed) ? followed : locateInGroup(state, key, name, followed)
     const arrived = job.location === 'later' ? queue.trail?.after('later', job.entryId) : null
     const own: JobLocation = arrived ? { location: 'queue', entryId: arrived } : job
     if (own.location === 'dead' && dead?.has(own.entryId) !== true)
@@ -49,10 +60,14 @@ export function locateInGroup(
   const letter = search.find(dead, MIN_ID, MAX_ID, entry => {
     const noted = readNotes(entry)
     const isOurs = noted?.notes.get('@key') === key && noted.notes.get('@group') === name
-    return isOurs && jobIdOf(noted.own) === job
+    return isOurs && hasId(noted.own, job)
   })
   if (letter !== null) return { location: 'dead', entryId: letter }
   return search.isCut ? tooManyLetters : NO_ENTRY
+}
+
+function hasId(entry: EntryFields, id: string): boolean {
+  return scopedIdOf(entry) === id
 }
 
 /** Whether the group has retried jobs, and one of them may still be unfinished or dead. No trail tells which. */
@@ -74,12 +89,12 @@ function recorded(
   const record = inspectRecord(state, key, id)
   if (record === null || record.location === 'dead') return null
   const { location, entryId } = record
-  if (location === 'later')
+  if (location === 'later' || tenantAt(location) !== null)
     return inspectStreamAt(state, key, location)?.has(entryId) ? { location, entryId } : null
   const isOpen =
     !hasPassed(queue, entryId, name) && !queue.delivery?.redrives.isForOther(entryId, name)
   const entry = isOpen ? queue.get(entryId) : null
-  return entry !== null && jobIdOf(entry) === id ? { location: 'queue', entryId } : null
+  return entry !== null && hasId(entry, id) ? { location: 'queue', entryId } : null
 }
 
 /** The entry that a retry has given the job, unless the group has passed it. */
@@ -87,7 +102,7 @@ function redriven(queue: Stream, name: string, id: string): JobLocation | null {
   const own = (queue.delivery?.redrives.all() ?? []).filter(({ group }) => group === name)
   const search = new BackwardSearch()
   for (const { after, last } of own.slice(-REDRIVES_MAX).reverse()) {
-    const entryId = search.find(queue, nextId(after) ?? last, last, entry => jobIdOf(entry) === id)
+    const entryId = search.find(queue, nextId(after) ?? last, last, entry => hasId(entry, id))
     if (entryId !== null)
       return hasPassed(queue, entryId, name) ? null : { location: 'queue', entryId }
   }

@@ -13,15 +13,17 @@ import { NO_STORY, type Story, storyIn } from '../delivery/story.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { isSkipped } from '../lineage.ts'
-import type { Stream } from '../stream.ts'
-import { compareIds, equalIds, formatId, type StreamId } from '../stream-id.ts'
-import { type JobState, jobIdOf, WORKERS } from './format.ts'
+import type { Stream, StreamEntry } from '../stream.ts'
+import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { backlogIdOf, tenantOf } from '../tenants/names.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
+import { type JobState, WORKERS } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
 import { keyAt } from './queue-keys.ts'
 import { newRecord } from './record.ts'
-import { readRecord } from './records.ts'
+import { readRecord, recordIdOf } from './records.ts'
 
-/** An `id` as latin1 text, or the location of an entry. */
+/** An `id` as latin1 text with its tenant (`scopedId`), or the location of an entry. */
 export type JobSelector = string | JobLocation
 
 export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
@@ -39,11 +41,6 @@ export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
 }
 
 type Standing = Partial<FoundJob> & { readonly state: JobState }
-
-/** How callers name an entry. IDs of the three streams may be equal. */
-export function locationText({ location, entryId }: JobLocation): string {
-  return `${location === 'later' || location === 'dead' ? `${location}:` : ''}${formatId(entryId)}`
-}
 
 /** @returns null: the record has no outcome */
 export function endedJobOf(id: string, record: JobRecord): FoundJob | null {
@@ -101,17 +98,15 @@ export class JobQueue {
     const stream = this.streamAt(location)
     const entry = stream?.get(entryId) ?? null
     if (stream === null || entry === null) return null
-    const standing =
-      location === 'queue'
-        ? this.#inQueue(stream, entryId)
-        : this.#inCompanion(stream, entry, location === 'dead')
+    const standing = this.#standingOf(stream, entry, location)
     const fields = standing?.fields ?? entry
-    const id = jobIdOf(fields)
+    const id = recordIdOf(this.state, this.key, fields)
     const named = this.groupName === WORKERS ? readRecord(this.state, this.key, id) : null
     const wanted = standing === null && location === 'queue' ? 'done' : location
     const record = named?.location === wanted && equalIds(named.entryId, entryId) ? named : null
     if (standing === null && record?.location !== 'done') return null
-    const addedAt = location === 'dead' || entryId.ms > TIME_MAX ? 0 : Number(entryId.ms)
+    const { ms } = (tenantOf(fields) !== '' && backlogIdOf(fields)) || entryId
+    const addedAt = location === 'dead' || ms > TIME_MAX ? 0 : Number(ms)
     const known = record ?? newRecord({ location, entryId }, 0, addedAt)
     return {
       ...known,
@@ -124,6 +119,17 @@ export class JobQueue {
       group: this.groupName,
       ...standing,
     }
+  }
+
+  #standingOf(
+    stream: Stream,
+    entry: StreamEntry,
+    location: JobLocation['location'],
+  ): Standing | null {
+    if (location === 'queue') return this.#inQueue(stream, entry.id)
+    if (tenantAt(location) === null) return this.#inCompanion(stream, entry, location === 'dead')
+    const isPassed = compareIds(entry.id, this.group?.turns?.skipsTo ?? MIN_ID) <= 0
+    return isPassed ? null : { state: 'waiting' }
   }
 
   /** @returns null: the group is past the entry, in whichever way it ended */

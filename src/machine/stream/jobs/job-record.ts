@@ -6,8 +6,11 @@ import type { StreamId } from '../stream-id.ts'
 /** By their numbers in records. The first three are streams. */
 export const LOCATIONS = ['queue', 'later', 'dead', 'done'] as const
 
+/** The backlog of the tenant whose name follows the colon. Only the table has records of its jobs. */
+export type BacklogLocation = `tenant:${string}`
+
 export type JobLocation = {
-  readonly location: (typeof LOCATIONS)[number]
+  readonly location: (typeof LOCATIONS)[number] | BacklogLocation
   readonly entryId: StreamId
 }
 
@@ -24,4 +27,9 @@ export type JobRecord = {
   progress: string
   result: string
   error: string
+}
+
+/** A backlog has the number of the queue. */
+export function locationNumberOf(location: JobLocation['location']): number {
+  return Math.max(0, (LOCATIONS as readonly string[]).indexOf(location))
 }

@@ -5,9 +5,11 @@ import { bytesOfWords } from '../delivery/notes.ts'
 import { storyBytes } from '../delivery/story.ts'
 import { finishedTo } from '../join-plan.ts'
 import { compareIds, formatId, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import { backlogCountOf } from '../tenants/backlogs.ts'
 import { type JobState, WORKERS } from './format.ts'
-import { endedJobOf, type FoundJob, type JobQueue, locationText } from './job-queue.ts'
+import { endedJobOf, type FoundJob, type JobQueue } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
+import { locationText } from './location-text.ts'
 import { recordKeyOf } from './record.ts'
 import { isKnown } from './records.ts'
 import { JobTable } from './table/job-table.ts'
@@ -177,9 +179,10 @@ export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> 
   const stream = queue.streamAt('queue')
   const later = queue.streamAt('later')
   const recurring = later?.delivery?.ends.recurringCount ?? 0
+  const backlogs = backlogCountOf(state, key)
   const counts = {
     delayed: Math.max(0, (later?.length ?? 0) - recurring),
-    waiting: stream?.length ?? 0,
+    waiting: (stream?.length ?? 0) + backlogs,
     running: 0,
     done: stream?.queue?.doneCount ?? 0,
     dead: queue.streamAt('dead')?.length ?? 0,
@@ -195,6 +198,6 @@ export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> 
     null,
   )
   const waiting =
-    Number(lag ?? lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff
+    Number(lag ?? lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff + backlogs
   return { ...counts, delayed: counts.delayed + inBackoff, waiting, running: leased }
 }

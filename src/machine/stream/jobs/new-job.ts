@@ -9,7 +9,8 @@ import { bulk, type ErrorReply, fail, type Reply, text } from '../../replies/rep
 import { Text } from '../../string/text.ts'
 import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
 import { parseId } from '../id-text.ts'
-import { JOB_FIELDS, jobIdOf, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from './format.ts'
+import { scopedIdOf } from '../tenants/names.ts'
+import { JOB_FIELDS, REMEMBER_DEFAULT, REMEMBER_DEFAULT_MS } from './format.ts'
 import type { JobLocation } from './job-record.ts'
 
 const REQUEST_BYTES_MAX = 256
@@ -35,7 +36,7 @@ export function idOptionsOf(fields: EntryFields): IdOptions | ErrorReply | null 
   if (request < 0) return { isUnique: unique >= 0, replaces, request: null }
   const name = wordAt(fields, request)
   if (name === '' || name.length > REQUEST_BYTES_MAX) return badRequest
-  return { isUnique: unique >= 0, replaces, request: `${name.length} ${name}${jobIdOf(fields)}` }
+  return { isUnique: unique >= 0, replaces, request: `${name.length} ${name}${scopedIdOf(fields)}` }
 }
 
 /** @param request as in `IdOptions` */
@@ -49,6 +50,8 @@ export type NewJob = {
   readonly rememberMs: Ms
   /** Null: it is not delayed. */
   readonly dueAt: Ms | null
+  /** The stream that gets its entry. */
+  readonly location: JobLocation['location']
   readonly usesTable: boolean
   /** They imply the table. */
   readonly options: IdOptions | null

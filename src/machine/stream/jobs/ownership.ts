@@ -7,6 +7,7 @@ import { laterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import { type EntryFields, readNotes } from '../delivery/notes.ts'
 import type { Stream } from '../stream.ts'
 import { MAX_ID } from '../stream-id.ts'
+import { backlogNameOf } from '../tenants/names.ts'
 import { WORKERS } from './format.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, ownedRecordOf } from './record.ts'
@@ -38,7 +39,8 @@ export class Ownership {
   /** @param suffix what follows the prefix of the queue's companions in `key` */
   ownerOf(key: string, suffix: string): Owner {
     const value = this.#state.inspect(key)
-    if (key === tableKeyOf(this.#queue)) return value?.type === 'stream' ? 'queue' : 'other'
+    if (key === tableKeyOf(this.#queue) || backlogNameOf(key)?.queue === this.#queue)
+      return value?.type === 'stream' ? 'queue' : 'other'
     if (suffix.startsWith('job:')) return decodeRecord(this.#queue, value) ? 'queue' : 'other'
     if (suffix.startsWith('id:')) return holdsLocation(value) ? this.#ownerOfId(key) : 'other'
     const isNamed = /^(?:later$|dead$|dead:)/.test(suffix)

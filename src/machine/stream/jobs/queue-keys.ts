@@ -1,4 +1,4 @@
-// Reaches the keys of a queue in a keyspace: its three streams, and the records of its jobs.
+// Reaches the keys of a queue in a keyspace: its streams, and the records of its jobs.
 
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
@@ -8,6 +8,8 @@ import { companionOf, deadLetterKeyOf, laterKeyOf } from '../delivery/companions
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
+import { backlogKeyOf } from '../tenants/names.ts'
+import { tenantAt } from '../tenants/tenant-name.ts'
 import { WORKERS } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
 import { encodeRecord } from './record.ts'
@@ -20,6 +22,8 @@ export function keyAt(
   name = WORKERS,
 ): string | null {
   if (location === 'later') return laterKeyOf(key)
+  const tenant = tenantAt(location)
+  if (tenant !== null) return backlogKeyOf(key, tenant)
   if (location !== 'dead') return key
   return group === null ? companionOf(key, `dead:${name}`) : deadLetterKeyOf(key, name, group)
 }

@@ -1,7 +1,7 @@
 // The settings of a queue as callers give them, and their checks. Commands and the stored settings of a partitioned
 // queue have them as JSON, so the checks change only with a level.
 
-import { FENCE_LEVEL, type Level } from '../../../base/level.ts'
+import { FENCE_LEVEL, LEVELS, type Level, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -9,6 +9,7 @@ import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
 import { conflictOf, DEFAULT_SETTINGS, NUMBER_MAX } from '../delivery/group-settings.ts'
 import { NO_LIMIT, RETAINED_MAX } from '../delivery/stream-delivery.ts'
+import { type TenantSettings, tenantSettingsFault } from '../tenants/limits.ts'
 import { GROUPS_MAX, OPTION_BITS } from './format.ts'
 import { afterRetention } from './keeping.ts'
 
@@ -23,6 +24,8 @@ export type QueueSettings = {
   readonly paused?: boolean | undefined
   readonly retentionMs?: Ms | undefined
   readonly groups?: readonly string[] | undefined
+  readonly maxRunning?: number | undefined
+  readonly tenants?: TenantSettings | undefined
 }
 
 /** A group has these settings until somebody gives others. */
@@ -50,6 +53,13 @@ export function givenGroupOptions(settings: QueueSettings): number {
 const noRate = fail(
   'ERR a partitioned queue cannot have a rate, because no shard sees all its deliveries',
 )
+const noMaxRunning = fail(
+  'ERR a partitioned queue cannot have maxRunning, because no shard sees all its running jobs',
+)
+const limitsOfWorker = fail(
+  'ERR a worker cannot set maxRunning or the limits of tenants: configure the queue',
+)
+const pauseOfDefaults = fail('ERR only a single tenant can be paused for a time')
 const notOfWorkers = fail(
   'ERR a worker cannot set the retention or the groups: configure the queue',
 )
@@ -84,17 +94,26 @@ export function settingsFault(settings: QueueSettings): ErrorReply | null {
     rangeFault('the time limit in ms', settings.timeoutMs, 0) ??
     rangeFault('the retention in ms', settings.retentionMs, 0) ??
     rangeFault('the number of groups', settings.groups?.length, 0, GROUPS_MAX) ??
+    rangeFault('the limit of running jobs', settings.maxRunning, 0, NUMBER_MAX.maxInFlight) ??
+    (settings.tenants === undefined ? null : tenantSettingsFault(settings.tenants)) ??
+    (settings.tenants?.pausedForMs === undefined ? null : pauseOfDefaults) ??
     settings.groups?.map(groupFault).find(fault => fault !== null) ??
     (conflict === null ? null : fail(`ERR ${conflict}`))
   )
 }
 
-export function partitionedFault({ rate }: QueueSettings): ErrorReply | null {
-  return rate?.[0] ? noRate : null
+export function partitionedFault({ rate, maxRunning }: QueueSettings): ErrorReply | null {
+  return rate?.[0] ? noRate : maxRunning ? noMaxRunning : null
 }
 
-export function workerFault({ retentionMs, groups }: QueueSettings): ErrorReply | null {
-  return retentionMs !== undefined || groups?.length ? notOfWorkers : null
+export function workerFault(settings: QueueSettings): ErrorReply | null {
+  if (settings.retentionMs !== undefined || settings.groups?.length) return notOfWorkers
+  return needsTenantsLevel(settings) ? limitsOfWorker : null
+}
+
+/** Whether builds below TENANTS_LEVEL would refuse these settings. */
+export function needsTenantsLevel({ maxRunning, tenants }: QueueSettings): boolean {
+  return maxRunning !== undefined || tenants !== undefined
 }
 
 /** The stored settings after a change. */
@@ -105,7 +124,14 @@ export function merged(stored: QueueSettings, change: QueueSettings, level: Leve
   const before = level < FENCE_LEVEL ? undefined : stored.keepFinished
   const replaced =
     retentionMs === undefined ? {} : { keepFinished: afterRetention(before, retentionMs) }
-  return { ...stored, ...replaced, ...Object.fromEntries(given), groups }
+  const tenants = change.tenants && { tenants: mergedTenants(stored.tenants, change.tenants) }
+  return { ...stored, ...replaced, ...Object.fromEntries(given), groups, ...tenants }
+}
+
+/** The result is whole, so it replaces whatever a partition has. */
+function mergedTenants(stored: TenantSettings | undefined, change: TenantSettings): TenantSettings {
+  const given = Object.entries(change).filter(([, value]) => value !== undefined)
+  return { ...(change.reset ? {} : stored), ...Object.fromEntries(given), reset: true }
 }
 
 const isNumber = (value: unknown): boolean => typeof value === 'number'
@@ -121,6 +147,8 @@ const SHAPES: Readonly<Record<keyof QueueSettings, (value: unknown) => boolean>>
   retentionMs: isNumber,
   groups: value =>
     Array.isArray(value) && value.every(name => typeof name === 'string' && name.isWellFormed()),
+  maxRunning: isNumber,
+  tenants: value => typeof value === 'object',
 }
 const badSettings = fail(
   `ERR the settings of a queue are a JSON object with some of ${Object.keys(SHAPES).join(', ')}`,
@@ -142,9 +170,10 @@ export function parseSettings(json: string): QueueSettings | ErrorReply {
 }
 
 /** Any client can write their key, so anything else counts as no settings. */
-export function storedSettingsIn(json: string): QueueSettings {
+export function storedSettingsIn(json: string, level: Level = LEVELS.max): QueueSettings {
   const settings = parseSettings(json || '{}')
-  return isError(settings) || partitionedFault(settings) !== null ? {} : settings
+  if (isError(settings) || (level < TENANTS_LEVEL && needsTenantsLevel(settings))) return {}
+  return partitionedFault(settings) === null ? settings : {}
 }
 
 /** Keys and the names of groups are latin1 text in the machine, and UTF-8 to callers. */

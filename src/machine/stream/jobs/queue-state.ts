@@ -5,18 +5,26 @@
 //   groups   := 2, list of: name, given options, time limit + 1      (from SHARED_QUEUES_LEVEL on)
 //   removed  := 3, rows                                              (from SHARED_QUEUES_LEVEL on)
 //   done     := 4, list of the jobs of latest-done.ts                (from SHARED_QUEUES_LEVEL on)
+//   tenants  := 5, a part of tenants/queue-tenants.ts                (from TENANTS_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
-import { LEVELS, type Level, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
+import { LEVELS, type Level, SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
-import { partsOfList, partsOfRows, readList, readRows } from '../../encoding/tagged-parts.ts'
+import {
+  partsOfCut,
+  partsOfList,
+  partsOfRows,
+  readList,
+  readRows,
+} from '../../encoding/tagged-parts.ts'
 import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
 import { RENEWAL_WORDS, Renewals } from '../delivery/renewals.ts'
 import type { Groups } from '../groups/groups.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
+import { QueueTenants } from '../tenants/queue-tenants.ts'
 import { ALL_OPTIONS, WORKERS } from './format.ts'
 import { LatestDone } from './latest-done.ts'
 
@@ -45,6 +53,7 @@ const RENEWALS = 1
 const GROUPS = 2
 const REMOVED = 3
 const DONE = 4
+const TENANTS = 5
 const GROUP_BYTES = 128
 
 /** What the workers of one group have given. */
@@ -64,6 +73,8 @@ export class QueueState {
   /** The jobs that were removed while a further group ran them (removal.ts). */
   removed = new Rows(ID_WORDS)
   latestDone = new LatestDone()
+  /** Null: it has had neither a job of a tenant nor limits for them. */
+  tenants: QueueTenants | null = null
   #pinned = 0
   /** When the running jobs of `workers` have started. */
   renewals = new Renewals()
@@ -107,8 +118,10 @@ export class QueueState {
       const options = this.#groups.get(name)
       return options?.given ? [[name, options] as const] : []
     })
-    if (this.timeout === 0 && this.#pinned === 0 && groups.length === 0) return null
+    if (this.timeout === 0 && this.#pinned === 0 && groups.length === 0 && this.tenants === null)
+      return null
     const copy = new QueueState()
+    copy.tenants = this.tenants?.definition() ?? null
     copy.timeout = this.timeout
     copy.#pinned = this.#pinned
     copy.#groups = new Map(groups)
@@ -142,7 +155,10 @@ export class QueueState {
   }
 
   memoryBytes(): number {
-    const rows = this.renewals.memoryBytes() + rowsBytes(this.removed.size, ID_WORDS)
+    const rows =
+      this.renewals.memoryBytes() +
+      rowsBytes(this.removed.size, ID_WORDS) +
+      (this.tenants?.memoryBytes() ?? 0)
     return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES + this.latestDone.memoryBytes()
   }
 
@@ -151,6 +167,7 @@ export class QueueState {
     copy.timeout = this.timeout
     copy.doneCount = this.doneCount
     copy.latestDone = this.latestDone.copy()
+    copy.tenants = this.tenants?.copy() ?? null
     copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
     copy.renewals = this.renewals.copy()
@@ -169,6 +186,7 @@ export class QueueState {
     const rows = this.renewals.cut()
     const groups = [...this.#groups]
     const done = this.latestDone.copy()
+    const tenants = level < TENANTS_LEVEL ? undefined : this.tenants?.cut()
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
@@ -181,6 +199,7 @@ export class QueueState {
     })
     yield* partsOfRows(REMOVED, removed)
     yield* partsOfList(DONE, done.items(), LatestDone.write)
+    if (tenants !== undefined) yield* partsOfCut(TENANTS, tenants)
   }
 
   /**
@@ -190,8 +209,15 @@ export class QueueState {
    * @param isShared the parts of SHARED_QUEUES_LEVEL are known
    * @returns what was read so far, or what is wrong
    */
-  static read(reader: Reader, before: QueueState | null, isShared = true): QueueState | string {
+  static read(
+    reader: Reader,
+    before: QueueState | null,
+    isShared = true,
+    knowsTenants = true,
+  ): QueueState | string {
     const tag = reader.u8()
+    if (knowsTenants && before !== null && tag === TENANTS)
+      return before.#readTenants(reader) ?? before
     if (isShared && before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
     if (isShared && before !== null && tag === REMOVED)
       return readRows(reader, ID_WORDS, id => before.#adoptRemoved(id)) ?? before
@@ -208,6 +234,13 @@ export class QueueState {
     queue.doneCount = reader.count()
     const fits = queue.timeout <= limits.durationMsMax && queue.#pinned <= PINNED_MAX
     return fits ? queue : 'the settings of a queue are in their limits'
+  }
+
+  #readTenants(reader: Reader): string | null {
+    const tenants = QueueTenants.read(reader, this.tenants)
+    if (typeof tenants === 'string') return tenants
+    this.tenants = tenants
+    return null
   }
 
   #readGroups(reader: Reader): string | null {

@@ -12,6 +12,7 @@ import { readNotes } from '../delivery/notes.ts'
 import { StoredRun } from '../extents/stored-run.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
+import { scopedIdOf } from '../tenants/names.ts'
 import { jobIdOf } from './format.ts'
 import { hasPassed, inspectStreamAt } from './queue-keys.ts'
 import { isUnfinishedRecord, type OwnedRecord, ownedRecordOf, RENEWAL_MS_MIN } from './record.ts'
@@ -48,8 +49,15 @@ export function presenceOf(state: Keyspace, { queue, id, record }: OwnedRecord):
   const run = stream.runs.at(stream.runs.find(entryId))
   if (!(run instanceof StoredRun)) {
     const entry = stream.get(entryId)
-    const fields = entry === null || location === 'queue' ? entry : readNotes(entry)?.own
-    return fields !== null && fields !== undefined && jobIdOf(fields) === id
+    const fields =
+      entry !== null && (location === 'later' || location === 'dead')
+        ? readNotes(entry)?.own
+        : entry
+    return (
+      fields !== null &&
+      fields !== undefined &&
+      (jobIdOf(fields) === id || scopedIdOf(fields) === id)
+    )
   }
   if (location === 'later') return stream.delivery?.ends.of(entryId)?.kind === 'arrives'
   return compareIds(entryId, stream.maxDeletedId) > 0 || { stream, run, entryId }

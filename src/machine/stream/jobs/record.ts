@@ -15,7 +15,7 @@ import { companionOf } from '../delivery/companions.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import type { StreamId } from '../stream-id.ts'
 import { RESULT_BYTES_MAX } from './format.ts'
-import { type JobLocation, type JobRecord, LOCATIONS } from './job-record.ts'
+import { type JobLocation, type JobRecord, LOCATIONS, locationNumberOf } from './job-record.ts'
 
 const MARK = 0x4a
 /** The shortest time by which the expiry of an unfinished record is put off (record-expiry.ts). */
@@ -134,7 +134,7 @@ export function encodeRecord(queue: string, record: JobRecord): Text {
   writer.clear()
   writer.u8(MARK)
   writer.varint(queue.length)
-  writer.u8(LOCATIONS.indexOf(location))
+  writer.u8(locationNumberOf(location))
   writeId(writer, entryId)
   writer.varint(record.rememberMs)
   writer.varint(record.deliveries)

@@ -2,12 +2,21 @@
 
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import type { EntryFields } from '../delivery/notes.ts'
+import { scopedIdOf } from '../tenants/names.ts'
+import { jobIdOf } from './format.ts'
 import type { JobRecord } from './job-record.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
 import { presenceOf } from './record-expiry.ts'
 import { JobTable } from './table/job-table.ts'
 import type { TableRecord } from './table/table-record.ts'
+
+/** The name under which `queue` has the record of the job `entry`. Only a table tells tenants apart. */
+export function recordIdOf(state: Keyspace, queue: string, entry: EntryFields): string {
+  const [scoped, id] = [scopedIdOf(entry), jobIdOf(entry)]
+  return scoped === id || JobTable.of(state, queue) !== null ? scoped : id
+}
 
 export function readRecord(state: Keyspace, queue: string, id: string): JobRecord | null {
   const key = id === '' ? null : recordKeyOf(queue, id)

@@ -3,8 +3,10 @@
 // its `id`.
 //
 //   From      Event               To                   New entry
-//   nothing   add                 waiting or delayed   in the queue, or in `{q}:later`
+//   nothing   add                 waiting or delayed   in the queue, in a backlog, or in `{q}:later`
 //   delayed   arrival             waiting              in the queue
+//   delayed   backlog             waiting              in its tenant's backlog
+//   waiting   refill              waiting              in the queue
 //   waiting   (delivery)          running
 //   running   progress, renewal   running
 //   pending   pause               waiting or delayed
@@ -39,17 +41,28 @@ import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { addSkips } from '../lineage.ts'
 import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { tenantsOf } from '../tenants/configuring.ts'
+import { anonymousId, isAnonymous, scopedIdOf } from '../tenants/names.ts'
+import { backlogLocationOf } from '../tenants/tenant-name.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
 import { doneJobBytes } from './latest-done.ts'
+import { locationText } from './location-text.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
-import { forgetInTable, hasEntry, mayHaveStrings, stringsOf, wakeWaiters } from './records.ts'
+import {
+  forgetInTable,
+  hasEntry,
+  mayHaveStrings,
+  recordIdOf,
+  stringsOf,
+  wakeWaiters,
+} from './records.ts'
 import { skipsOfRetries } from './replay.ts'
 import { AlikeRecords } from './table/alike-records.ts'
-import { JobTable } from './table/job-table.ts'
-import type { TableRecord } from './table/table-record.ts'
+import { JobTable, LOOK_MS } from './table/job-table.ts'
+import { newTableRecord, type TableRecord } from './table/table-record.ts'
 import { Trail } from './trail.ts'
 
 /** Latin1 text. `error` says why there is no result. */
@@ -102,6 +115,8 @@ type Add = {
 /** What happens to an entry of a stream. It is all that `delivery/` tells of jobs. */
 type EntryEvent =
   | (Moved & { readonly kind: 'arrival'; readonly recurs: boolean })
+  /** For `backlog`, `entryId` is in the backlog. For `refill`, `from` is. */
+  | (Moved & { readonly kind: 'backlog' | 'refill'; readonly tenant: string })
   | (Pending & { readonly kind: 'progress'; readonly progress: string })
   | Renewal
   | (Pending & { readonly kind: 'pause'; readonly until: Ms })
@@ -125,6 +140,8 @@ const NO_MEMORY: JobResult = { result: '', error: 'memory was full' }
 /** On a full node, an ack writes no record once so much of the table waits for the disk. */
 const FULL_TABLE_BYTES = 32 * 1024 * 1024
 
+const ANONYMOUS_MS: Ms = 1
+
 /** A slow job counts half after some 700 faster ones. */
 const SLOW_JOB_DECAY = 0.999
 
@@ -144,6 +161,12 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
       break
     case 'arrival':
       enterQueue(step, 'later', event, event.recurs)
+      break
+    case 'backlog':
+      passBacklog(step, event, 'later', backlogLocationOf(event.tenant))
+      break
+    case 'refill':
+      passBacklog(step, event, backlogLocationOf(event.tenant), 'queue')
       break
     case 'progress':
       storeProgress(step, event, event.progress, step.at.now)
@@ -184,7 +207,7 @@ export function isReplaced(
   entryId: StreamId,
 ): boolean {
   if (findValue(entry, JOB_FIELDS.replace) < 0) return false
-  const record = JobTable.of(state, queue)?.find(jobIdOf(entry), false, true)
+  const record = JobTable.of(state, queue)?.find(scopedIdOf(entry), false, true)
   if (record?.replaces !== true || record.addedAt <= entryId.ms) return false
   // A restore may have given the job itself another entry than its record names.
   if (record.location !== 'later') return true
@@ -217,6 +240,25 @@ function enterQueue(
     )
 }
 
+/** No trail covers backlogs, so a job without an `id` gets a record, which lasts as long as the job. */
+function passBacklog(
+  step: DeliveryStep,
+  { entry, from, entryId }: Moved,
+  source: JobLocation['location'],
+  location: JobLocation['location'],
+): void {
+  const { state, key, stream, at } = step
+  const [id, first] = [scopedIdOf(entry), { location: source, entryId: from }]
+  if (id === anonymousId(locationText(first))) {
+    const record = newTableRecord(id, { location, entryId }, ANONYMOUS_MS, at.now)
+    record.takenUntil = 0
+    JobTable.open(state, key, at, at.now + LOOK_MS)?.appendNew(record, at.now)
+    return
+  }
+  if (id !== '' && !isAnonymous(id) && location === 'queue') tenantsOf(stream).hasMovedIds = true
+  update(step, entry, first, record => Object.assign(record, { location, entryId }))
+}
+
 /** @param from when the record's time to live begins */
 function storeProgress(step: DeliveryStep, job: Pending, progress: string, from: Ms): void {
   const { group, entryId } = job
@@ -244,7 +286,9 @@ function renew(step: OnStream, { group, entryId, time }: Renewal): void {
 
 function finish(step: DeliveryStep, ack: Ack): void {
   noteDuration(step, ack, 1)
-  if (ack.entry !== null) noteDone(step, ack, ack.entry, recordsOf(step))
+  // The record of a job without an `id` has no outcome to tell, and the sweep finds that its job is gone.
+  if (ack.entry !== null && jobIdOf(ack.entry) !== '')
+    noteDone(step, ack, ack.entry, recordsOf(step))
   queueStateOf(step.stream).noteDone(ack.entryId)
 }
 
@@ -403,7 +447,7 @@ function update(
   records: Records | null = null,
 ): TableRecord | null {
   const { state, key, at } = queue
-  const id = jobIdOf(entry)
+  const id = recordIdOf(state, key, entry)
   if (id === '') return null
   const { table, hasStrings, from = 0, isNews } = records ?? recordsOf(queue)
   const recordKey = hasStrings ? recordKeyOf(key, id) : null

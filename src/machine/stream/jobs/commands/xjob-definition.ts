@@ -2,7 +2,7 @@
 // its work before SHARED_QUEUES_LEVEL, so released users keep theirs.
 
 import { Argv } from '../../../../base/argv.ts'
-import { SHARED_QUEUES_LEVEL } from '../../../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../../../base/level.ts'
 import { partitionOfKey } from '../../../../base/partitions.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
 import { command } from '../../../commands/command-info.ts'
@@ -33,6 +33,7 @@ import { ALL_OPTIONS, WORKERS } from '../format.ts'
 import { hasUnlistedPartitions, isUnused, SETTINGS_BYTES_MAX } from '../partition-list.ts'
 import {
   latin1Of,
+  needsTenantsLevel,
   parseSettings,
   partitionedFault,
   type QueueSettings,
@@ -148,6 +149,7 @@ function isComplete({ groups }: Stream): boolean {
 
 function define(state: Keyspace, definition: Definition, at: ApplyContext): Reply {
   const { key, settings, isPartition, partitions } = definition
+  if (at.level < TENANTS_LEVEL && needsTenantsLevel(settings)) return notUpgraded
   if (partitions > 0)
     return at.level < SHARED_QUEUES_LEVEL
       ? notUpgraded
@@ -212,7 +214,10 @@ const level = (): number => SHARED_QUEUES_LEVEL
 export const definitionCommands: readonly CommandSpec[] = [
   command('xjob|define', {
     parse: parseDefinition,
-    level,
+    level(argv) {
+      const settings = settingsAt(argv, 3)
+      return !isError(settings) && needsTenantsLevel(settings) ? TENANTS_LEVEL : SHARED_QUEUES_LEVEL
+    },
     standsFor: argv =>
       argv.count === 6
         ? [Argv.from(['XJOB', 'CREATE', argv.bytes(2), '1', ''])]

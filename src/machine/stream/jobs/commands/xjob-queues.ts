@@ -124,10 +124,11 @@ export function storeList(
   if (has > 0 && !isOwn) return otherCount(has, count)
   const fault = has === 0 ? conversionFault(state, key, stream) : null
   if (fault !== null) return fault
-  const former = has > 0 ? storedSettingsIn(utf8Of(before)) : lastingSettingsOf(stream, level)
+  const former =
+    has > 0 ? storedSettingsIn(utf8Of(before), level) : lastingSettingsOf(stream, level)
   const settings = merged(
     former,
-    typeof change === 'string' ? storedSettingsIn(utf8Of(change)) : change,
+    typeof change === 'string' ? storedSettingsIn(utf8Of(change), level) : change,
     level,
   )
   const invalid = settingsFault(settings)

@@ -7,6 +7,7 @@ import {
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
+  TENANTS_LEVEL,
 } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Ms } from '../../../../base/types.ts'
@@ -39,21 +40,20 @@ import { NO_RETENTION } from '../../delivery/stream-delivery.ts'
 import { foreseeCancel, foreseeDeletion } from '../../extents/forecasts.ts'
 import { parseId } from '../../id-text.ts'
 import { MIN_ID } from '../../stream-id.ts'
+import { parseTenant, tenantCommand } from '../../tenants/commands.ts'
+import { settingsFor } from '../../tenants/limits.ts'
+import { scopedId, scopedIdOf, splitId, tenantOf } from '../../tenants/names.ts'
+import { tenantAt } from '../../tenants/tenant-name.ts'
 import { removeJob, retryJob } from '../actions.ts'
-import { follow } from '../following.ts'
-import { GROUPS_MAX, JOB_STATES, jobIdOf, WORKERS } from '../format.ts'
+import { follow, followBacklog } from '../following.ts'
+import { GROUPS_MAX, JOB_STATES, WORKERS } from '../format.ts'
 import { locateInGroup } from '../further-groups.ts'
-import {
-  endedJobOf,
-  type FoundJob,
-  JobQueue,
-  type JobSelector,
-  locationText,
-} from '../job-queue.ts'
+import { endedJobOf, type FoundJob, JobQueue, type JobSelector } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { keepFinishedOf } from '../keeping.ts'
 import { stringFiguresOf } from '../legacy/string-figures.ts'
 import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX, TABLE_CURSOR } from '../listing.ts'
+import { LOCATION_BYTES_MAX, locationOf, locationReply } from '../location-text.ts'
 import {
   CURSOR_BYTES_MAX,
   type NewestCursor,
@@ -72,13 +72,14 @@ import { definitionCommands } from './xjob-definition.ts'
 import { queueCommands } from './xjob-queues.ts'
 
 const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
-const LOCATION_BYTES_MAX = 64
 /** Approximate size of a job in a reply, beside its texts and fields. */
 const JOB_BYTES = 2048
 
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
-const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
+const badLocation = fail(
+  'ERR the entry of a job is an ID, perhaps after later:, dead: or tenant:NAME:',
+)
 const badCursor = fail('ERR invalid cursor')
 const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
 const badOrder = fail('ERR only dead and done jobs can be listed newest first')
@@ -120,10 +121,7 @@ function onDeadLetters(argv: Argv): Argv | null {
 }
 
 function parseLocation(argv: Argv, i: number): JobLocation | null {
-  if (argv.length(i) > LOCATION_BYTES_MAX) return null
-  const [, location = 'queue', id = ''] = /^(?:(later|dead):)?(.*)$/.exec(argv.latin1(i)) ?? []
-  const entryId = parseId(Argv.of(id), 0)
-  return entryId && { location: location as JobLocation['location'], entryId }
+  return argv.length(i) > LOCATION_BYTES_MAX ? null : locationOf(argv.latin1(i))
 }
 
 /** A cursor of SCAN while strings are listed, and then a record of the table after `done:`. */
@@ -138,9 +136,22 @@ function parseName(argv: Argv, i: number): string | ErrorReply {
   return argv.length(i) === 0 || argv.length(i) > limits.keyBytesMax ? badId : argv.latin1(i)
 }
 
+/** Whether `TENANT name` follows the words that name a job. */
+function hasTenant(argv: Argv): boolean {
+  return argv.count > NAMED_WORDS + 1 && argv.is(NAMED_WORDS, 'TENANT')
+}
+
+function levelOfNamed(argv: Argv): Level {
+  const location = argv.is(3, 'ENTRY') ? parseLocation(argv, 4)?.location : undefined
+  const namesTenant = hasTenant(argv) || tenantAt(location ?? '') !== null
+  return namesTenant ? TENANTS_LEVEL : levelOfOptions(NAMED_WORDS)(argv)
+}
+
 function parseNamed(argv: Argv): Named | ErrorReply {
-  const on = parseOnQueue(argv, NAMED_WORDS)
+  const tenant = hasTenant(argv) ? parseTenant(argv, NAMED_WORDS + 1) : ''
+  const on = parseOnQueue(argv, NAMED_WORDS + (hasTenant(argv) ? 2 : 0))
   if (isError(on)) return on
+  if (isError(tenant)) return tenant
   if (argv.is(3, 'ENTRY')) {
     const job = parseLocation(argv, 4)
     return job === null ? badLocation : { ...on, job }
@@ -148,7 +159,7 @@ function parseNamed(argv: Argv): Named | ErrorReply {
   const name = parseName(argv, 4)
   if (isError(name)) return name
   if (argv.is(3, 'SCHEDULE')) return { ...on, job: { schedule: name } }
-  return argv.is(3, 'ID') ? { ...on, job: name } : badSelector
+  return argv.is(3, 'ID') ? { ...on, job: scopedId(tenant, name) } : badSelector
 }
 
 /** A schedule that does not exist becomes an entry that cannot. */
@@ -165,7 +176,7 @@ function currentOf(state: Keyspace, named: Named, level: Level): JobSelector | E
   if (group !== WORKERS) return locateInGroup(state, key, group, selectorOf(state, named))
   const isEntry = typeof job !== 'string' && 'location' in job
   return isEntry && level >= SHARED_QUEUES_LEVEL
-    ? follow(state, key, job)
+    ? (followBacklog(state, key, job) ?? follow(state, key, job))
     : selectorOf(state, named)
 }
 
@@ -192,9 +203,12 @@ function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, R
       job.error.length,
   )
   if (fields !== null) room.entry(fields.bounds)
+  const named = splitId(job.id)
+  const tenant = named.tenant || (fields === null ? '' : tenantOf(fields))
+  const showsTenant = tenant !== '' && (at.clusterLevel ?? at.level) >= TENANTS_LEVEL
   return mapOf({
-    id: nameReply(job.id),
-    entry: text(locationText(job)),
+    id: nameReply(showsTenant || named.id === '' ? named.id : job.id),
+    entry: locationReply(job),
     state: text(job.state),
     deliveries: integer(job.deliveries),
     worker: nameReply(job.worker),
@@ -209,6 +223,7 @@ function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, R
     rule: nameReply(notes?.get('@rule') ?? ''),
     fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
     ...(job.group === WORKERS ? null : { group: nameReply(job.group) }),
+    ...(showsTenant && { tenant: nameReply(tenant) }),
     ...storyReply(job.story, at),
     ...more,
   })
@@ -251,6 +266,8 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   const management = queue.group?.management
   const settings = management?.settings
   const retention = stream?.delivery?.retention ?? NO_RETENTION
+  const knowsTenants = (at.clusterLevel ?? at.level) >= TENANTS_LEVEL
+  const defaults = settingsFor(stream?.queue?.tenants?.defaults ?? {})
   const figures = {
     ...countsOf(queue),
     managed: Number(settings !== undefined),
@@ -265,6 +282,7 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
     maxlen: keepFinishedOf(retention, at.clusterLevel ?? at.level),
     maxage: retention.maxAge,
     ...((at.clusterLevel ?? at.level) >= TABLE_LEVEL && idFields(queue)),
+    ...(knowsTenants && { maxinflight: settings?.maxInFlight }),
   }
   const groups = (stream?.groups.managed ?? [])
     .flatMap(([name]) => (name === WORKERS ? [] : name))
@@ -277,6 +295,7 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
     ...Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
     groups: array(groups.map(name => nameReply(name))),
     ...(countsDead && { 'dead-of-groups': array(groups.map(deadOf)) }),
+    ...(defaults && { 'tenant-defaults': text(JSON.stringify(defaults)) }),
   })
 }
 
@@ -323,18 +342,20 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   if (typeof job === 'string' || name !== WORKERS || storedTableOf(state, key) === null) return
   const stream = state.inspect(own)
   const entry = stream?.type === 'stream' ? stream.get(found.entryId) : null
-  if (entry !== null) inspectRecord(state, key, jobIdOf(entry))
+  if (entry !== null) inspectRecord(state, key, scopedIdOf(entry))
 }
 
 function writing(name: string, act: typeof retryJob): CommandSpec {
-  return command(name, {
-    parse: parseNamed,
-    level: levelOfOptions(NAMED_WORDS),
+  return command<Named & { readonly needed: Level }>(name, {
+    parse(argv) {
+      const named = parseNamed(argv)
+      return isError(named) ? named : { ...named, needed: levelOfNamed(argv) }
+    },
+    level: levelOfNamed,
     onCompanion: onDeadLetters,
     forecast,
     apply(state, args, at) {
-      const needed = args.group === undefined ? JOBS_LEVEL : SHARED_QUEUES_LEVEL
-      const queue = at.level < needed ? notUpgraded : open(state, args, at)
+      const queue = at.level < args.needed ? notUpgraded : open(state, args, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector) ? selector : act(queue, selector, at)
@@ -374,8 +395,11 @@ function wait(queue: JobQueue, args: WaitArgs, at: ApplyContext): Reply | Wait {
 
 function parseWait(argv: Argv): WaitArgs | ErrorReply {
   const [id, timeout] = [parseName(argv, 3), parseTimeoutMs(argv, 4)]
+  const tenant = hasTenant(argv) ? parseTenant(argv, NAMED_WORDS + 1) : ''
+  if (argv.count !== NAMED_WORDS + (hasTenant(argv) ? 2 : 0)) return syntaxError
   if (isError(id)) return id
-  return isError(timeout) ? timeout : { key: argv.latin1(2), id, timeout }
+  if (isError(tenant)) return tenant
+  return isError(timeout) ? timeout : { key: argv.latin1(2), id: scopedId(tenant, id), timeout }
 }
 
 const shorten = command('xjob|shorten', {
@@ -461,6 +485,10 @@ const TABLE_HELP = [
   '    Remember these ids, which are strings, and their results for at most this time.',
   'SHORTEN <key> <milliseconds>',
   '    Remember the present ids and results of a queue for at most this time.',
+  'TENANT <key> <name> <settings>',
+  '    Set the limits of one tenant, which are JSON.',
+  'GET, REMOVE, RETRY or WAIT ... TENANT <name>',
+  '    Name a job by the id that it has within this tenant.',
 ]
 
 /** Scripts can ask for help, and must get the same on every replica. */
@@ -472,13 +500,14 @@ function helpAt(level: Level): Reply {
 export const xjob = container(
   'xjob',
   [
-    reading('xjob|get', parseNamed, get, levelOfOptions(NAMED_WORDS)),
-    reading('xjob|wait', parseWait, wait),
+    reading('xjob|get', parseNamed, get, levelOfNamed),
+    reading('xjob|wait', parseWait, wait, argv => (hasTenant(argv) ? TENANTS_LEVEL : JOBS_LEVEL)),
     reading('xjob|list', parseList, list, levelOfOptions(LIST_WORDS)),
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),
     shorten,
+    tenantCommand,
     ...queueCommands,
     ...definitionCommands,
     command('xjob|help', { query: (_state, _args, at) => helpAt(at.clusterLevel ?? at.level) }),

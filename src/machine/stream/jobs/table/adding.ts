@@ -3,15 +3,17 @@
 import { type ApplyContext, type Forecasting, isError } from '../../../command.ts'
 import { deleteKey } from '../../../keys/commands/deletion.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
-import { array, fail, integer, ONE, type Reply, text, ZERO } from '../../../replies/reply.ts'
+import { array, fail, integer, ONE, type Reply, ZERO } from '../../../replies/reply.ts'
 import type { EntryFields } from '../../delivery/notes.ts'
 import { foreseeCancel, storedAt } from '../../extents/forecasts.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
+import { scopedIdOf } from '../../tenants/names.ts'
 import { removeEntry } from '../actions.ts'
 import { follow } from '../following.ts'
-import { jobIdOf, WORKERS } from '../format.ts'
-import { type FoundJob, JobQueue, locationText } from '../job-queue.ts'
+import { WORKERS } from '../format.ts'
+import { type FoundJob, JobQueue } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
+import { locationReply } from '../location-text.ts'
 import {
   firstLocationIn,
   type IdOptions,
@@ -56,7 +58,7 @@ export class TableAdd {
    * @returns the job's location, and 0 if it was added, 1 if it was found, or 2 if it has replaced another
    */
   run(append: () => Reply): Reply {
-    const { key, id, dueAt } = this.#job
+    const { key, id, location } = this.#job
     const { request, replaces, isUnique } = this.#options
     if (this.#table === null && this.#state.has(tableKeyOf(key) as string)) return noTable
     const answered = request === null ? null : (this.#table?.find(request, true) ?? null)
@@ -76,12 +78,12 @@ export class TableAdd {
     }
     const added = append()
     if (added.kind !== 'id') return added
-    const first: JobLocation = { location: dueAt === null ? 'queue' : 'later', entryId: added.id }
+    const first: JobLocation = { location, entryId: added.id }
     const isReplaced = replaces && job?.location === 'later'
     if (isReplaced) removeEntry(queue as JobQueue, job, this.#at)
     this.#write(first, former, isReplaced)
     this.#noteRequest(first, answered)
-    return array([text(locationText(first)), isReplaced ? REPLACED : ZERO])
+    return array([locationReply(first), isReplaced ? REPLACED : ZERO])
   }
 
   /** The reply if the id is taken, or null. */
@@ -153,7 +155,7 @@ function locateByIdKey(state: Keyspace, queue: string, id: string): JobLocation 
 }
 
 function found(first: JobLocation): Reply {
-  return array([text(locationText(first)), ONE])
+  return array([locationReply(first), ONE])
 }
 
 /** Asks for what the adds of these entries will read: records, and with options the entries that those name. */
@@ -166,7 +168,7 @@ export function foreseeAdds(
   const table = storedTableOf(state, queue)
   const decided: [string, IdOptions][] = []
   for (const fields of entries) {
-    const id = jobIdOf(fields)
+    const id = scopedIdOf(fields)
     const options = idOptionsOf(fields)
     if (isError(options)) continue
     if (table !== null) foreseeRecord(table, id)

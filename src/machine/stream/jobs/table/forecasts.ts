@@ -13,7 +13,8 @@ import { foreseeAlone } from '../../extents/removals.ts'
 import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
-import { jobIdOf, WORKERS } from '../format.ts'
+import { scopedIdOf } from '../../tenants/names.ts'
+import { WORKERS } from '../format.ts'
 import type { Generation } from './generation.ts'
 import { JobTable } from './job-table.ts'
 import { tableKeyOf } from './table-key.ts'
@@ -103,7 +104,7 @@ export function foreseePendingJobs(
   const ahead = new RecordsAhead(table)
   const idAt = (entryId: StreamId): string => {
     const entry = pending.seek(entryId) ? stream.get(entryId) : null
-    return entry === null ? '' : jobIdOf(entry)
+    return entry === null ? '' : scopedIdOf(entry)
   }
   // A record that has moved since its batch is then read unforeseen, which must not meet a lost block.
   const mayGuess = state.shared.extents.damaged.size === 0 && table.index.lost.length === 0
@@ -144,8 +145,20 @@ export function foreseeReturningJobs(
   for (const entryId of entryIds(stream)) {
     const entry = stream.get(entryId)
     const noted = entry && readNotes(entry)
-    if (noted?.notes.get('@key') === queue) ahead.add(jobIdOf(noted.own))
+    if (noted?.notes.get('@key') === queue) ahead.add(scopedIdOf(noted.own))
   }
+}
+
+/** For the jobs of `queue` that have these names in its table. */
+export function foreseeMovingJobs(
+  state: Keyspace,
+  queue: string,
+  ids: () => Iterable<string>,
+): void {
+  const table = storedTableOf(state, queue)
+  if (table === null) return
+  const ahead = new RecordsAhead(table)
+  for (const id of ids()) ahead.add(id)
 }
 
 /** For entries that leave the stream of delayed entries at `key`. */

@@ -52,6 +52,14 @@ export class JobTable {
     return new JobTable(state, key, stream)
   }
 
+  /** The table of `queue`, which is created if necessary. A record must follow. @returns null: its key is not free */
+  static open(state: Keyspace, queue: string, at: ApplyContext, looksAt: Ms): JobTable | null {
+    const [table, key] = [JobTable.of(state, queue), tableKeyOf(queue)]
+    return table !== null || key === null || state.has(key)
+      ? table
+      : JobTable.create(state, key, at, looksAt)
+  }
+
   /** See `JobIndex.find`. */
   find(id: string, isRequest = false, skipsLost = false): TableRecord | null {
     return this.index.find(this.stream.runs, id, isRequest, skipsLost)
@@ -81,6 +89,11 @@ export class JobTable {
     if (stream.append(place, fieldsOfRecord(record), 0, blockLimits.records))
       this.state.table.longStreams.note(this.key, stream)
     index.add(record.id, place.seq, expirySecondOf(record), replaced, now)
+  }
+
+  /** Like `append`, for an id that has a record only after a restore. */
+  appendNew(record: TableRecord, now: Ms): void {
+    this.append(record, this.find(record.id, false, true), now)
   }
 
   /** Writes a stored record again, after a change that is no step in its job's life. */

@@ -2,7 +2,7 @@
 //
 //   record := varint sequence of the entry, body
 //   body   := varint flags, varint time of writing, varint time of the entry, [ID of the first entry], varint x 2,
-//             time x 5, text x 4
+//             time x 5, text x 4, [tenant of the backlog]
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
 // The numbers, times and texts are in the order of `TableRecord`. The jobs of a batch have equal bodies
@@ -17,7 +17,8 @@ import { readId } from '../../../encoding/tagged-parts.ts'
 import type { BlockCursor } from '../../block.ts'
 import type { EntryFields } from '../../delivery/notes.ts'
 import { equalIds, type StreamId } from '../../stream-id.ts'
-import { type JobLocation, type JobRecord, LOCATIONS } from '../job-record.ts'
+import { backlogLocationOf, TENANT_BYTES_MAX, tenantAt } from '../../tenants/tenant-name.ts'
+import { type JobLocation, type JobRecord, LOCATIONS, locationNumberOf } from '../job-record.ts'
 
 const FLAG = {
   gone: 4,
@@ -27,11 +28,13 @@ const FLAG = {
   copy: 64,
   moved: 128,
   replaces: 256,
+  inBacklog: 512,
+  wasInBacklog: 1_024,
 } as const
 const LOCATION_BITS = 3
 const NAMES = 'idrecord'
 /** All that a record has beside its texts, at most. */
-const NUMBERS_BYTES_MAX = 192
+const NUMBERS_BYTES_MAX = 192 + TENANT_BYTES_MAX
 const TIME_END = 2 ** 50
 /** A longer result is copied only when it is used. */
 const EAGER_RESULT_BYTES_MAX = 16 * 1024
@@ -141,6 +144,8 @@ export function fieldsOfRecord(record: TableRecord): Argv {
   at = writeText(bytes, writeVarint(bytes, at, progress.length), progress)
   at = writeText(bytes, writeVarint(bytes, at, result.length), result)
   at = writeText(bytes, writeVarint(bytes, at, error.length), error)
+  const tenant = tenantAt(record.location) ?? tenantAt(first.location)
+  if (tenant !== null) at = writeText(bytes, writeVarint(bytes, at, tenant.length), tenant)
   argv.reset(4)
   argv.push(0, 2)
   argv.push(NAMES.length, start)
@@ -151,7 +156,9 @@ export function fieldsOfRecord(record: TableRecord): Argv {
 
 function flagsOf(record: TableRecord): number {
   return (
-    LOCATIONS.indexOf(record.location) |
+    locationNumberOf(record.location) |
+    (tenantAt(record.location) === null ? 0 : FLAG.inBacklog) |
+    (tenantAt(record.first.location) === null ? 0 : FLAG.wasInBacklog) |
     (record.isGone ? FLAG.gone : 0) |
     (record.isUnique ? FLAG.unique : 0) |
     (record.replaces ? FLAG.replaces : 0) |
@@ -264,6 +271,13 @@ function decode(
   }
   readResult(reader, bytes, record)
   record.error = reader.latin1()
+  if ((flags & (FLAG.inBacklog | FLAG.wasInBacklog)) !== 0) {
+    const tenant = reader.latin1()
+    if (tenant.length > TENANT_BYTES_MAX) return null
+    if ((flags & FLAG.inBacklog) !== 0) record.location = backlogLocationOf(tenant)
+    if ((flags & FLAG.wasInBacklog) !== 0)
+      Object.assign(record.first, { location: backlogLocationOf(tenant) })
+  }
   record.expirySecond = expirySecondOf(record)
   const { rememberMs } = record
   const fits = writtenAt < TIME_END && rememberMs > 0 && rememberMs <= limits.durationMsMax

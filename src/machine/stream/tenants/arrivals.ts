@@ -1,0 +1,46 @@
+// Lets a delayed or recurring entry arrive: in its stream, or in the backlog of its tenant.
+
+import { TENANTS_LEVEL } from '../../../base/level.ts'
+import { isError } from '../../command.ts'
+import type { ErrorReply } from '../../replies/reply.ts'
+import { type EntryFields, withFields } from '../delivery/notes.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
+import { append } from '../delivery/target.ts'
+import { jobIdOf } from '../jobs/format.ts'
+import type { JobLocation } from '../jobs/job-record.ts'
+import { locationText } from '../jobs/location-text.ts'
+import { moveJob } from '../jobs/transitions.ts'
+import type { StreamId } from '../stream-id.ts'
+import { appendToBacklog, locationFor, noteEntered } from './backlogs.ts'
+import { BACKLOG_FIELDS, tenantOf } from './names.ts'
+
+type Delay = {
+  /** The entry's ID among the delayed ones. */
+  readonly from: StreamId
+  readonly recurs: boolean
+  /** It has a TTL, which only the stream itself can keep. */
+  readonly expires: boolean
+}
+
+/** @param target a step that `targetOf` has just returned @returns where it is now. After an error nothing has moved */
+export function admit(
+  target: DeliveryStep,
+  own: EntryFields,
+  { from, recurs, expires }: Delay,
+): JobLocation | ErrorReply {
+  const { state, key, stream, at } = target
+  const tenant = at.level < TENANTS_LEVEL ? '' : tenantOf(own)
+  const location = expires ? 'queue' : locationFor(state, key, tenant)
+  if (location === 'queue') {
+    const entryId = append(target, own)
+    moveJob(target, { kind: 'arrival', entry: own, from, entryId, recurs })
+    noteEntered(stream, tenant)
+    return { location, entryId }
+  }
+  const first = locationText({ location: 'later', entryId: from })
+  const entry = recurs || jobIdOf(own) !== '' ? own : withFields(own, [BACKLOG_FIELDS.first, first])
+  const entryId = appendToBacklog(target, tenant, entry)
+  if (isError(entryId)) return entryId
+  if (!recurs) moveJob(target, { kind: 'backlog', tenant, entry, from, entryId })
+  return { location, entryId }
+}

@@ -1,0 +1,100 @@
+// Puts the job of a tenant into the queue's stream, or into its tenant's backlog (docs/internals/tenants.md).
+//
+// A backlog is an ordinary stream. As long as it exists, all new jobs of its tenant go there, which keeps their order.
+
+import { crc32 } from '@node-rs/crc32'
+import { partitionOfKey } from '../../../base/partitions.ts'
+import { isError } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { type ErrorReply, fail } from '../../replies/reply.ts'
+import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
+import { append, idsExhausted, targetOf } from '../delivery/target.ts'
+import { JOB_FIELDS } from '../jobs/format.ts'
+import type { JobLocation } from '../jobs/job-record.ts'
+import type { Stream } from '../stream.ts'
+import { idAt, laterId, type StreamId } from '../stream-id.ts'
+import { turnOn } from './configuring.ts'
+import { BACKLOG_FIELDS, backlogKeyOf } from './names.ts'
+import { backlogLocationOf, tenantFault } from './tenant-name.ts'
+import { roomIn } from './window.ts'
+
+const takesNoTenants = fail(
+  'ERR jobs of this queue cannot have a tenant, because its name is empty, too long, has a } without a hash tag, or contains :@tenant',
+)
+const brokersField = fail(
+  `ERR the fields ${Object.values(BACKLOG_FIELDS).join(' and ')} belong to the broker, so a job with a tenant cannot have them`,
+)
+
+/** Why `queue` does not take this job with the option TENANTS, or null. */
+export function tenantJobFault(queue: string, fields: EntryFields): ErrorReply | null {
+  const at = findValue(fields, JOB_FIELDS.tenant)
+  const tenant = at < 0 ? '' : wordAt(fields, at)
+  if (tenant === '') return null
+  if (findValue(fields, BACKLOG_FIELDS.from) >= 0 || findValue(fields, BACKLOG_FIELDS.first) >= 0)
+    return brokersField
+  return (
+    tenantFault(tenant) ??
+    (backlogKeyOf(queue, tenant) === null ? takesNoTenants : partitionFault(queue, tenant))
+  )
+}
+
+/** One shard must see all jobs of a tenant, or its limits and its ids would not hold. */
+export function partitionFault(queue: string, tenant: string): ErrorReply | null {
+  const partition = partitionOfKey(queue)
+  if (partition?.rest !== '' || tenant === '') return null
+  const index = crc32(Buffer.from(tenant, 'latin1')) % partition.count
+  return index === partition.index
+    ? null
+    : fail(
+        `ERR the jobs of this tenant belong in partition ${index}, and not in ${partition.index}`,
+      )
+}
+
+/** The backlog of `tenant`, unless it is empty. Unlike a lookup, this never changes the state. */
+export function backlogIn(state: Keyspace, queue: string, tenant: string): Stream | null {
+  const key = state.table.backlogs.of(queue).get(tenant)
+  const value = key === undefined ? null : state.inspect(key)
+  return value?.type === 'stream' && value.length > 0 ? value : null
+}
+
+/** The jobs in all backlogs of `queue`. */
+export function backlogCountOf(state: Keyspace, queue: string): number {
+  let count = 0
+  for (const tenant of state.table.backlogs.of(queue).keys())
+    count += backlogIn(state, queue, tenant)?.length ?? 0
+  return count
+}
+
+/** Where the next job of `tenant` goes. It changes nothing. */
+export function locationFor(
+  state: Keyspace,
+  queue: string,
+  tenant: string,
+): JobLocation['location'] {
+  if (tenant === '' || backlogKeyOf(queue, tenant) === null) return 'queue'
+  const stream = state.peek(queue)
+  const hasRoom = stream?.type !== 'stream' || roomIn(stream, tenant, 'add') > 0
+  return hasRoom && backlogIn(state, queue, tenant) === null ? 'queue' : backlogLocationOf(tenant)
+}
+
+/** To be called after `count` jobs of `tenant` were appended to the queue's stream. */
+export function noteEntered(stream: Stream, tenant: string, count = 1): void {
+  if (tenant !== '') turnOn(stream).noteAdded(tenant, count)
+}
+
+/** @param queue a step on the queue's own stream @returns the entry's ID. After an error no job was added */
+export function appendToBacklog(
+  queue: DeliveryStep,
+  tenant: string,
+  fields: EntryFields,
+): StreamId | ErrorReply {
+  const tenants = turnOn(queue.stream)
+  if (idAt(tenants.lastBacklogId, queue.at.now) === null) return idsExhausted
+  const backlog = targetOf(queue, backlogKeyOf(queue.key, tenant) as string)
+  if (isError(backlog)) return backlog
+  backlog.stream.lastId = laterId(backlog.stream.lastId, tenants.lastBacklogId)
+  tenants.lastBacklogId = append(backlog, fields)
+  queue.state.noteChange(queue.key)
+  return tenants.lastBacklogId
+}

@@ -1,0 +1,149 @@
+// Moves jobs from the front of a backlog into the queue's stream. The leader decides when, and how many:
+//
+//   slotcast.refill backlog ID count     moves up to so many jobs, if the backlog begins at that entry
+//
+// It may come late or twice. Logs contain this name, so it cannot change.
+
+import { Argv } from '../../../base/argv.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../command.ts'
+import { asIs, command } from '../../commands/command-info.ts'
+import { parseInteger } from '../../integers.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { OK, type Reply } from '../../replies/reply.ts'
+import { type EntryFields, withFields } from '../delivery/notes.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
+import { type DeliveryStep, TaskBudget } from '../delivery/step.ts'
+import { append, movedBytes, targetOf } from '../delivery/target.ts'
+import { foreseeDeletion } from '../extents/forecasts.ts'
+import { foreseeTrim } from '../extents/look-ahead.ts'
+import { parseId } from '../id-text.ts'
+import { foreseeMovingJobs } from '../jobs/table/forecasts.ts'
+import { moveJob } from '../jobs/transitions.ts'
+import { Stream } from '../stream.ts'
+import { equalIds, formatId, idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import { noteEntered } from './backlogs.ts'
+import { tenantsOf } from './configuring.ts'
+import { BACKLOG_FIELDS, type BacklogName, backlogNameOf, scopedIdOf } from './names.ts'
+import { roomIn, windowLimits } from './window.ts'
+
+export const REFILL = 'slotcast.refill'
+/** A refill ends after the job that reaches this size. It decides the state, so it changes only with a level. */
+const STEP_BYTES = 1024 * 1024
+/** Approximate nanoseconds to move a job (`KeyspaceShared.strain`). */
+const JOB_WORK = 3_000
+/** Most changes set a backlog's alarm at once. For the others it is looked at after this time, or later if there are many. */
+const LOOK_MS: Ms = 500
+const LOOK_MS_PER_BACKLOG: Ms = 1
+
+export type Refill = { readonly command: Argv; readonly count: number; readonly bytes: number }
+
+/** What a backlog needs at `now`. @param isFull memory or disk is full @returns the refill, or else when to ask again */
+export function refillOf(
+  state: Keyspace,
+  key: string,
+  backlog: Stream,
+  isFull: boolean,
+  now: Ms,
+): Refill | Ms {
+  const { queue, tenant } = backlogNameOf(key) as BacklogName
+  const stream = state.inspect(queue)
+  const room = stream?.type === 'stream' ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
+  const count = Math.min(room, backlog.length)
+  if (room === 0 && backlog.length > 0)
+    return now + LOOK_MS + state.table.backlogs.of(queue).size * LOOK_MS_PER_BACKLOG
+  return {
+    command: Argv.of(
+      REFILL,
+      Buffer.from(key, 'latin1'),
+      formatId(backlog.firstId()),
+      String(count),
+    ),
+    count,
+    bytes: Math.min(STEP_BYTES, (backlog.bytes / (backlog.length || 1)) * count),
+  }
+}
+
+type Front = { readonly id: StreamId; readonly fields: EntryFields }[]
+type Wanted = BacklogName & { readonly backlog: Stream; readonly count: number }
+
+/** @returns null: the command has nothing to do */
+function wantedBy(state: Keyspace, argv: Argv): Wanted | null {
+  const [key, first, count] = [argv.latin1(1), parseId(argv, 2), Number(parseInteger(argv, 3) ?? 0)]
+  const [name, backlog] = [backlogNameOf(key), state.inspect(key)]
+  if (name === null || !(backlog instanceof Stream) || first === null) return null
+  if (!equalIds(first, backlog.firstId())) return null
+  return {
+    ...name,
+    backlog,
+    count: Math.max(0, Math.min(count, windowLimits.jobs, backlog.length)),
+  }
+}
+
+function frontOf({ backlog, count }: Wanted): Front {
+  const front: Front = []
+  let bytes = 0
+  if (count > 0)
+    backlog.after(MIN_ID, cursor => {
+      bytes += cursor.wordBytes + cursor.wordCount
+      const fields = { bytes: cursor.bytes, bounds: cursor.bounds() }
+      return (
+        front.push({ id: { ms: cursor.ms, seq: cursor.seq }, fields }) < count && bytes < STEP_BYTES
+      )
+    })
+  return front
+}
+
+function forecast(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const wanted = wantedBy(state, argv)
+  if (wanted === null) return
+  const { queue, backlog, count } = wanted
+  foreseeDeletion(state, queue, null, now)
+  if (backlog.storedBytes > 0) {
+    backlog.foresee({ from: MIN_ID, count, bytesMax: STEP_BYTES })
+    const max = backlog.length - frontOf(wanted).length
+    foreseeTrim(backlog.runs, { max, minId: null, approximate: false, limit: 0 })
+  }
+  foreseeMovingJobs(state, queue, () => frontOf(wanted).map(({ fields }) => scopedIdOf(fields)))
+}
+
+function apply(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
+  const key = argv.latin1(1)
+  // The lookup removes a key that has expired.
+  const wanted = state.stream(key) instanceof Stream ? wantedBy(state, argv) : null
+  if (wanted === null) return OK
+  const { backlog, tenant } = wanted
+  const queue = state.has(wanted.queue)
+    ? targetOf({ state, at, budget: new TaskBudget() }, wanted.queue)
+    : null
+  if (queue !== null && !isError(queue)) {
+    const moved = moveAll(queue, tenant, frontOf(wanted))
+    const tenants = tenantsOf(queue.stream)
+    tenants.lastBacklogId = laterId(tenants.lastBacklogId, backlog.lastId)
+    backlog.trim(backlog.length - moved, null, false, 0)
+    state.shared.strain += moved * JOB_WORK
+    state.noteChange(key)
+    state.alarms.set(key, at.now)
+    trimAndReschedule({ ...queue, budget: new TaskBudget() })
+  }
+  if (backlog.length === 0 && state.delete(key)) state.notify(EVENT.GENERIC, 'del', key)
+  return OK
+}
+
+/** @returns how many it has moved */
+function moveAll(queue: DeliveryStep, tenant: string, front: Front): number {
+  const { state, stream, at } = queue
+  let moved = 0
+  for (const { id, fields } of front) {
+    if (idAt(stream.lastId, at.now) === null) break
+    const entry = withFields(fields, [BACKLOG_FIELDS.from, formatId(id)])
+    state.shared.growth.take(movedBytes(entry))
+    moveJob(queue, { kind: 'refill', tenant, entry, from: id, entryId: append(queue, entry) })
+    moved += 1
+  }
+  if (moved > 0) noteEntered(stream, tenant, moved)
+  return moved
+}
+
+export const refillCommand: CommandSpec = command(REFILL, { parse: asIs, forecast, apply })
