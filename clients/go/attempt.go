@@ -17,29 +17,28 @@ const progressDelay = 50 * time.Millisecond
 // plainDone is the outcome of all jobs that are done and have no result. It is never changed.
 var plainDone = &pb.JobOutcome{Outcome: &pb.JobOutcome_Done{}}
 
-// attempt is one delivery of a job to a worker.
+// attempt is one delivery of a job to a worker. It is kept small, since each job leaves one as garbage.
 type attempt struct {
-	leased      *pb.LeasedJob // of its whole series, if it has come in one
-	number      uint32        // in that series
-	values      []byte        // of its fields in that series, and of all later ones
-	data, ownID []byte
-	serial      uint64 // its place among the deliveries of its worker
+	leased *pb.LeasedJob // of its whole series, if it has come in one
+	number uint32        // in that series
+	offset uint32        // of its values in that series
+	serial uint64        // its place among the deliveries of its worker
 
 	worker *worker
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	ctx    *jobContext
 	done   atomic.Pointer[pb.JobOutcome] // the outcome with its result, if there is one
 
 	handling *Handling       // nil without middleware
 	inner    context.Context // the one that the handler has got, with the values of the middleware
 
 	// These need the worker's lock.
-	series             *heldSeries // nil once it has a token
-	token              string
-	progress           []byte
-	outcome            *pb.JobOutcome
-	startedAt, endedAt time.Time // only a job with a time limit has them
+	series   *heldSeries // nil once it is held by its token
+	progress *[]byte
+	outcome  *pb.JobOutcome
+	timing   *timing // only a job with a time limit has it, once its handler has begun
 }
+
+type timing struct{ startedAt, endedAt time.Time }
 
 func (a *attempt) id() string {
 	return a.idOr(a.entry())
@@ -51,13 +50,12 @@ func (a *attempt) idOr(entry string) string {
 			return string(field.Value)
 		}
 	}
-	return cmp.Or(string(a.ownID), entry)
+	return cmp.Or(a.ownID(), entry)
 }
 
 // run ends in deferred calls, because the user's functions may end the goroutine.
 func (a *attempt) run() {
 	a.inner = a.ctx
-	var handler func(context.Context) error
 	var outcome *pb.JobOutcome
 	err, isUnreadable := errExited, true
 	defer func() { a.finish(outcome) }()
@@ -80,15 +78,18 @@ func (a *attempt) run() {
 	if wrap != nil {
 		a.handling = a.describe()
 	}
+	var data any
 	unreadable := catch(func() (err error) {
-		handler, err = a.worker.bind(a)
+		data, err = a.worker.read(a)
 		return err
 	})
 	if _, hasPanicked := unreadable.(*PanicError); hasPanicked {
 		unreadable = dataError{unreadable}
 	}
+	handle := a.worker.handle
 	if isUnreadable = unreadable != nil; isUnreadable {
-		handler = func(context.Context) error { return Unrecoverable(unreadable) }
+		refusal := Unrecoverable(unreadable)
+		handle = func(context.Context, *attempt, any) error { return refusal }
 	}
 	err = catch(func() error {
 		if client := a.worker.client; client.propagator != nil {
@@ -99,9 +100,9 @@ func (a *attempt) run() {
 			defer a.stop()
 		}
 		if wrap != nil {
-			return a.handleWithin(wrap, handler)
+			return a.handleWithin(wrap, handle, data)
 		}
-		return handler(a.inner)
+		return handle(a.inner, a, data)
 	})
 }
 
@@ -119,11 +120,11 @@ func (a *attempt) describe() *Handling {
 }
 
 // handleWithin shows the middleware that a cancelled attempt is no success, even if its handler returns nil.
-func (a *attempt) handleWithin(wrap wrapper[Handling], handler func(context.Context) error) error {
+func (a *attempt) handleWithin(wrap wrapper[Handling], handle boundHandler, data any) error {
 	var cause error
 	err := around(a.inner, wrap, a.handling, func(ctx context.Context) error {
 		a.inner = ctx
-		if err := handler(ctx); err != nil {
+		if err := handle(ctx, a, data); err != nil {
 			return err
 		}
 		cause = context.Cause(a.ctx)
@@ -155,7 +156,7 @@ func (a *attempt) start() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if a.outcome == nil {
-		a.startedAt, w.starts = time.Now(), append(w.starts, a)
+		a.timing, w.starts = &timing{startedAt: time.Now()}, append(w.starts, a)
 		w.wakeSend.raise()
 	}
 }
@@ -164,16 +165,22 @@ func (a *attempt) stop() {
 	now := time.Now()
 	a.worker.mu.Lock()
 	defer a.worker.mu.Unlock()
-	a.endedAt = now
+	if a.timing != nil {
+		a.timing.endedAt = now
+	}
 }
 
 // elapsed needs the worker's lock. The time that an outcome waits for its frame does not count.
-func (a *attempt) elapsed() time.Duration { return cmp.Or(a.endedAt, time.Now()).Sub(a.startedAt) }
+func (a *attempt) elapsed() time.Duration {
+	if a.timing.endedAt.IsZero() {
+		return time.Since(a.timing.startedAt)
+	}
+	return a.timing.endedAt.Sub(a.timing.startedAt)
+}
 
 // fitsDone tells whether it is enough to name the job among the tokens of its series. It needs the worker's lock.
 func (a *attempt) fitsDone() bool {
-	limit := a.leased.Timeout
-	return a.series != nil && a.outcome == plainDone && (limit == nil || a.elapsed() < limit.AsDuration())
+	return a.series != nil && a.outcome == plainDone && (a.timing == nil || a.elapsed() < a.leased.Timeout.AsDuration())
 }
 
 // log ignores nil.
@@ -212,18 +219,18 @@ func (a *attempt) setProgress(text []byte) {
 	w := a.worker
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if a.outcome != nil || len(a.ownID) == 0 {
+	if a.outcome != nil || a.ownID() == "" {
 		return
 	}
 	if len(w.progress) == 0 {
 		time.AfterFunc(progressDelay, w.wakeSend.raise)
 	}
-	a.progress, w.progress[w.held.tokenOf(a)] = text, text
+	a.progress, w.progress[w.held.tokenOf(a)] = &text, text
 }
 
 // finish keeps the first outcome.
 func (a *attempt) finish(outcome *pb.JobOutcome) {
-	a.cancel(nil)
+	a.ctx.cancel(nil)
 	w := a.worker
 	w.mu.Lock()
 	defer w.mu.Unlock()

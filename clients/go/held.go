@@ -31,7 +31,7 @@ func (h held) add(attempts []*attempt) {
 	for len(attempts) > 0 {
 		job, count := attempts[0].leased, 1
 		if job.Series == nil {
-			attempts[0].token, h.byToken[job.Token] = job.Token, attempts[0]
+			h.byToken[job.Token] = attempts[0]
 		} else {
 			count = int(job.Series.Count)
 			series := &heldSeries{slices.Clone(attempts[:count]), job.First, count}
@@ -54,12 +54,12 @@ func (h held) all() []*attempt {
 
 // tokenOf takes an attempt out of its series, as the node does with a job that is named alone.
 func (h held) tokenOf(a *attempt) string {
+	token := a.filled(a.leased.Token)
 	if a.series != nil {
 		h.leave(a)
-		a.token = fillPattern(a.leased.Token, a.number)
-		h.byToken[a.token] = a
+		h.byToken[token] = a
 	}
-	return a.token
+	return token
 }
 
 func (h held) leave(a *attempt) {

@@ -163,7 +163,7 @@ func TestAFrameHasTheStartAndTheProgressOfItsOutcomes(t *testing.T) {
 	w := &worker{progress: map[string][]byte{}, wakeSend: newSignal()}
 	for i := range 3 * workFrameBytes / progressBytesMax {
 		token := fmt.Sprint(i)
-		a := &attempt{leased: &pb.LeasedJob{}, token: token, outcome: plainDone, startedAt: began, endedAt: began.Add(time.Second)}
+		a := &attempt{leased: &pb.LeasedJob{Token: token}, outcome: plainDone, timing: &timing{began, began.Add(time.Second)}}
 		w.progress[token], w.starts, w.ended = make([]byte, progressBytesMax), append(w.starts, a), append(w.ended, a)
 	}
 	elapsed, reported := map[string]time.Duration{}, map[string]bool{}

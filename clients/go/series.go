@@ -26,25 +26,19 @@ func attemptsOf(jobs []*pb.LeasedJob) ([]*attempt, error) {
 	all := make([]*attempt, 0, min(count, concurrencyMax))
 	for _, job := range jobs {
 		if job.Series == nil {
-			all = append(all, &attempt{leased: job, ownID: []byte(job.Id), data: job.Data})
+			all = append(all, &attempt{leased: job})
 			continue
 		}
 		names, rest := job.Series.Names, job.Series.Values
-		dataAt, idAt := indexOfName(names, "data"), indexOfName(names, "id")
 		for i := range job.Series.Count {
 			a, isWhole := &attempt{leased: job, number: job.First + i}, true
 			for range skippedVarints {
 				_, size := binary.Uvarint(rest)
 				rest, isWhole = rest[max(size, 0):], isWhole && size > 0
 			}
-			a.values = rest
+			a.offset = uint32(len(job.Series.Values) - len(rest))
 			for at := 0; isWhole && at < len(names); at++ {
-				var value []byte
-				if value, rest, isWhole = cutValue(rest); at == dataAt {
-					a.data = value
-				} else if at == idAt {
-					a.ownID = value
-				}
+				_, rest, isWhole = cutValue(rest)
 			}
 			if !isWhole {
 				return nil, errBadSeries
@@ -58,10 +52,6 @@ func attemptsOf(jobs []*pb.LeasedJob) ([]*attempt, error) {
 	return all, nil
 }
 
-func indexOfName(names [][]byte, name string) int {
-	return slices.IndexFunc(names, func(each []byte) bool { return string(each) == name })
-}
-
 func cutValue(packed []byte) (value, rest []byte, ok bool) {
 	length, size := binary.Uvarint(packed)
 	if size <= 0 || length > uint64(len(packed)-size) {
@@ -73,20 +63,48 @@ func cutValue(packed []byte) (value, rest []byte, ok bool) {
 
 func fillPattern(pattern string, number uint32) string {
 	before, after, _ := strings.Cut(pattern, "*")
-	var digits [10]byte
-	return before + string(strconv.AppendUint(digits[:0], uint64(number), 10)) + after
+	text := append(make([]byte, 0, 48), before...)
+	return string(append(strconv.AppendUint(text, uint64(number), 10), after...))
 }
 
-func (a *attempt) entry() string {
+// filled takes the token or the entry of what was leased, which is a pattern in a series.
+func (a *attempt) filled(text string) string {
 	if a.leased.Series == nil {
-		return a.leased.Entry
+		return text
 	}
-	return fillPattern(a.leased.Entry, a.number)
+	return fillPattern(text, a.number)
+}
+
+func (a *attempt) entry() string { return a.filled(a.leased.Entry) }
+
+func (a *attempt) data() []byte {
+	if a.leased.Series == nil {
+		return a.leased.Data
+	}
+	return a.value("data")
+}
+
+func (a *attempt) ownID() string {
+	if a.leased.Series == nil {
+		return a.leased.Id
+	}
+	return string(a.value("id"))
+}
+
+// value returns nil if the jobs of its series have no such field.
+func (a *attempt) value(name string) (value []byte) {
+	rest := a.leased.Series.Values[a.offset:]
+	for _, each := range a.leased.Series.Names {
+		if value, rest, _ = cutValue(rest); string(each) == name {
+			return value
+		}
+	}
+	return nil
 }
 
 // fields are made on demand, since only middleware and propagators read them.
 func (a *attempt) fields() []*pb.Field {
-	fields, rest := a.leased.Fields, a.values
+	fields, rest := a.leased.Fields, a.leased.Series.GetValues()[a.offset:]
 	for _, name := range a.leased.Series.GetNames() {
 		var value []byte
 		if value, rest, _ = cutValue(rest); !isOwnField(string(name)) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -36,7 +37,7 @@ func seriesFrom(count uint32) *pb.LeasedJob {
 
 // holding returns a worker without a call, and the attempts that it holds.
 func holding(t *testing.T, job *pb.LeasedJob) (*worker, []*attempt) {
-	w := &worker{taking: t.Context(), held: newHeld(), open: &pb.WorkOpen{}, progress: map[string][]byte{}}
+	w := &worker{root: newJobRoot(t.Context()), held: newHeld(), open: &pb.WorkOpen{}, progress: map[string][]byte{}}
 	attempts, err := attemptsOf([]*pb.LeasedJob{job})
 	check(t, err)
 	w.take(&pb.JobServiceWorkResponse{}, attempts)
@@ -70,7 +71,7 @@ func TestOnlyJobsThatAreSimplyDoneInTimeAreReportedAsASeries(t *testing.T) {
 		a.start()
 		a.stop()
 	}
-	attempts[3].startedAt = time.Now().Add(-2 * time.Hour)
+	attempts[3].timing.startedAt = time.Now().Add(-2 * time.Hour)
 	attempts[4].setProgress([]byte("1"))
 	attempts[5].finish(released(0))
 	for _, i := range []int{2, 6, 0, 3, 1, 4} {
@@ -109,6 +110,18 @@ func TestTheNextCallGetsTheRestOfASeriesAsSingleJobs(t *testing.T) {
 	w.take(&pb.JobServiceWorkResponse{ConfirmedSeries: []*pb.TokenSeries{{Pattern: "a*z", First: 7, Count: 1}}}, nil)
 	equal(t, slices.Sorted(slices.Values(w.reopen().Held)), []string{"a8z", "a9z"})
 	equal(t, summaryOf(w.nextFrame()), []string{"outcome a8z"})
+}
+
+func TestOutcomesWaitLongerOnlyForJobsThatHaveNotBegun(t *testing.T) {
+	for begun, want := range map[int64]time.Duration{gatherJobs: gatherTime, gatherJobs - 1: gatherTimeMax} {
+		synctest.Test(t, func(t *testing.T) {
+			w, l := &worker{}, &launch{attempts: make([]*attempt, gatherJobs), since: time.Now(), over: newSignal()}
+			l.begun.Store(begun)
+			w.gathering.Store(l)
+			w.gather()
+			equal(t, time.Since(l.since), want)
+		})
+	}
 }
 
 func TestAMalformedSeriesIsRefused(t *testing.T) {

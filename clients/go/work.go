@@ -129,19 +129,25 @@ func Work[T any](
 	w := &worker{client: queues[0].client, options: o, open: open, slot: queues[0].slot()}
 	w.queueName = func(label string) string { return byName[label].name }
 	keys := flatKeysOf(reflect.TypeFor[T]())
-	w.bind = func(a *attempt) (func(context.Context) error, error) {
-		q, entry := byName[a.leased.Queue], a.entry()
-		job := Job[T]{ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery), Queue: q.name, attempt: a}
-		if err := keys.unmarshal(a.data, &job.Data); err != nil {
+	w.read = func(a *attempt) (any, error) {
+		data := new(T)
+		if err := keys.unmarshal(a.data(), data); err != nil {
 			return nil, fmt.Errorf("the data is %w", err)
 		}
-		if err := q.validate(job.Data); err != nil {
+		if err := byName[a.leased.Queue].validate(*data); err != nil {
 			return nil, fmt.Errorf("the data is not valid: %w", err)
 		}
 		if a.handling != nil {
-			a.handling.Data = job.Data
+			a.handling.Data = *data
 		}
-		return func(ctx context.Context) error { return handler(ctx, job) }, nil
+		return data, nil
+	}
+	w.handle = func(ctx context.Context, a *attempt, data any) error {
+		entry := a.entry()
+		return handler(ctx, Job[T]{
+			Data: *data.(*T), ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery),
+			Queue: byName[a.leased.Queue].name, attempt: a,
+		})
 	}
 	return w.run(ctx)
 }

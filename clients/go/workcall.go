@@ -100,11 +100,11 @@ func (w *worker) reopen() *pb.WorkOpen {
 	for _, a := range w.held.all() {
 		token := w.held.tokenOf(a)
 		open.Held = append(open.Held, token)
-		if !a.startedAt.IsZero() {
+		if a.timing != nil {
 			w.starts = append(w.starts, a)
 		}
 		if a.progress != nil {
-			w.progress[token] = a.progress
+			w.progress[token] = *a.progress
 		}
 		if a.outcome != nil {
 			w.ended = append(w.ended, a)
@@ -114,11 +114,9 @@ func (w *worker) reopen() *pb.WorkOpen {
 }
 
 func (w *worker) take(frame *pb.JobServiceWorkResponse, arrived []*attempt) (cancelled []*attempt) {
-	values := context.WithoutCancel(w.taking)
 	for _, a := range arrived {
 		w.serial++
-		a.worker, a.serial = w, w.serial
-		a.ctx, a.cancel = context.WithCancelCause(values)
+		a.worker, a.serial, a.ctx = w, w.serial, &jobContext{root: w.root}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -130,7 +128,7 @@ func (w *worker) take(frame *pb.JobServiceWorkResponse, arrived []*attempt) (can
 	}
 	for _, each := range frame.Cancelled {
 		if a := w.held.find(each.Token); a != nil && a.ctx.Err() == nil {
-			a.cancel(cmp.Or(cancelCauses[each.Reason], ErrLeaseLost))
+			a.ctx.cancel(cmp.Or(cancelCauses[each.Reason], ErrLeaseLost))
 			cancelled = append(cancelled, a)
 		}
 	}

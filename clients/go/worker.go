@@ -14,14 +14,19 @@ import (
 	"slotcast/internal/pb"
 )
 
+// boundHandler is the user's handler. Its data is the pointer that the worker's read has returned.
+type boundHandler func(ctx context.Context, a *attempt, data any) error
+
 // worker lives from the start of Work to its end. workcall.go has its calls, and attempt.go its jobs.
 type worker struct {
 	client    *Client
 	options   WorkOptions
-	bind      func(*attempt) (handler func(context.Context) error, _ error) // reads the data of a job
+	read      func(*attempt) (data any, _ error) // also validates
+	handle    boundHandler
 	queueName func(label string) string
 
 	taking              context.Context // ends when the shutdown begins
+	root                *jobRoot
 	wakeSend, wakeDrain signal
 	gathering           atomic.Pointer[launch] // the one that the next frame waits for, if any
 
@@ -55,6 +60,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	var stopTaking context.CancelFunc
 	w.taking, stopTaking = untilEither(ctx, w.client.closing)
 	defer stopTaking()
+	w.root = newJobRoot(w.taking)
 
 	var calls sync.WaitGroup
 	calling, hangUp := context.WithCancel(context.Background())
@@ -76,7 +82,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 			cause = &leaseEnd{fmt.Sprint("slotcast: the worker has stopped: ", err)}
 		}
 		for _, a := range w.attempts() {
-			a.cancel(cause)
+			a.ctx.cancel(cause)
 		}
 	})
 	<-w.taking.Done()
@@ -110,7 +116,7 @@ func (w *worker) drain() time.Duration {
 		case <-timeout:
 			for _, a := range w.attempts() {
 				if a.ctx.Err() == nil {
-					a.cancel(ErrLeaseLost) // programs may compare the cause with ==
+					a.ctx.cancel(ErrLeaseLost) // programs may compare the cause with ==
 					a.log(a.ctx, "slotcast: a job is cancelled", errShutdownTimeout)
 				}
 				a.finish(released(0))
