@@ -96,7 +96,7 @@ export interface Job {
   /** The `id` that it was added with, if any. */
   id: string;
   /**
-   * Its entry: an ID, after `later:` or `dead:` if it is in such a stream. It changes when the job moves.
+   * Its entry: an ID, after `later:`, `dead:` or `tenant:NAME:` if it is in such a stream. It changes when the job moves.
    * In a partitioned queue it ends with `@` and the partition's number.
    */
   entry: string;
@@ -149,6 +149,8 @@ export interface Job {
   attempts: JobAttempt[];
   /** The group whose view this is. */
   group: string;
+  /** The tenant that it was added with, if any. */
+  tenant: string;
 }
 
 /** An error of a handler. The broker keeps about 4 KiB of it. */
@@ -208,6 +210,20 @@ export interface JobSelector {
     /** The name of a schedule. */
     { $case: "schedule"; value: string }
     | undefined;
+  /** The tenant to which the `id` belongs. It needs cluster version 16. */
+  tenant?: string | undefined;
+}
+
+/** Chooses jobs. A job must fit all parts that are set. It needs cluster version 16. */
+export interface JobFilter {
+  /** The job's tenant. The empty name stands for the jobs without one. */
+  tenant?:
+    | string
+    | undefined;
+  /** The job's `id` begins with this. */
+  idPrefix: string;
+  /** The reason of the job's last failure contains this. */
+  errorContains: string;
 }
 
 /**
@@ -249,6 +265,8 @@ export interface NewJob {
   unique: string;
   /** Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`. */
   replace: boolean;
+  /** Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders. */
+  tenant: string;
 }
 
 /** The settings of a queue. In a request, each may be unset. */
@@ -296,6 +314,59 @@ export interface QueueSettings {
    * oldest entry, and others stay.
    */
   groups: string[];
+  /**
+   * How many jobs all workers of `workers` together run at once; 0: no limit, which is the default. Only Configure sets
+   * it. It needs cluster version 16, and a queue without partitions.
+   */
+  maxRunning?:
+    | number
+    | undefined;
+  /** The limits of each tenant that has none of its own. Only Configure sets them. They need cluster version 16. */
+  tenants: TenantSettings | undefined;
+}
+
+/** The limits of a tenant. In a request, those that are unset stay as they are. */
+export interface TenantSettings {
+  /** How many of its jobs run at once; 0: no limit, which is the default. */
+  concurrency?:
+    | number
+    | undefined;
+  /** How many of its jobs begin, including retries; empty: no limit, which is the default. */
+  rate:
+    | Rate
+    | undefined;
+  /** Its share of the workers beside other busy tenants, from 1 to 1,000. Default: 1. */
+  weight?:
+    | number
+    | undefined;
+  /** Whether workers get none of its jobs. */
+  paused?:
+    | boolean
+    | undefined;
+  /** Pauses it for this time. Only ConfigureTenant takes it. In a response, it is the rest of such a pause. */
+  pausedFor:
+    | Duration
+    | undefined;
+  /** Forgets all earlier settings first, so that a tenant has the queue's defaults again. */
+  reset: boolean;
+}
+
+/** How one tenant of a queue stands. */
+export interface TenantStatus {
+  /** Empty for the jobs without a tenant. */
+  name: string;
+  /** Its jobs that wait for their turn, for their order or for a retry, including its backlog. */
+  waiting: bigint;
+  /** Its jobs that workers have. */
+  running: bigint;
+  /** Its dead jobs. */
+  dead: bigint;
+  /** How long ago its oldest waiting job was added or became due. Unset if none waits. */
+  oldestWait:
+    | Duration
+    | undefined;
+  /** The limits that apply to it. */
+  settings: TenantSettings | undefined;
 }
 
 /** The numbers of a queue's jobs. */
@@ -347,6 +418,7 @@ function createBaseJob(): Job {
     failure: undefined,
     attempts: [],
     group: "",
+    tenant: "",
   };
 }
 
@@ -408,6 +480,9 @@ export const Job: MessageFns<Job> = {
     }
     if (message.group !== "") {
       writer.uint32(154).string(message.group);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(162).string(message.tenant);
     }
     return writer;
   },
@@ -577,6 +652,14 @@ export const Job: MessageFns<Job> = {
             message.group = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -628,6 +711,7 @@ export const Job: MessageFns<Job> = {
         ? object.attempts.map((e: any) => JobAttempt.fromJSON(e))
         : [],
       group: isSet(object.group) ? globalThis.String(object.group) : "",
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
     };
   },
 
@@ -690,6 +774,9 @@ export const Job: MessageFns<Job> = {
     if (message.group !== "") {
       obj.group = message.group;
     }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
     return obj;
   },
 
@@ -727,6 +814,7 @@ export const Job: MessageFns<Job> = {
       : undefined;
     message.attempts = object.attempts?.map((e) => JobAttempt.fromPartial(e)) || [];
     message.group = object.group ?? "";
+    message.tenant = object.tenant ?? "";
     return message;
   },
 };
@@ -1097,7 +1185,7 @@ export const JobAttempt: MessageFns<JobAttempt> = {
 };
 
 function createBaseJobSelector(): JobSelector {
-  return { by: undefined };
+  return { by: undefined, tenant: undefined };
 }
 
 export const JobSelector: MessageFns<JobSelector> = {
@@ -1112,6 +1200,9 @@ export const JobSelector: MessageFns<JobSelector> = {
       case "schedule":
         writer.uint32(26).string(message.by.value);
         break;
+    }
+    if (message.tenant !== undefined) {
+      writer.uint32(34).string(message.tenant);
     }
     return writer;
   },
@@ -1153,6 +1244,14 @@ export const JobSelector: MessageFns<JobSelector> = {
             message.by = { $case: "schedule", value: reader.string() };
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1174,6 +1273,7 @@ export const JobSelector: MessageFns<JobSelector> = {
         : isSet(object.schedule)
         ? { $case: "schedule", value: globalThis.String(object.schedule) }
         : undefined,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined,
     };
   },
 
@@ -1185,6 +1285,9 @@ export const JobSelector: MessageFns<JobSelector> = {
       obj.entry = message.by.value;
     } else if (message.by?.$case === "schedule") {
       obj.schedule = message.by.value;
+    }
+    if (message.tenant !== undefined) {
+      obj.tenant = message.tenant;
     }
     return obj;
   },
@@ -1214,6 +1317,116 @@ export const JobSelector: MessageFns<JobSelector> = {
         break;
       }
     }
+    message.tenant = object.tenant ?? undefined;
+    return message;
+  },
+};
+
+function createBaseJobFilter(): JobFilter {
+  return { tenant: undefined, idPrefix: "", errorContains: "" };
+}
+
+export const JobFilter: MessageFns<JobFilter> = {
+  encode(message: JobFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== undefined) {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.idPrefix !== "") {
+      writer.uint32(18).string(message.idPrefix);
+    }
+    if (message.errorContains !== "") {
+      writer.uint32(26).string(message.errorContains);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobFilter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.idPrefix = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.errorContains = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobFilter {
+    return {
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined,
+      idPrefix: isSet(object.idPrefix)
+        ? globalThis.String(object.idPrefix)
+        : isSet(object.id_prefix)
+        ? globalThis.String(object.id_prefix)
+        : "",
+      errorContains: isSet(object.errorContains)
+        ? globalThis.String(object.errorContains)
+        : isSet(object.error_contains)
+        ? globalThis.String(object.error_contains)
+        : "",
+    };
+  },
+
+  toJSON(message: JobFilter): unknown {
+    const obj: any = {};
+    if (message.tenant !== undefined) {
+      obj.tenant = message.tenant;
+    }
+    if (message.idPrefix !== "") {
+      obj.idPrefix = message.idPrefix;
+    }
+    if (message.errorContains !== "") {
+      obj.errorContains = message.errorContains;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobFilter>): JobFilter {
+    return JobFilter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobFilter>): JobFilter {
+    const message = createBaseJobFilter();
+    message.tenant = object.tenant ?? undefined;
+    message.idPrefix = object.idPrefix ?? "";
+    message.errorContains = object.errorContains ?? "";
     return message;
   },
 };
@@ -1230,6 +1443,7 @@ function createBaseNewJob(): NewJob {
     fields: [],
     unique: "",
     replace: false,
+    tenant: "",
   };
 }
 
@@ -1272,6 +1486,9 @@ export const NewJob: MessageFns<NewJob> = {
     }
     if (message.replace !== false) {
       writer.uint32(96).bool(message.replace);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(106).string(message.tenant);
     }
     return writer;
   },
@@ -1385,6 +1602,14 @@ export const NewJob: MessageFns<NewJob> = {
             message.replace = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1425,6 +1650,7 @@ export const NewJob: MessageFns<NewJob> = {
         : [],
       unique: isSet(object.unique) ? globalThis.String(object.unique) : "",
       replace: isSet(object.replace) ? globalThis.Boolean(object.replace) : false,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
     };
   },
 
@@ -1463,6 +1689,9 @@ export const NewJob: MessageFns<NewJob> = {
     }
     if (message.replace !== false) {
       obj.replace = message.replace;
+    }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
     }
     return obj;
   },
@@ -1503,6 +1732,7 @@ export const NewJob: MessageFns<NewJob> = {
     message.fields = object.fields?.map((e) => Field.fromPartial(e)) || [];
     message.unique = object.unique ?? "";
     message.replace = object.replace ?? false;
+    message.tenant = object.tenant ?? "";
     return message;
   },
 };
@@ -1518,6 +1748,8 @@ function createBaseQueueSettings(): QueueSettings {
     paused: undefined,
     retention: undefined,
     groups: [],
+    maxRunning: undefined,
+    tenants: undefined,
   };
 }
 
@@ -1552,6 +1784,12 @@ export const QueueSettings: MessageFns<QueueSettings> = {
     }
     for (const v of message.groups) {
       writer.uint32(74).string(v!);
+    }
+    if (message.maxRunning !== undefined) {
+      writer.uint32(80).uint32(message.maxRunning);
+    }
+    if (message.tenants !== undefined) {
+      TenantSettings.encode(message.tenants, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -1641,6 +1879,22 @@ export const QueueSettings: MessageFns<QueueSettings> = {
             message.groups.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.maxRunning = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.tenants = TenantSettings.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1672,6 +1926,12 @@ export const QueueSettings: MessageFns<QueueSettings> = {
       paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : undefined,
       retention: isSet(object.retention) ? Duration.fromJSON(object.retention) : undefined,
       groups: globalThis.Array.isArray(object?.groups) ? object.groups.map((e: any) => globalThis.String(e)) : [],
+      maxRunning: isSet(object.maxRunning)
+        ? globalThis.Number(object.maxRunning)
+        : isSet(object.max_running)
+        ? globalThis.Number(object.max_running)
+        : undefined,
+      tenants: isSet(object.tenants) ? TenantSettings.fromJSON(object.tenants) : undefined,
     };
   },
 
@@ -1704,6 +1964,12 @@ export const QueueSettings: MessageFns<QueueSettings> = {
     if (message.groups?.length) {
       obj.groups = message.groups;
     }
+    if (message.maxRunning !== undefined) {
+      obj.maxRunning = Math.round(message.maxRunning);
+    }
+    if (message.tenants !== undefined) {
+      obj.tenants = TenantSettings.toJSON(message.tenants);
+    }
     return obj;
   },
 
@@ -1731,6 +1997,338 @@ export const QueueSettings: MessageFns<QueueSettings> = {
       ? Duration.fromPartial(object.retention)
       : undefined;
     message.groups = object.groups?.map((e) => e) || [];
+    message.maxRunning = object.maxRunning ?? undefined;
+    message.tenants = (object.tenants !== undefined && object.tenants !== null)
+      ? TenantSettings.fromPartial(object.tenants)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTenantSettings(): TenantSettings {
+  return {
+    concurrency: undefined,
+    rate: undefined,
+    weight: undefined,
+    paused: undefined,
+    pausedFor: undefined,
+    reset: false,
+  };
+}
+
+export const TenantSettings: MessageFns<TenantSettings> = {
+  encode(message: TenantSettings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.concurrency !== undefined) {
+      writer.uint32(8).uint32(message.concurrency);
+    }
+    if (message.rate !== undefined) {
+      Rate.encode(message.rate, writer.uint32(18).fork()).join();
+    }
+    if (message.weight !== undefined) {
+      writer.uint32(24).uint32(message.weight);
+    }
+    if (message.paused !== undefined) {
+      writer.uint32(32).bool(message.paused);
+    }
+    if (message.pausedFor !== undefined) {
+      Duration.encode(message.pausedFor, writer.uint32(42).fork()).join();
+    }
+    if (message.reset !== false) {
+      writer.uint32(48).bool(message.reset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TenantSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTenantSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.concurrency = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rate = Rate.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.weight = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pausedFor = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reset = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TenantSettings {
+    return {
+      concurrency: isSet(object.concurrency) ? globalThis.Number(object.concurrency) : undefined,
+      rate: isSet(object.rate) ? Rate.fromJSON(object.rate) : undefined,
+      weight: isSet(object.weight) ? globalThis.Number(object.weight) : undefined,
+      paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : undefined,
+      pausedFor: isSet(object.pausedFor)
+        ? Duration.fromJSON(object.pausedFor)
+        : isSet(object.paused_for)
+        ? Duration.fromJSON(object.paused_for)
+        : undefined,
+      reset: isSet(object.reset) ? globalThis.Boolean(object.reset) : false,
+    };
+  },
+
+  toJSON(message: TenantSettings): unknown {
+    const obj: any = {};
+    if (message.concurrency !== undefined) {
+      obj.concurrency = Math.round(message.concurrency);
+    }
+    if (message.rate !== undefined) {
+      obj.rate = Rate.toJSON(message.rate);
+    }
+    if (message.weight !== undefined) {
+      obj.weight = Math.round(message.weight);
+    }
+    if (message.paused !== undefined) {
+      obj.paused = message.paused;
+    }
+    if (message.pausedFor !== undefined) {
+      obj.pausedFor = Duration.toJSON(message.pausedFor);
+    }
+    if (message.reset !== false) {
+      obj.reset = message.reset;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<TenantSettings>): TenantSettings {
+    return TenantSettings.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TenantSettings>): TenantSettings {
+    const message = createBaseTenantSettings();
+    message.concurrency = object.concurrency ?? undefined;
+    message.rate = (object.rate !== undefined && object.rate !== null) ? Rate.fromPartial(object.rate) : undefined;
+    message.weight = object.weight ?? undefined;
+    message.paused = object.paused ?? undefined;
+    message.pausedFor = (object.pausedFor !== undefined && object.pausedFor !== null)
+      ? Duration.fromPartial(object.pausedFor)
+      : undefined;
+    message.reset = object.reset ?? false;
+    return message;
+  },
+};
+
+function createBaseTenantStatus(): TenantStatus {
+  return { name: "", waiting: 0n, running: 0n, dead: 0n, oldestWait: undefined, settings: undefined };
+}
+
+export const TenantStatus: MessageFns<TenantStatus> = {
+  encode(message: TenantStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.waiting !== 0n) {
+      if (BigInt.asUintN(64, message.waiting) !== message.waiting) {
+        throw new globalThis.Error("value provided for field message.waiting of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.waiting);
+    }
+    if (message.running !== 0n) {
+      if (BigInt.asUintN(64, message.running) !== message.running) {
+        throw new globalThis.Error("value provided for field message.running of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.running);
+    }
+    if (message.dead !== 0n) {
+      if (BigInt.asUintN(64, message.dead) !== message.dead) {
+        throw new globalThis.Error("value provided for field message.dead of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.dead);
+    }
+    if (message.oldestWait !== undefined) {
+      Duration.encode(message.oldestWait, writer.uint32(42).fork()).join();
+    }
+    if (message.settings !== undefined) {
+      TenantSettings.encode(message.settings, writer.uint32(50).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TenantStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTenantStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.waiting = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.running = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dead = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.oldestWait = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.settings = TenantSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TenantStatus {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      waiting: isSet(object.waiting) ? BigInt(object.waiting) : 0n,
+      running: isSet(object.running) ? BigInt(object.running) : 0n,
+      dead: isSet(object.dead) ? BigInt(object.dead) : 0n,
+      oldestWait: isSet(object.oldestWait)
+        ? Duration.fromJSON(object.oldestWait)
+        : isSet(object.oldest_wait)
+        ? Duration.fromJSON(object.oldest_wait)
+        : undefined,
+      settings: isSet(object.settings) ? TenantSettings.fromJSON(object.settings) : undefined,
+    };
+  },
+
+  toJSON(message: TenantStatus): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.waiting !== 0n) {
+      obj.waiting = message.waiting.toString();
+    }
+    if (message.running !== 0n) {
+      obj.running = message.running.toString();
+    }
+    if (message.dead !== 0n) {
+      obj.dead = message.dead.toString();
+    }
+    if (message.oldestWait !== undefined) {
+      obj.oldestWait = Duration.toJSON(message.oldestWait);
+    }
+    if (message.settings !== undefined) {
+      obj.settings = TenantSettings.toJSON(message.settings);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<TenantStatus>): TenantStatus {
+    return TenantStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TenantStatus>): TenantStatus {
+    const message = createBaseTenantStatus();
+    message.name = object.name ?? "";
+    message.waiting = (object.waiting !== undefined && object.waiting !== null) ? BigInt(object.waiting) : 0n;
+    message.running = (object.running !== undefined && object.running !== null) ? BigInt(object.running) : 0n;
+    message.dead = (object.dead !== undefined && object.dead !== null) ? BigInt(object.dead) : 0n;
+    message.oldestWait = (object.oldestWait !== undefined && object.oldestWait !== null)
+      ? Duration.fromPartial(object.oldestWait)
+      : undefined;
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? TenantSettings.fromPartial(object.settings)
+      : undefined;
     return message;
   },
 };

@@ -25,6 +25,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import {
   Job,
   JobCounts,
+  JobFilter,
   JobIds,
   JobSelector,
   JobState,
@@ -32,6 +33,8 @@ import {
   jobStateToJSON,
   NewJob,
   QueueSettings,
+  TenantSettings,
+  TenantStatus,
 } from "./job.ts";
 import { Producer } from "./producer.ts";
 import { Error } from "./reply.ts";
@@ -122,7 +125,11 @@ export interface JobServiceWaitRequest {
    * After this time the job is returned in whichever state it has. If unset, there is no limit. Behind a proxy, set
    * less than its read timeout, and call again while the job is neither done nor dead.
    */
-  timeout: Duration | undefined;
+  timeout:
+    | Duration
+    | undefined;
+  /** The tenant to which the `id` belongs. It needs cluster version 16. */
+  tenant?: string | undefined;
 }
 
 /** Response message for JobService.Wait. */
@@ -157,7 +164,11 @@ export interface JobServiceListRequest {
     | string
     | undefined;
   /** Dead or done jobs come in the reverse order of their end, across all partitions. It needs cluster version 15. */
-  newestFirst?: boolean | undefined;
+  newestFirst?:
+    | boolean
+    | undefined;
+  /** Only the jobs that fit it. A page looks at a bounded number of jobs, so it may be empty. */
+  filter: JobFilter | undefined;
 }
 
 /** Response message for JobService.List. */
@@ -233,6 +244,92 @@ export interface JobServiceConfigureRequest {
 
 /** Response message for JobService.Configure. */
 export interface JobServiceConfigureResponse {
+}
+
+/** Request message for JobService.ConfigureTenant. */
+export interface JobServiceConfigureTenantRequest {
+  /** The queue's name. */
+  queue: string;
+  /** The empty name stands for the jobs without a tenant. */
+  tenant: string;
+  /** Unset ones stay as they are. */
+  settings:
+    | TenantSettings
+    | undefined;
+  /** As in Configure. */
+  partitions?: number | undefined;
+}
+
+/** Response message for JobService.ConfigureTenant. */
+export interface JobServiceConfigureTenantResponse {
+}
+
+/** Request message for JobService.ListTenants. */
+export interface JobServiceListTenantsRequest {
+  /** The queue's name. */
+  queue: string;
+  /** At most 1,000; 100 if unset. */
+  pageSize: number;
+  /** From the page before. */
+  pageToken: string;
+  /** The group whose jobs are counted; `workers` if empty. */
+  group: string;
+}
+
+/** Response message for JobService.ListTenants. */
+export interface JobServiceListTenantsResponse {
+  /** In the byte order of their names. */
+  tenants: TenantStatus[];
+  /** Empty after the last page. */
+  nextPageToken: string;
+}
+
+/** Request message for JobService.RetryMatching. */
+export interface JobServiceRetryMatchingRequest {
+  /** The queue's name. */
+  queue: string;
+  /** Dead or delayed; required. */
+  state: JobState;
+  /** Required. An empty one fits all jobs. */
+  filter:
+    | JobFilter
+    | undefined;
+  /** The group whose view of the jobs counts; `workers` if empty. */
+  group: string;
+  /** Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone. */
+  pageToken: string;
+}
+
+/** Response message for JobService.RetryMatching. */
+export interface JobServiceRetryMatchingResponse {
+  /** How many jobs this page has retried. It may be 0 although more pages follow. */
+  count: number;
+  /** Empty after the last page. */
+  nextPageToken: string;
+}
+
+/** Request message for JobService.RemoveMatching. */
+export interface JobServiceRemoveMatchingRequest {
+  /** The queue's name. */
+  queue: string;
+  /** Any state; required. */
+  state: JobState;
+  /** Required. An empty one fits all jobs. */
+  filter:
+    | JobFilter
+    | undefined;
+  /** The group whose view of the jobs counts; `workers` if empty. */
+  group: string;
+  /** Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone. */
+  pageToken: string;
+}
+
+/** Response message for JobService.RemoveMatching. */
+export interface JobServiceRemoveMatchingResponse {
+  /** How many jobs this page has removed. It may be 0 although more pages follow. */
+  count: number;
+  /** Empty after the last page. */
+  nextPageToken: string;
 }
 
 /** Request message for JobService.Describe. */
@@ -904,7 +1001,7 @@ export const JobServiceGetResponse: MessageFns<JobServiceGetResponse> = {
 };
 
 function createBaseJobServiceWaitRequest(): JobServiceWaitRequest {
-  return { queue: "", id: "", timeout: undefined };
+  return { queue: "", id: "", timeout: undefined, tenant: undefined };
 }
 
 export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
@@ -917,6 +1014,9 @@ export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(26).fork()).join();
+    }
+    if (message.tenant !== undefined) {
+      writer.uint32(34).string(message.tenant);
     }
     return writer;
   },
@@ -958,6 +1058,14 @@ export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
             message.timeout = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -975,6 +1083,7 @@ export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
       queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
       id: isSet(object.id) ? globalThis.String(object.id) : "",
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined,
     };
   },
 
@@ -989,6 +1098,9 @@ export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
     }
+    if (message.tenant !== undefined) {
+      obj.tenant = message.tenant;
+    }
     return obj;
   },
 
@@ -1002,6 +1114,7 @@ export const JobServiceWaitRequest: MessageFns<JobServiceWaitRequest> = {
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
+    message.tenant = object.tenant ?? undefined;
     return message;
   },
 };
@@ -1082,6 +1195,7 @@ function createBaseJobServiceListRequest(): JobServiceListRequest {
     allowPartial: undefined,
     group: undefined,
     newestFirst: undefined,
+    filter: undefined,
   };
 }
 
@@ -1112,6 +1226,9 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.newestFirst !== undefined) {
       writer.uint32(64).bool(message.newestFirst);
+    }
+    if (message.filter !== undefined) {
+      JobFilter.encode(message.filter, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1193,6 +1310,14 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
             message.newestFirst = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.filter = JobFilter.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1234,6 +1359,7 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
         : isSet(object.newest_first)
         ? globalThis.Boolean(object.newest_first)
         : undefined,
+      filter: isSet(object.filter) ? JobFilter.fromJSON(object.filter) : undefined,
     };
   },
 
@@ -1261,6 +1387,9 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     }
     if (message.newestFirst !== undefined) {
       obj.newestFirst = message.newestFirst;
+    }
+    if (message.filter !== undefined) {
+      obj.filter = JobFilter.toJSON(message.filter);
     }
     return obj;
   },
@@ -1290,6 +1419,9 @@ export const JobServiceListRequest: MessageFns<JobServiceListRequest> = {
     message.allowPartial = object.allowPartial ?? undefined;
     message.group = object.group ?? undefined;
     message.newestFirst = object.newestFirst ?? undefined;
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? JobFilter.fromPartial(object.filter)
+      : undefined;
     return message;
   },
 };
@@ -1993,6 +2125,849 @@ export const JobServiceConfigureResponse: MessageFns<JobServiceConfigureResponse
   },
   fromPartial(_: DeepPartial<JobServiceConfigureResponse>): JobServiceConfigureResponse {
     const message = createBaseJobServiceConfigureResponse();
+    return message;
+  },
+};
+
+function createBaseJobServiceConfigureTenantRequest(): JobServiceConfigureTenantRequest {
+  return { queue: "", tenant: "", settings: undefined, partitions: undefined };
+}
+
+export const JobServiceConfigureTenantRequest: MessageFns<JobServiceConfigureTenantRequest> = {
+  encode(message: JobServiceConfigureTenantRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(18).string(message.tenant);
+    }
+    if (message.settings !== undefined) {
+      TenantSettings.encode(message.settings, writer.uint32(26).fork()).join();
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(32).uint32(message.partitions);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceConfigureTenantRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceConfigureTenantRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.settings = TenantSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceConfigureTenantRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      settings: isSet(object.settings) ? TenantSettings.fromJSON(object.settings) : undefined,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
+    };
+  },
+
+  toJSON(message: JobServiceConfigureTenantRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.settings !== undefined) {
+      obj.settings = TenantSettings.toJSON(message.settings);
+    }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceConfigureTenantRequest>): JobServiceConfigureTenantRequest {
+    return JobServiceConfigureTenantRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceConfigureTenantRequest>): JobServiceConfigureTenantRequest {
+    const message = createBaseJobServiceConfigureTenantRequest();
+    message.queue = object.queue ?? "";
+    message.tenant = object.tenant ?? "";
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? TenantSettings.fromPartial(object.settings)
+      : undefined;
+    message.partitions = object.partitions ?? undefined;
+    return message;
+  },
+};
+
+function createBaseJobServiceConfigureTenantResponse(): JobServiceConfigureTenantResponse {
+  return {};
+}
+
+export const JobServiceConfigureTenantResponse: MessageFns<JobServiceConfigureTenantResponse> = {
+  encode(_: JobServiceConfigureTenantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceConfigureTenantResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceConfigureTenantResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): JobServiceConfigureTenantResponse {
+    return {};
+  },
+
+  toJSON(_: JobServiceConfigureTenantResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceConfigureTenantResponse>): JobServiceConfigureTenantResponse {
+    return JobServiceConfigureTenantResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<JobServiceConfigureTenantResponse>): JobServiceConfigureTenantResponse {
+    const message = createBaseJobServiceConfigureTenantResponse();
+    return message;
+  },
+};
+
+function createBaseJobServiceListTenantsRequest(): JobServiceListTenantsRequest {
+  return { queue: "", pageSize: 0, pageToken: "", group: "" };
+}
+
+export const JobServiceListTenantsRequest: MessageFns<JobServiceListTenantsRequest> = {
+  encode(message: JobServiceListTenantsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.pageSize !== 0) {
+      writer.uint32(16).uint32(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(26).string(message.pageToken);
+    }
+    if (message.group !== "") {
+      writer.uint32(34).string(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceListTenantsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceListTenantsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceListTenantsRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      pageSize: isSet(object.pageSize)
+        ? globalThis.Number(object.pageSize)
+        : isSet(object.page_size)
+        ? globalThis.Number(object.page_size)
+        : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
+    };
+  },
+
+  toJSON(message: JobServiceListTenantsRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.pageSize !== 0) {
+      obj.pageSize = Math.round(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceListTenantsRequest>): JobServiceListTenantsRequest {
+    return JobServiceListTenantsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceListTenantsRequest>): JobServiceListTenantsRequest {
+    const message = createBaseJobServiceListTenantsRequest();
+    message.queue = object.queue ?? "";
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    message.group = object.group ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceListTenantsResponse(): JobServiceListTenantsResponse {
+  return { tenants: [], nextPageToken: "" };
+}
+
+export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResponse> = {
+  encode(message: JobServiceListTenantsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.tenants) {
+      TenantStatus.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceListTenantsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceListTenantsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenants.push(TenantStatus.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceListTenantsResponse {
+    return {
+      tenants: globalThis.Array.isArray(object?.tenants)
+        ? object.tenants.map((e: any) => TenantStatus.fromJSON(e))
+        : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: JobServiceListTenantsResponse): unknown {
+    const obj: any = {};
+    if (message.tenants?.length) {
+      obj.tenants = message.tenants.map((e) => TenantStatus.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceListTenantsResponse>): JobServiceListTenantsResponse {
+    return JobServiceListTenantsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceListTenantsResponse>): JobServiceListTenantsResponse {
+    const message = createBaseJobServiceListTenantsResponse();
+    message.tenants = object.tenants?.map((e) => TenantStatus.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceRetryMatchingRequest(): JobServiceRetryMatchingRequest {
+  return { queue: "", state: 0, filter: undefined, group: "", pageToken: "" };
+}
+
+export const JobServiceRetryMatchingRequest: MessageFns<JobServiceRetryMatchingRequest> = {
+  encode(message: JobServiceRetryMatchingRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.filter !== undefined) {
+      JobFilter.encode(message.filter, writer.uint32(26).fork()).join();
+    }
+    if (message.group !== "") {
+      writer.uint32(34).string(message.group);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(42).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRetryMatchingRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRetryMatchingRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filter = JobFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRetryMatchingRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      state: isSet(object.state) ? jobStateFromJSON(object.state) : 0,
+      filter: isSet(object.filter) ? JobFilter.fromJSON(object.filter) : undefined,
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: JobServiceRetryMatchingRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.state !== 0) {
+      obj.state = jobStateToJSON(message.state);
+    }
+    if (message.filter !== undefined) {
+      obj.filter = JobFilter.toJSON(message.filter);
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRetryMatchingRequest>): JobServiceRetryMatchingRequest {
+    return JobServiceRetryMatchingRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRetryMatchingRequest>): JobServiceRetryMatchingRequest {
+    const message = createBaseJobServiceRetryMatchingRequest();
+    message.queue = object.queue ?? "";
+    message.state = object.state ?? 0;
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? JobFilter.fromPartial(object.filter)
+      : undefined;
+    message.group = object.group ?? "";
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceRetryMatchingResponse(): JobServiceRetryMatchingResponse {
+  return { count: 0, nextPageToken: "" };
+}
+
+export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatchingResponse> = {
+  encode(message: JobServiceRetryMatchingResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRetryMatchingResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRetryMatchingResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRetryMatchingResponse {
+    return {
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: JobServiceRetryMatchingResponse): unknown {
+    const obj: any = {};
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRetryMatchingResponse>): JobServiceRetryMatchingResponse {
+    return JobServiceRetryMatchingResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRetryMatchingResponse>): JobServiceRetryMatchingResponse {
+    const message = createBaseJobServiceRetryMatchingResponse();
+    message.count = object.count ?? 0;
+    message.nextPageToken = object.nextPageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceRemoveMatchingRequest(): JobServiceRemoveMatchingRequest {
+  return { queue: "", state: 0, filter: undefined, group: "", pageToken: "" };
+}
+
+export const JobServiceRemoveMatchingRequest: MessageFns<JobServiceRemoveMatchingRequest> = {
+  encode(message: JobServiceRemoveMatchingRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.filter !== undefined) {
+      JobFilter.encode(message.filter, writer.uint32(26).fork()).join();
+    }
+    if (message.group !== "") {
+      writer.uint32(34).string(message.group);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(42).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRemoveMatchingRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRemoveMatchingRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filter = JobFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRemoveMatchingRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      state: isSet(object.state) ? jobStateFromJSON(object.state) : 0,
+      filter: isSet(object.filter) ? JobFilter.fromJSON(object.filter) : undefined,
+      group: isSet(object.group) ? globalThis.String(object.group) : "",
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: JobServiceRemoveMatchingRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.state !== 0) {
+      obj.state = jobStateToJSON(message.state);
+    }
+    if (message.filter !== undefined) {
+      obj.filter = JobFilter.toJSON(message.filter);
+    }
+    if (message.group !== "") {
+      obj.group = message.group;
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRemoveMatchingRequest>): JobServiceRemoveMatchingRequest {
+    return JobServiceRemoveMatchingRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRemoveMatchingRequest>): JobServiceRemoveMatchingRequest {
+    const message = createBaseJobServiceRemoveMatchingRequest();
+    message.queue = object.queue ?? "";
+    message.state = object.state ?? 0;
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? JobFilter.fromPartial(object.filter)
+      : undefined;
+    message.group = object.group ?? "";
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseJobServiceRemoveMatchingResponse(): JobServiceRemoveMatchingResponse {
+  return { count: 0, nextPageToken: "" };
+}
+
+export const JobServiceRemoveMatchingResponse: MessageFns<JobServiceRemoveMatchingResponse> = {
+  encode(message: JobServiceRemoveMatchingResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceRemoveMatchingResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceRemoveMatchingResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceRemoveMatchingResponse {
+    return {
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: JobServiceRemoveMatchingResponse): unknown {
+    const obj: any = {};
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceRemoveMatchingResponse>): JobServiceRemoveMatchingResponse {
+    return JobServiceRemoveMatchingResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceRemoveMatchingResponse>): JobServiceRemoveMatchingResponse {
+    const message = createBaseJobServiceRemoveMatchingResponse();
+    message.count = object.count ?? 0;
+    message.nextPageToken = object.nextPageToken ?? "";
     return message;
   },
 };
@@ -3430,6 +4405,62 @@ export const JobServiceService = {
       Buffer.from(JobServiceConfigureResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceConfigureResponse => JobServiceConfigureResponse.decode(value),
   },
+  /**
+   * Gives one tenant limits of its own (XJOB TENANT). It needs cluster version 16, creates the queue, and is safe to
+   * repeat.
+   */
+  configureTenant: {
+    path: "/slotcast.v1.JobService/ConfigureTenant" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceConfigureTenantRequest): Buffer =>
+      Buffer.from(JobServiceConfigureTenantRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceConfigureTenantRequest =>
+      JobServiceConfigureTenantRequest.decode(value),
+    responseSerialize: (value: JobServiceConfigureTenantResponse): Buffer =>
+      Buffer.from(JobServiceConfigureTenantResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceConfigureTenantResponse =>
+      JobServiceConfigureTenantResponse.decode(value),
+  },
+  /** Returns a page of the tenants that have jobs or settings (XJOB TENANTS). It needs cluster version 16. */
+  listTenants: {
+    path: "/slotcast.v1.JobService/ListTenants" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceListTenantsRequest): Buffer =>
+      Buffer.from(JobServiceListTenantsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceListTenantsRequest => JobServiceListTenantsRequest.decode(value),
+    responseSerialize: (value: JobServiceListTenantsResponse): Buffer =>
+      Buffer.from(JobServiceListTenantsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceListTenantsResponse => JobServiceListTenantsResponse.decode(value),
+  },
+  /** Lets a page of the dead or delayed jobs that fit a filter run now. It needs cluster version 16. */
+  retryMatching: {
+    path: "/slotcast.v1.JobService/RetryMatching" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceRetryMatchingRequest): Buffer =>
+      Buffer.from(JobServiceRetryMatchingRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceRetryMatchingRequest => JobServiceRetryMatchingRequest.decode(value),
+    responseSerialize: (value: JobServiceRetryMatchingResponse): Buffer =>
+      Buffer.from(JobServiceRetryMatchingResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceRetryMatchingResponse =>
+      JobServiceRetryMatchingResponse.decode(value),
+  },
+  /** Deletes a page of the jobs that fit a filter, and frees their ids. It needs cluster version 16. */
+  removeMatching: {
+    path: "/slotcast.v1.JobService/RemoveMatching" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceRemoveMatchingRequest): Buffer =>
+      Buffer.from(JobServiceRemoveMatchingRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceRemoveMatchingRequest =>
+      JobServiceRemoveMatchingRequest.decode(value),
+    responseSerialize: (value: JobServiceRemoveMatchingResponse): Buffer =>
+      Buffer.from(JobServiceRemoveMatchingResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceRemoveMatchingResponse =>
+      JobServiceRemoveMatchingResponse.decode(value),
+  },
   /** Returns the settings and counts of a queue (XJOB DESCRIBE). */
   describe: {
     path: "/slotcast.v1.JobService/Describe" as const,
@@ -3536,6 +4567,17 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   remove: handleUnaryCall<JobServiceRemoveRequest, JobServiceRemoveResponse>;
   /** Stores settings that the defaults of workers leave alone. It creates the queue, and is safe to repeat. */
   configure: handleUnaryCall<JobServiceConfigureRequest, JobServiceConfigureResponse>;
+  /**
+   * Gives one tenant limits of its own (XJOB TENANT). It needs cluster version 16, creates the queue, and is safe to
+   * repeat.
+   */
+  configureTenant: handleUnaryCall<JobServiceConfigureTenantRequest, JobServiceConfigureTenantResponse>;
+  /** Returns a page of the tenants that have jobs or settings (XJOB TENANTS). It needs cluster version 16. */
+  listTenants: handleUnaryCall<JobServiceListTenantsRequest, JobServiceListTenantsResponse>;
+  /** Lets a page of the dead or delayed jobs that fit a filter run now. It needs cluster version 16. */
+  retryMatching: handleUnaryCall<JobServiceRetryMatchingRequest, JobServiceRetryMatchingResponse>;
+  /** Deletes a page of the jobs that fit a filter, and frees their ids. It needs cluster version 16. */
+  removeMatching: handleUnaryCall<JobServiceRemoveMatchingRequest, JobServiceRemoveMatchingResponse>;
   /** Returns the settings and counts of a queue (XJOB DESCRIBE). */
   describe: handleUnaryCall<JobServiceDescribeRequest, JobServiceDescribeResponse>;
   /** Returns the keys of a queue's partitions, for clients that add by XADD (XJOB PARTITIONS). */
@@ -3698,6 +4740,73 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceConfigureResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Gives one tenant limits of its own (XJOB TENANT). It needs cluster version 16, creates the queue, and is safe to
+   * repeat.
+   */
+  configureTenant(
+    request: JobServiceConfigureTenantRequest,
+    callback: (error: ServiceError | null, response: JobServiceConfigureTenantResponse) => void,
+  ): ClientUnaryCall;
+  configureTenant(
+    request: JobServiceConfigureTenantRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceConfigureTenantResponse) => void,
+  ): ClientUnaryCall;
+  configureTenant(
+    request: JobServiceConfigureTenantRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceConfigureTenantResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns a page of the tenants that have jobs or settings (XJOB TENANTS). It needs cluster version 16. */
+  listTenants(
+    request: JobServiceListTenantsRequest,
+    callback: (error: ServiceError | null, response: JobServiceListTenantsResponse) => void,
+  ): ClientUnaryCall;
+  listTenants(
+    request: JobServiceListTenantsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceListTenantsResponse) => void,
+  ): ClientUnaryCall;
+  listTenants(
+    request: JobServiceListTenantsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceListTenantsResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets a page of the dead or delayed jobs that fit a filter run now. It needs cluster version 16. */
+  retryMatching(
+    request: JobServiceRetryMatchingRequest,
+    callback: (error: ServiceError | null, response: JobServiceRetryMatchingResponse) => void,
+  ): ClientUnaryCall;
+  retryMatching(
+    request: JobServiceRetryMatchingRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceRetryMatchingResponse) => void,
+  ): ClientUnaryCall;
+  retryMatching(
+    request: JobServiceRetryMatchingRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceRetryMatchingResponse) => void,
+  ): ClientUnaryCall;
+  /** Deletes a page of the jobs that fit a filter, and frees their ids. It needs cluster version 16. */
+  removeMatching(
+    request: JobServiceRemoveMatchingRequest,
+    callback: (error: ServiceError | null, response: JobServiceRemoveMatchingResponse) => void,
+  ): ClientUnaryCall;
+  removeMatching(
+    request: JobServiceRemoveMatchingRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceRemoveMatchingResponse) => void,
+  ): ClientUnaryCall;
+  removeMatching(
+    request: JobServiceRemoveMatchingRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceRemoveMatchingResponse) => void,
   ): ClientUnaryCall;
   /** Returns the settings and counts of a queue (XJOB DESCRIBE). */
   describe(

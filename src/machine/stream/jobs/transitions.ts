@@ -251,7 +251,7 @@ function passBacklog(
   const [id, first] = [scopedIdOf(entry), { location: source, entryId: from }]
   if (id === anonymousId(locationText(first))) {
     const record = newTableRecord(id, { location, entryId }, ANONYMOUS_MS, at.now)
-    record.takenUntil = 0
+    Object.assign(record, { takenUntil: 0, addedAt: Math.min(Number(from.ms), at.now) })
     JobTable.open(state, key, at, at.now + LOOK_MS)?.appendNew(record, at.now)
     return
   }
