@@ -37,6 +37,7 @@ import { packagesPhase } from './phase-packages.ts'
 import { partitionsPhase } from './phase-partitions.ts'
 import { RELEASE_ROWS, releasePhase } from './phase-release.ts'
 import { scalePhase } from './phase-scale.ts'
+import { tenantsPhase } from './phase-tenants.ts'
 import { weightPhase } from './phase-weight.ts'
 import { stopAll } from './processes.ts'
 import { holds, machineFacts, printRows, type Row } from './report.ts'
@@ -122,6 +123,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   backup: backupPhase,
   history: historyPhase,
   ids: idsPhase,
+  tenants: tenantsPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
   neighbours: neighboursPhase,

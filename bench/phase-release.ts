@@ -102,7 +102,7 @@ async function xadd(context: Context, sides: readonly Side[]): Promise<void> {
   }
 }
 
-async function clientOf(root: string, addresses: string): Promise<Client> {
+export async function clientOf(root: string, addresses: string): Promise<Client> {
   const library: { connect: typeof connect } = await import(
     pathToFileURL(join(root, 'src/client/index.ts')).href
   )

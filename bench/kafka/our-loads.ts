@@ -29,9 +29,14 @@ export type Site = {
   readonly earlier?: string | undefined
 }
 
-function* jobs(hasIds: boolean, goesOn: (count: number) => boolean) {
-  for (let count = 0; goesOn(count); count += 1)
-    yield hasIds ? { data: DATA, id: randomUUID() } : { data: DATA }
+/** Makes job number n. */
+type JobMaker = (n: number) => { readonly data: unknown }
+
+const plainOrWithId = (hasIds: boolean): JobMaker =>
+  hasIds ? () => ({ data: DATA, id: randomUUID() }) : () => ({ data: DATA })
+
+function* jobs(make: JobMaker, goesOn: (count: number) => boolean) {
+  for (let count = 0; goesOn(count); count += 1) yield make(count)
 }
 
 async function contenderOf(
@@ -47,7 +52,7 @@ export function addMany(site: Site, hasIds: boolean): Promise<Contender> {
   const drive = async (seconds: number): Promise<Driven> => {
     const since = performance.now()
     const isEarly = (): boolean => performance.now() - since < seconds * 1_000
-    const added = await site.client.queue(KEY).addMany(jobs(hasIds, isEarly))
+    const added = await site.client.queue(KEY).addMany(jobs(plainOrWithId(hasIds), isEarly))
     return { commands: added.length, seconds: (performance.now() - since) / 1_000 }
   }
   return contenderOf(site, drive, ({ commands }) => endQueue(site.client.queue(KEY), commands, 0))
@@ -88,10 +93,14 @@ async function backlogContender(
 }
 
 export function worker(site: Site, hasIds: boolean): Promise<Contender> {
+  return workerOn(site, plainOrWithId(hasIds))
+}
+
+export function workerOn(site: Site, make: JobMaker): Promise<Contender> {
   const queue = (): Queue => site.client.queue(KEY)
   return backlogContender(
     site,
-    count => queue().addMany(jobs(hasIds, added => added < count)),
+    count => queue().addMany(jobs(make, added => added < count)),
     () => work(queue(), CONCURRENCY),
     count => endQueue(queue(), 0, count),
   )
@@ -108,7 +117,7 @@ export async function workerIn(
   const driver = site.programs.use(startWorkers(language, args, site.earlier))
   const nodes = await backlogContender(
     site,
-    count => queue().addMany(jobs(hasIds, added => added < count)),
+    count => queue().addMany(jobs(plainOrWithId(hasIds), added => added < count)),
     count => driver.ask(`work ${count}`),
     count => endQueue(queue(), 0, count),
   )
