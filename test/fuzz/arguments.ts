@@ -59,13 +59,25 @@ const id = fc.oneof(
   },
 )
 const ids = some(id)
-const job = fc.oneof(words('ENTRY', id), words('ID', digit))
+const tenant = fc.constantFrom('a', 'a', 'b:@')
+const job = fc.oneof(words('ENTRY', id), words('ID', digit, maybe('TENANT', tenant)))
 const ofGroup = fc.constantFrom<ArgvBuilder>([], [], ['GROUP', 'g'], ['GROUP', 'workers'])
 const queueSettings = fc.constantFrom(
   '{}',
   '{"leaseMs":10,"maxDeliveries":1,"timeoutMs":5}',
   '{"keepFinished":2,"backoffMs":[0,0]}',
   '{"keepFinished":-1,"rate":[3,10],"paused":false}',
+)
+const tenantSettings = fc.constantFrom(
+  '{"concurrency":1,"weight":3}',
+  '{"rate":[2,10]}',
+  '{"reset":true}',
+)
+/** Any client can write these fields, at any cluster version. */
+const tenantFields = words(
+  fc.constantFrom('@tenant', '@tenant', '@tenant', 'tenant'),
+  tenant,
+  fc.constantFrom<ArgvBuilder>([], [], [], [], ['@from', '1-1'], ['@first', 'later:1-1']),
 )
 const counted1 = counted(ids)
 const policy = fc.constantFrom<ArgvBuilder>([], [], ['KEEPREF'], ['DELREF'], ['ACKED'])
@@ -144,11 +156,12 @@ const idOptions = fc.oneof(
     maybe('id-request', digit),
   ),
   words('id-replace', '1', maybe('id-request', digit)),
+  { weight: 2, arbitrary: tenantFields },
 )
 const jobHead = words(
   'JOB',
   fc.constantFrom('20', '500'),
-  maybe('TABLE'),
+  fc.constantFrom<ArgvBuilder>([], [], ['TABLE'], ['TABLE', 'TENANTS']),
   maybe('DELAY', '200'),
   '*',
 )
@@ -310,6 +323,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       { weight: 2, arbitrary: words('TTL', span, '*', fields) },
       { weight: 2, arbitrary: words(maybe('TTL', span), arrival, '*', fields) },
       { weight: 3, arbitrary: words(jobHead, 'id', digit, idOptions) },
+      { weight: 2, arbitrary: words(maybe('TENANTS'), maybe(arrival), '*', fields, tenantFields) },
       { weight: 1, arbitrary: words('ACK', stream, group, id, '*', fields) },
       {
         weight: 1,
@@ -385,7 +399,11 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|create': words(stream, digit, digit),
   'xjob|define': words(
     stream,
-    fc.oneof(queueSettings, fc.constant('{"groups":["g"],"retentionMs":30}')),
+    fc.oneof(
+      queueSettings,
+      fc.constant('{"groups":["g"],"retentionMs":30}'),
+      tenantSettings.map(tenants => `{"maxRunning":3,"tenants":${tenants}}`),
+    ),
     fc.constantFrom<ArgvBuilder>([], [], [], ['NX'], ['PARTITIONS', '1']),
   ),
   'xjob|discard': words(fc.constantFrom(...partitionKeysOf('s', 1))),
@@ -402,6 +420,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|remove': words(stream, job, ofGroup),
   'xjob|retry': words(stream, job, ofGroup),
   'xjob|shorten': words(stream, span),
+  'xjob|tenant': words(stream, tenant, fc.oneof(tenantSettings, fc.constant('{"pausedForMs":9}'))),
   xnack: words(
     stream,
     group,
@@ -454,6 +473,7 @@ const OWN_WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   'slotcast.forget': words(stream, group, some(consumer)),
   'slotcast.lost-ids': words(table, id, id),
+  'slotcast.refill': words(fc.constantFrom('{s}:@tenant:a', 's'), id, few),
   'slotcast.sweep-ids': words(table, '@0'),
   'slotcast.plan': words(fc.constantFrom('{s}:later', 's'), id, fc.constantFrom('-1', '1200')),
 }

@@ -181,6 +181,33 @@ const JOBS: Family = {
   ],
 }
 
+const tenantJob = (d: Draw): string =>
+  `${d.of(['', 'JOB 9 '])}TENANTS${d.of(['', '', ' DELAY 4'])} * @tenant ${d.of(['a', 'b'])} id ${d.of(JOB_IDS)}`
+
+/** Groups that take turns. A backlog exists once a client has written to its key. */
+const TENANTS: Family = {
+  basics: [
+    () => 'XJOB DEFINE s {"leaseMs":9,"maxDeliveries":2,"groups":["g0"]}',
+    d => `XADD s ${tenantJob(d)}${d.of(['', ' order k'])}`,
+    d => `XADD {s}:@tenant:a ${d.id} @tenant a`,
+    d => `slotcast.refill {s}:@tenant:a ${d.id} ${d.of(['1', '9'])}`,
+    ...JOBS.basics.slice(4),
+  ],
+  others: [
+    ...JOBS.others,
+    ...STREAMS.others,
+    d =>
+      `XJOB TENANT s ${d.of(['a', 'b'])} {${d.of(['"concurrency":1', '"rate":[1,3]', '"pausedForMs":4', '"reset":true'])}}`,
+    d => `XJOB ${d.of(['RETRY', 'REMOVE'])} s ID ${d.of(JOB_IDS)} TENANT a`,
+  ],
+  reads: [
+    ...JOBS.reads,
+    d => `XJOB GET s ID ${d.of(JOB_IDS)} TENANT a`,
+    d => `XJOB GET s ENTRY tenant:a:${d.id}`,
+    () => 'MEMORY USAGE s',
+  ],
+}
+
 const LISTS_AND_SETS: Family = {
   basics: [
     d => `RPUSH ${d.of(['l', 'm'])} ${d.values}`,
@@ -313,6 +340,7 @@ export const FAMILIES = [
   DELIVERY,
   DELIVERY,
   JOBS,
+  TENANTS,
   LISTS_AND_SETS,
   HASHES,
   EXPIRING_FIELDS,

@@ -175,9 +175,26 @@ function storeReplies(log: ReleasedLog): void {
     'XJOB HELP',
     'XJOB JOIN q workers a {}',
     'XJOB DEFINE q',
+    'XADD q TENANTS * @tenant t',
+    'XADD q TENANTS 5-0 @tenant t',
+    'XADD q TENANTS TTL 5 * @tenant t',
+    'XADD q DELAY 5 TENANTS * @tenant t',
+    'XADDMANY q 1 TENANTS * 1 @tenant t',
+    'XGROUP CREATE q audit 0',
+    'XGROUP CFGSET q audit LEASE 5',
+    'XADD q JOB 9000 * id e tenant t @tenant t @from 1-1',
+    'XADD {q}:@tenant:t * f v',
+    'XJOB TENANT q t {}',
+    'XJOB DESCRIBE q',
+    'XJOB WAIT q e 5 TENANT t',
+    ...['GET', 'RETRY', 'REMOVE'].flatMap(verb =>
+      ['ID e TENANT t', 'ENTRY x', 'ENTRY tenant:t:1-1', 'ID e GROUP audit', 'ID e'].map(
+        job => `XJOB ${verb} q ${job}`,
+      ),
+    ),
   ]) {
     assert.deepEqual(log.append([log.must(...run(script, line.split(' ')))]), [1])
-    log.compare()
+    assert.doesNotThrow(() => log.compare(), line)
   }
 }
 

@@ -23,8 +23,8 @@ export const batchBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/stream/commands/reply-runs.ts',
-        from: 'addedJobIn(reply) === null ? null : addedJobIn(first)',
-        to: 'addedJobIn(first)',
+        from: 'location === null || firstLocation === null || raised(firstLocation, steps) !== location',
+        to: 'firstLocation === null',
       },
     ],
     caughtBy: { seeds: '1..60', likely: 7 },

@@ -33,6 +33,8 @@ export class Followers {
 
   follow(entry: LogEntry, outcomes: readonly (Reply | Wait)[]): void {
     const { payload, index, term } = entry
+    const { scriptPorts } = this.#leader.machine
+    for (const machine of [this.#replaying, this.#restored]) machine.scriptPorts = scriptPorts
     this.#replaying.begin(payload, index, null, term)
     while (!this.#replaying.resume(1));
     const own: (Reply | Wait)[] = []
@@ -54,6 +56,7 @@ export class Followers {
       reader.close()
       this.#cut = null
       this.#restored = restored(Buffer.concat(chunks), 999)
+      this.#restored.scriptPorts = this.#leader.machine.scriptPorts
       for (const { payload, index, term } of tail) this.#restored.apply(payload, index, null, term)
       this.compare()
       return
@@ -82,7 +85,8 @@ export class Followers {
     const leader = this.#leader
     const { machine } = leader
     leader.machine = this.#restored
-    leader.machine.calendar = machine.calendar
+    const { calendar, scriptPorts, isFull } = machine
+    Object.assign(leader.machine, { calendar, scriptPorts, isFull })
     this.#restored = machine
   }
 

@@ -7,6 +7,7 @@ import type { Value } from '../../../src/machine/keys/value.ts'
 import type { List } from '../../../src/machine/list/list.ts'
 import type { MemberSet } from '../../../src/machine/set/member-set.ts'
 import type { Group } from '../../../src/machine/stream/groups/group.ts'
+import { PENDING_OWNER } from '../../../src/machine/stream/groups/pending.ts'
 import type { Stream } from '../../../src/machine/stream/stream.ts'
 import { compareIds, formatId, MAX_ID, MIN_ID } from '../../../src/machine/stream/stream-id.ts'
 import type { Text } from '../../../src/machine/string/text.ts'
@@ -78,6 +79,39 @@ function soundGroup(group: Group): void {
   // With another count of set-backs, entries that are known to be gone are visited as well.
   group.due(Number.POSITIVE_INFINITY, -1, id => inOrder.add(formatId(id)) !== null)
   assert.deepEqual([...inOrder].sort(), [...all].sort())
+  if (group.turns !== null) soundTurns(group)
+}
+
+/** What the turns derive must equal a recount of the group's rows. */
+function soundTurns({ pending, turns, management: { lanes } }): void {
+  const tenants = [...turns.tenants()]
+  const counts = new Map(
+    tenants.map(tenant => [tenant, { rowCount: 0, running: 0, retryCount: 0, line: [] }]),
+  )
+  const ids = []
+  lanes.each(id => ids.push(id))
+  for (const id of ids) {
+    const own = counts.get(lanes.tenantOf(id))
+    own.rowCount += 1
+    if (lanes.stateOf(id) === 'ready') own.line.push(id)
+  }
+  for (pending.first(); pending.valid; pending.next())
+    counts.get(lanes.tenantOf(pending.id()))[
+      pending.word(PENDING_OWNER) ? 'running' : 'retryCount'
+    ]++
+  let startable = 0
+  for (const tenant of tenants) {
+    const { rowCount, running, retryCount, line: rows, since, heap, opensAt } = tenant
+    const line = []
+    for (rows.first(); rows.valid; rows.next()) line.push(rows.id())
+    assert.deepEqual({ rowCount, running, retryCount, line }, counts.get(tenant), tenant.name)
+    assert.equal(tenant.rank, Math.floor(running / tenant.limits.weight))
+    const isKept = since > 0 || opensAt < Infinity || (tenant.isEmpty && tenant.number > 0)
+    assert.equal(heap?.at(tenant.place), isKept ? tenant : undefined, 'a tenant is in its heap')
+    if (since > 0) startable += tenant.startable
+  }
+  assert.equal(turns.readyCount(-1), startable)
+  assert.equal(turns.linedCount, [...counts.values()].flatMap(({ line }) => line).length)
 }
 
 function soundList(list: List): void {

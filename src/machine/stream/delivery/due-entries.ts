@@ -2,7 +2,7 @@
 // and arrives in its stream. A recurring one arrives as a copy, and waits again.
 
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -10,14 +10,10 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
-import type { JobLocation } from '../jobs/job-record.ts'
-import { locationOf, locationText } from '../jobs/location-text.ts'
 import { isReplaced } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
-import { admit } from '../tenants/arrivals.ts'
-import { backlogIn } from '../tenants/backlogs.ts'
-import { tenantAt } from '../tenants/tenant-name.ts'
+import { admit, waitsInBacklog } from '../tenants/arrivals.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
@@ -154,13 +150,9 @@ export function arriveNow(step: DeliveryStep, id: StreamId): boolean {
 }
 
 /** Whether a group has yet to get the entry `last`. It reads no entry, since that one may be on disk. */
-function isWaiting({ state, key, stream, at }: DeliveryStep, last: string): boolean {
-  const stored = at.level < TENANTS_LEVEL ? null : locationOf(last)
-  const tenant = stored && tenantAt(stored.location)
-  if (stored !== null && tenant !== null) {
-    const backlog = backlogIn(state, key, tenant)
-    return backlog !== null && compareIds(backlog.firstId(), stored.entryId) <= 0
-  }
+function isWaiting(step: DeliveryStep, last: string): boolean {
+  if (waitsInBacklog(step, last)) return true
+  const { stream } = step
   const id = parseId(Argv.of(last), 0)
   if (id === null || stream.length === 0) return false
   if (compareIds(id, stream.firstId()) < 0 || compareIds(id, stream.topId()) > 0) return false
@@ -207,7 +199,7 @@ function arrive(step: DeliveryStep, end: End, entry: StreamEntry, stays = false)
   }
   if (ttl !== null) setEnd(target.stream, arrived.entryId, at.now + ttl, 'expires')
   trimAndReschedule(target)
-  if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : arrived)
+  if (recurs) recur(step, end.id, noted, dueAt, last === undefined ? null : arrived.name)
   else if (stays) ends.set(end.id, at.now + REFUSED_RETRY_MS, 'expires')
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')
@@ -225,9 +217,9 @@ function recur(
   id: StreamId,
   { own, notes }: Noted,
   last: Ms,
-  arrived: JobLocation | null,
+  arrived: string | null,
 ): void {
-  const noted = { own, notes: arrived ? new Map(notes).set('@last', locationText(arrived)) : notes }
+  const noted = { own, notes: arrived ? new Map(notes).set('@last', arrived) : notes }
   const interval = intervalOf(notes.get('@rule') ?? '')
   if (interval !== null && isValidInterval(interval)) {
     plan(step, id, noted, nextByInterval(last, interval, step.at.now))

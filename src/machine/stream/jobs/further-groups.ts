@@ -8,7 +8,6 @@ import { bytesOfWords, type EntryFields, readNotes } from '../delivery/notes.ts'
 import { finishedTo } from '../join-plan.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MAX_ID, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
-import { scopedIdOf } from '../tenants/names.ts'
 import { tenantAt } from '../tenants/tenant-name.ts'
 import {
   followBacklog,
@@ -20,7 +19,7 @@ import {
 import type { JobSelector } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
 import { hasPassed, inspectStreamAt } from './queue-keys.ts'
-import { inspectRecord } from './records.ts'
+import { inspectRecord, recordIdOf } from './records.ts'
 
 /** The latest redrives of a group in which a job is searched. */
 const REDRIVES_MAX = 16
@@ -54,20 +53,17 @@ export function locateInGroup(
     if (letter === null) return mayBeRetried(queue, dead, name) ? lostTrack : own
     return 'kind' in letter ? letter : { location: 'dead', entryId: letter }
   }
-  const unfinished = recorded(state, key, queue, name, job) ?? redriven(queue, name, job)
+  const hasId = (entry: EntryFields): boolean => recordIdOf(state, key, entry) === job
+  const unfinished = recorded(state, key, queue, name, job) ?? redriven(queue, name, hasId)
   if (unfinished !== null || dead === null) return unfinished ?? NO_ENTRY
   const search = new BackwardSearch()
   const letter = search.find(dead, MIN_ID, MAX_ID, entry => {
     const noted = readNotes(entry)
     const isOurs = noted?.notes.get('@key') === key && noted.notes.get('@group') === name
-    return isOurs && hasId(noted.own, job)
+    return isOurs && hasId(noted.own)
   })
   if (letter !== null) return { location: 'dead', entryId: letter }
   return search.isCut ? tooManyLetters : NO_ENTRY
-}
-
-function hasId(entry: EntryFields, id: string): boolean {
-  return scopedIdOf(entry) === id
 }
 
 /** Whether the group has retried jobs, and one of them may still be unfinished or dead. No trail tells which. */
@@ -94,15 +90,21 @@ function recorded(
   const isOpen =
     !hasPassed(queue, entryId, name) && !queue.delivery?.redrives.isForOther(entryId, name)
   const entry = isOpen ? queue.get(entryId) : null
-  return entry !== null && hasId(entry, id) ? { location: 'queue', entryId } : null
+  return entry !== null && recordIdOf(state, key, entry) === id
+    ? { location: 'queue', entryId }
+    : null
 }
 
 /** The entry that a retry has given the job, unless the group has passed it. */
-function redriven(queue: Stream, name: string, id: string): JobLocation | null {
+function redriven(
+  queue: Stream,
+  name: string,
+  hasId: (entry: EntryFields) => boolean,
+): JobLocation | null {
   const own = (queue.delivery?.redrives.all() ?? []).filter(({ group }) => group === name)
   const search = new BackwardSearch()
   for (const { after, last } of own.slice(-REDRIVES_MAX).reverse()) {
-    const entryId = search.find(queue, nextId(after) ?? last, last, entry => hasId(entry, id))
+    const entryId = search.find(queue, nextId(after) ?? last, last, hasId)
     if (entryId !== null)
       return hasPassed(queue, entryId, name) ? null : { location: 'queue', entryId }
   }

@@ -105,7 +105,8 @@ export class JobQueue {
     const wanted = standing === null && location === 'queue' ? 'done' : location
     const record = named?.location === wanted && equalIds(named.entryId, entryId) ? named : null
     if (standing === null && record?.location !== 'done') return null
-    const { ms } = (tenantOf(fields) !== '' && backlogIdOf(fields)) || entryId
+    const { ms } =
+      (stream.queue?.tenants && tenantOf(fields) !== '' && backlogIdOf(fields)) || entryId
     const addedAt = location === 'dead' || ms > TIME_MAX ? 0 : Number(ms)
     const known = record ?? newRecord({ location, entryId }, 0, addedAt)
     return {

@@ -7,12 +7,12 @@ import { type EntryFields, withFields } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import { append } from '../delivery/target.ts'
 import { jobIdOf } from '../jobs/format.ts'
-import type { JobLocation } from '../jobs/job-record.ts'
-import { locationText } from '../jobs/location-text.ts'
+import { locationOf, locationText } from '../jobs/location-text.ts'
 import { moveJob } from '../jobs/transitions.ts'
-import type { StreamId } from '../stream-id.ts'
-import { appendToBacklog, locationFor, noteEntered } from './backlogs.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
+import { appendToBacklog, backlogIn, locationFor, noteEntered } from './backlogs.ts'
 import { BACKLOG_FIELDS, tenantOf } from './names.ts'
+import { tenantAt } from './tenant-name.ts'
 
 type Delay = {
   /** The entry's ID among the delayed ones. */
@@ -22,12 +22,15 @@ type Delay = {
   readonly expires: boolean
 }
 
+/** `name` is the entry as callers name it. */
+type Arrived = { readonly entryId: StreamId; readonly name: string }
+
 /** @param target a step that `targetOf` has just returned @returns where it is now. After an error nothing has moved */
 export function admit(
   target: DeliveryStep,
   own: EntryFields,
   { from, recurs, expires }: Delay,
-): JobLocation | ErrorReply {
+): Arrived | ErrorReply {
   const { state, key, stream, at } = target
   const tenant = at.level < TENANTS_LEVEL ? '' : tenantOf(own)
   const location = expires ? 'queue' : locationFor(state, key, tenant)
@@ -35,12 +38,19 @@ export function admit(
     const entryId = append(target, own)
     moveJob(target, { kind: 'arrival', entry: own, from, entryId, recurs })
     noteEntered(stream, tenant)
-    return { location, entryId }
+    return { entryId, name: locationText({ location, entryId }) }
   }
   const first = locationText({ location: 'later', entryId: from })
   const entry = recurs || jobIdOf(own) !== '' ? own : withFields(own, [BACKLOG_FIELDS.first, first])
   const entryId = appendToBacklog(target, tenant, entry)
   if (isError(entryId)) return entryId
   if (!recurs) moveJob(target, { kind: 'backlog', tenant, entry, from, entryId })
-  return { location, entryId }
+  return { entryId, name: locationText({ location, entryId }) }
+}
+
+/** Whether the entry that `admit` has called `name` is still in a backlog. It reads no entry. */
+export function waitsInBacklog({ state, key, at }: DeliveryStep, name: string): boolean {
+  const stored = at.level < TENANTS_LEVEL ? null : locationOf(name)
+  const backlog = stored && backlogIn(state, key, tenantAt(stored.location) ?? '')
+  return stored !== null && backlog !== null && compareIds(backlog.firstId(), stored.entryId) <= 0
 }

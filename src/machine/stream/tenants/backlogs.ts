@@ -3,6 +3,7 @@
 // A backlog is an ordinary stream. As long as it exists, all new jobs of its tenant go there, which keeps their order.
 
 import { crc32 } from '@node-rs/crc32'
+import { TENANTS_LEVEL } from '../../../base/level.ts'
 import { partitionOfKey } from '../../../base/partitions.ts'
 import { isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -60,6 +61,7 @@ export function backlogIn(state: Keyspace, queue: string, tenant: string): Strea
 
 /** The jobs in all backlogs of `queue`. */
 export function backlogCountOf(state: Keyspace, queue: string): number {
+  if (state.shared.applies && state.shared.level < TENANTS_LEVEL) return 0
   let count = 0
   for (const tenant of state.table.backlogs.of(queue).keys())
     count += backlogIn(state, queue, tenant)?.length ?? 0

@@ -103,6 +103,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xjob|drop': [() => ['XJOB', 'DROP', 'parts', 'END']],
   'xjob|expire': [() => ['XJOB', 'EXPIRE', 'q', '1000', 'a']],
   'xjob|shorten': [() => ['XJOB', 'SHORTEN', 'q', '1000']],
+  'xjob|tenant': [() => ['XJOB', 'TENANT', 'q', 'a', '{"weight":2}']],
   'xjob|keys': [() => ['XJOB', 'KEYS', 'q', '9007199254740991']],
   'xjob|partitions': [() => ['XJOB', 'PARTITIONS', 'q']],
   'xjob|get': [

@@ -55,6 +55,7 @@ test('no script can call what only leaders propose', () => {
     ['slotcast.close', 's', '0123456789abcdef', '1'],
     ['slotcast.rewrite', 's', 'name'],
     ['slotcast.arrive', 's', '1', 'ALL'],
+    ['slotcast.refill', '{s}:@tenant:a', '1-0', '1'],
   ])
     assert.deepEqual(run(EXTENTS_LEVEL, CALL, words), run(EXTENTS_LEVEL, CALL, ['NONE']))
 })

@@ -77,15 +77,18 @@ const JOB_BYTES = 2048
 
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
-const badLocation = fail(
-  'ERR the entry of a job is an ID, perhaps after later:, dead: or tenant:NAME:',
-)
+const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
 const badCursor = fail('ERR invalid cursor')
 const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
 const badOrder = fail('ERR only dead and done jobs can be listed newest first')
 
 /** `group` is the one whose view of the jobs counts. */
-type OnQueue = { readonly key: string; readonly group?: string }
+type OnQueue = {
+  readonly key: string
+  readonly group?: string
+  /** The words name a tenant, so builds below TENANTS_LEVEL have answered with this. */
+  readonly former?: ErrorReply | undefined
+}
 type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string } }
 type ListArgs = OnQueue & { readonly count: number } & (
     | { readonly listed: Listed; readonly after: JobLocation }
@@ -152,14 +155,18 @@ function parseNamed(argv: Argv): Named | ErrorReply {
   const on = parseOnQueue(argv, NAMED_WORDS + (hasTenant(argv) ? 2 : 0))
   if (isError(on)) return on
   if (isError(tenant)) return tenant
-  if (argv.is(3, 'ENTRY')) {
-    const job = parseLocation(argv, 4)
-    return job === null ? badLocation : { ...on, job }
-  }
+  const job = parseJob(argv, tenant)
+  if (isError(job)) return job
+  if (levelOfNamed(argv) < TENANTS_LEVEL) return { ...on, job }
+  return { ...on, job, former: hasTenant(argv) ? syntaxError : badLocation }
+}
+
+function parseJob(argv: Argv, tenant: string): Named['job'] | ErrorReply {
+  if (argv.is(3, 'ENTRY')) return parseLocation(argv, 4) ?? badLocation
   const name = parseName(argv, 4)
   if (isError(name)) return name
-  if (argv.is(3, 'SCHEDULE')) return { ...on, job: { schedule: name } }
-  return argv.is(3, 'ID') ? { ...on, job: scopedId(tenant, name) } : badSelector
+  if (argv.is(3, 'SCHEDULE')) return { schedule: name }
+  return argv.is(3, 'ID') ? scopedId(tenant, name) : badSelector
 }
 
 /** A schedule that does not exist becomes an entry that cannot. */
@@ -301,9 +308,10 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
 
 function open(
   state: Keyspace,
-  { key, group = WORKERS }: OnQueue,
+  { key, group = WORKERS, former }: OnQueue,
   at: ApplyContext,
 ): JobQueue | ErrorReply {
+  if (former !== undefined && (at.clusterLevel ?? at.level) < TENANTS_LEVEL) return former
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const queue = JobQueue.open(state, key, at.now, group)
   if (isError(queue) || group === WORKERS || queue.group !== null) return queue
@@ -346,16 +354,14 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
 }
 
 function writing(name: string, act: typeof retryJob): CommandSpec {
-  return command<Named & { readonly needed: Level }>(name, {
-    parse(argv) {
-      const named = parseNamed(argv)
-      return isError(named) ? named : { ...named, needed: levelOfNamed(argv) }
-    },
+  return command(name, {
+    parse: parseNamed,
     level: levelOfNamed,
     onCompanion: onDeadLetters,
     forecast,
     apply(state, args, at) {
-      const queue = at.level < args.needed ? notUpgraded : open(state, args, at)
+      const needed = args.group === undefined ? JOBS_LEVEL : SHARED_QUEUES_LEVEL
+      const queue = at.level < needed ? notUpgraded : open(state, args, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector) ? selector : act(queue, selector, at)
