@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
-import { optionsIn } from './job-options.ts'
+import { optionsIn, ownFieldsOf } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
 /** Java's expressions for one option, which is a field of the message `job`. */
@@ -108,9 +108,7 @@ function outboxLinesOf(row: Row, rows: readonly Row[]): string {
 
 export function javaOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
-  const ownFields = ['data', ...rows.map(({ field }) => field), 'id-request'].map(
-    name => `      "${name}"`,
-  )
+  const ownFields = ownFieldsOf(rows).map(name => `      "${name}"`)
   return `// Made from \`NewJob\` in job.proto by \`npm run docs\`. Do not edit.
 
 package io.slotcast.jobs;

@@ -27,7 +27,7 @@ const TYPES: Readonly<Record<Kind, string>> = {
 const HAND_WRITTEN = ['data', 'delay', 'at', 'every', 'skip_if_waiting', 'fields']
 
 const FIELD = /((?:^ *\/\/.*\n)*)^ *(?:\w+ )?([\w.]+) (\w+) = \d+;(.*)$/gm
-const NOTE = /^ \/\/ Entry field: ([\w-]+)\. Since: (\d+)\.(?: Needs: (\w+)\.)?$/
+const NOTE = /^ \/\/ Entry field: (@?[\w-]+)\. Since: (\d+)\.(?: Needs: (\w+)\.)?$/
 
 /** @throws Error if a field has no valid note, because the libraries would silently lack its option */
 export function optionsIn(proto: string): Row[] {
@@ -56,6 +56,11 @@ export function optionsIn(proto: string): Row[] {
       throw new Error(`NewJob.${row.name} needs ${row.needs}, which is no option`)
     return { ...row, needs: needed.key }
   })
+}
+
+/** The broker adds `@from` and `@first` to a job that passes through a backlog. */
+export function ownFieldsOf(rows: readonly Row[]): string[] {
+  return ['data', ...rows.map(({ field }) => field), '@from', '@first', 'id-request']
 }
 
 /** A comment on a property, whose lines have at most 120 columns. */
@@ -100,7 +105,7 @@ ${lines(rows, row => `  ${JSON.stringify(row)},`)}
 ]
 
 /** Middleware cannot set fields with these names. The last one is the outbox's. */
-export const OWN_FIELDS: readonly string[] = ${JSON.stringify(['data', ...rows.map(({ field }) => field), 'id-request'])}
+export const OWN_FIELDS: readonly string[] = ${JSON.stringify(ownFieldsOf(rows))}
 
 /** A job has at most so many further fields. Its own do not count, not even \`order\`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

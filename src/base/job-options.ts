@@ -16,6 +16,8 @@ export type EntryOptions = {
   readonly unique?: string
   /** Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`. */
   readonly replace?: boolean
+  /** Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders. */
+  readonly tenant?: string
 }
 
 export type JobOption = {
@@ -41,10 +43,11 @@ export const JOB_OPTIONS: readonly JobOption[] = [
   {"name":"keep_result","key":"keepResult","field":"keep-result","kind":"flag","needs":"id","since":11,"comment":"Stores the handler's result, so that you can get it or wait for it later."},
   {"name":"unique","key":"unique","field":"id-unique","kind":"text","needs":"id","since":16,"comment":"With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running."},
   {"name":"replace","key":"replace","field":"id-replace","kind":"flag","needs":"id","since":16,"comment":"Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`."},
+  {"name":"tenant","key":"tenant","field":"@tenant","kind":"text","needs":null,"since":16,"comment":"Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders."},
 ]
 
 /** Middleware cannot set fields with these names. The last one is the outbox's. */
-export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace","id-request"]
+export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","id-request"]
 
 /** A job has at most so many further fields. Its own do not count, not even `order`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

@@ -94,7 +94,7 @@ export function entryIn(index: number | null, entry: string): string {
 
 /** The reverse of `entryIn`. */
 export function splitEntry(text: string): { index: number | null; entry: string } {
-  const [, entry = text, index] = /^(.+)@(\d\d?)$/.exec(text) ?? []
+  const [, entry = text, index] = /^(.+)@(\d\d?)$/s.exec(text) ?? []
   return { index: index === undefined ? null : Number(index), entry }
 }
 

@@ -7,7 +7,7 @@ import {
   JOB_OPTIONS,
   OWN_FIELDS,
 } from '../../base/job-options.ts'
-import { type Level, TABLE_LEVEL } from '../../base/level.ts'
+import { type Level, TABLE_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { ProducerMark } from '../../base/producer-mark.ts'
 import type { Ms } from '../../base/types.ts'
@@ -34,7 +34,7 @@ import { Layout } from './layout.ts'
 import { Locator } from './locator.ts'
 import { type EntryField, itemsOf, numberIn, textIn } from './replies.ts'
 import { Namesakes, type NewSchedule } from './schedules.ts'
-import { levelFault } from './settings.ts'
+import { levelFault, tenantNameFault } from './settings.ts'
 
 /** A shard remembers twice as many replies of a producer. */
 export const BATCH_JOBS_MAX = 512
@@ -98,6 +98,7 @@ function faultOf(job: NewJob, level: Level): ErrorReply | null {
   return (
     rangeFault('the delay in ms', job.delayMs, 0) ??
     rangeFault('the time of arrival', job.at, 0, TIME_MAX) ??
+    tenantNameFault(job.tenant, level) ??
     optionFault(job, level)
   )
 }
@@ -125,10 +126,12 @@ function dependsOnState({ unique, replace }: NewJob): boolean {
   return isGiven(unique) || isGiven(replace)
 }
 
+/** @param hasTenants some job of the request has one. The others get the option too, and so can share its command */
 function wordsOf(
   { rememberMs = REMEMBER_DEFAULT, useTable }: AddRequest,
   job: NewJob,
   level: Level,
+  hasTenants: boolean,
 ): Appended | ErrorReply {
   const words: Word[] = []
   const add = (name: string, value: string | number | undefined): void => {
@@ -136,6 +139,7 @@ function wordsOf(
   }
   if (job.id) add('JOB', rememberMs)
   if (job.id && level >= TABLE_LEVEL && (useTable || dependsOnState(job))) words.push('TABLE')
+  if (hasTenants) words.push('TENANTS')
   add('DELAY', job.delayMs)
   add('AT', job.at)
   if (job.every) words.push('EVERY', job.every.name, job.every.rule)
@@ -176,16 +180,18 @@ export function addJobs(
   const { queue, jobs, producer, rememberMs, partitions, wasPartitioned } = request
   if (jobs.length > BATCH_JOBS_MAX) return tooLarge
   const { level } = commands.ports.directory.map()
+  const hasTenants = jobs.some(({ tenant }) => isGiven(tenant))
   const fault =
     // All jobs are refused. Otherwise a repetition after the upgrade would give them other sequences.
     (jobs.some(dependsOnState) ? levelFault(level, TABLE_LEVEL) : null) ??
+    (hasTenants ? levelFault(level, TENANTS_LEVEL) : null) ??
     rangeFault('the time to remember in ms', rememberMs, 1) ??
     rangeFault('the sequence', producer?.sequence, 1, Number.MAX_SAFE_INTEGER - jobs.length)
   if (fault !== null) return fault
   const added: AddedJob[] = []
   const valid: Valid[] = []
   for (const [index, job] of jobs.entries()) {
-    const words = faultOf(job, level) ?? wordsOf(request, job, level)
+    const words = faultOf(job, level) ?? wordsOf(request, job, level, hasTenants)
     if (isError(words)) added[index] = words
     else valid.push({ ...words, job, index })
   }
@@ -246,8 +252,8 @@ class Adding {
     const first = producer
       ? layout.indexOf(producer.id) + (producer.sequence % length)
       : this.#commands.ports.random.below(length)
-    const partitionOf = ({ job: { order, id, every }, index }: Valid): number => {
-      const word = order || id || every?.name
+    const partitionOf = ({ job: { tenant, order, id, every }, index }: Valid): number => {
+      const word = tenant || order || id || every?.name
       return word === undefined ? (first + index) % length : layout.indexOf(word)
     }
     const shares = Map.groupBy(jobs, partitionOf)

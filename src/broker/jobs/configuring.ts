@@ -11,12 +11,14 @@ import {
   type QueueSettings,
   settingsFault,
 } from '../../machine/stream/jobs/queue-settings.ts'
+import type { TenantSettings } from '../../machine/stream/tenants/limits.ts'
 import {
   type Done,
   isKeyDenial,
   isWrongType,
   type JobCommands,
   onSuccess,
+  reasonOf,
   type Word,
 } from './commands.ts'
 import { inAll, inEach } from './fan-out.ts'
@@ -31,6 +33,10 @@ export type ConfigureRequest = {
   readonly queue: string
   readonly settings: QueueSettings
   readonly partitions?: number | undefined
+}
+export type ConfigureTenantRequest = Omit<ConfigureRequest, 'settings'> & {
+  readonly tenant: string
+  readonly settings: TenantSettings
 }
 export type LocateRequest = Omit<ConfigureRequest, 'settings'> & {
   readonly missing?: string | undefined
@@ -138,6 +144,39 @@ export function configure(
     layout.partitions > 0 ? ofPartitions() : configureStream(commands, name, settings, end)
   if (partitions === undefined) new Locator(commands, name).using(attempt, done)
   else ofPartitions()
+}
+
+/** The jobs without a tenant are in all partitions, so all get the settings of the empty name. */
+export function configureTenant(
+  commands: JobCommands,
+  { queue, tenant, settings, partitions }: ConfigureTenantRequest,
+  done: Done<null>,
+): void {
+  const make = (layout: Layout, key: string, end: Done<unknown>): void =>
+    layout.partitions === 0
+      ? configureStream(commands, key, {}, end)
+      : recreatePartition(commands, queue, key, now => end(now ?? queueDeleted))
+  const configureIn = (layout: Layout, key: string, end: Done<unknown>): void => {
+    const words = ['XJOB', 'TENANT', key, tenant, JSON.stringify(settings)]
+    const again = onSuccess<unknown>(end, () => commands.persist(words, end))
+    commands.persist(words, reply =>
+      isError(reply) && reasonOf(reply) === 'NOGROUP' ? make(layout, key, again) : end(reply),
+    )
+  }
+  const attempt = (layout: Layout, end: Done<null>): void => {
+    const finish = onSuccess<unknown>(end, () => end(null))
+    if (isDeleting(layout)) end(beingDeleted)
+    else if (tenant === '') inAll(layout, (key, then) => configureIn(layout, key, then), finish)
+    else configureIn(layout, layout.keys[layout.indexOf(tenant)] as string, finish)
+  }
+  if (partitions === undefined) new Locator(commands, queue).using(attempt, done)
+  else
+    declare(
+      commands,
+      queue,
+      partitions,
+      onSuccess(done, layout => attempt(layout, done)),
+    )
 }
 
 /**

@@ -97,7 +97,10 @@ function settingsIn(figures: Figures): QueueDescription['settings'] {
   const number = (name: string): number => numberIn(figures.get(name))
   return {
     maxRunning: number('maxinflight'),
-    tenants: JSON.parse(textIn(figures.get('tenant-defaults')) || '{}'),
+    tenants: {
+      ...{ concurrency: 0, rate: [0, 0], weight: 1, paused: false },
+      ...JSON.parse(textIn(figures.get('tenant-defaults')) || '{}'),
+    },
     leaseMs: number('lease'),
     maxDeliveries: number('maxdeliveries'),
     backoffMs: [number('backoff-min'), number('backoff-max')],

@@ -7,6 +7,7 @@ import {
   PARTITIONS_LEVEL,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
+  TENANTS_LEVEL,
 } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
@@ -16,11 +17,24 @@ import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { PAGE_JOBS_MAX } from '../../machine/stream/jobs/listing.ts'
 import { otherCount } from '../../machine/stream/jobs/partition-list.ts'
-import { groupFault, rangeFault, settingsFault } from '../../machine/stream/jobs/queue-settings.ts'
+import {
+  groupFault,
+  needsTenantsLevel,
+  rangeFault,
+  settingsFault,
+} from '../../machine/stream/jobs/queue-settings.ts'
+import { tenantSettingsFault } from '../../machine/stream/tenants/limits.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type AddedJob, type AddRequest, addJobs } from './adding.ts'
 import { type Done, type JobCaller, JobCommands, type JobPorts } from './commands.ts'
-import { type ConfigureRequest, configure, type LocateRequest, locate } from './configuring.ts'
+import {
+  type ConfigureRequest,
+  type ConfigureTenantRequest,
+  configure,
+  configureTenant,
+  type LocateRequest,
+  locate,
+} from './configuring.ts'
 import { deleteQueue } from './deletion.ts'
 import { describe, type QueueDescription } from './description.ts'
 import { deleteGroup, type Redriven, redrive, seek } from './groups.ts'
@@ -29,7 +43,7 @@ import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
 import { Outage } from './outage.ts'
 import type { JobInfo } from './replies.ts'
-import { countFault, levelFault, nameFault } from './settings.ts'
+import { countFault, levelFault, nameFault, tenantNameFault } from './settings.ts'
 import { shortenIds } from './shortening.ts'
 import { Announcers } from './work/announcer.ts'
 import { Backlogs } from './work/backlog.ts'
@@ -50,7 +64,11 @@ export type OfQueue = { readonly queue: string }
 export type OfJob = OfGroup & JobName
 type OfGroup = OfQueue & { readonly group?: string | undefined }
 type DeleteRequest = OfGroup & { readonly partitions?: number | undefined }
-export type WaitRequest = OfQueue & { readonly id: string; readonly timeoutMs?: Ms | undefined }
+export type WaitRequest = OfQueue & {
+  readonly id: string
+  readonly tenant?: string | undefined
+  readonly timeoutMs?: Ms | undefined
+}
 export type ListRequest = OfGroup & PageRequest
 /** With a `pageToken`, which is empty at first, the calls come to an end although jobs die again. */
 type RedriveRequest = OfGroup & {
@@ -131,11 +149,12 @@ export class JobService {
 
   /** After the timeout the job may have any state. */
   wait(caller: JobCaller, request: WaitRequest, done: Done<JobInfo | null>): Cancel {
-    const { id, timeoutMs } = request
+    const { id: name, tenant, timeoutMs } = request
+    const job: JobName = { by: 'id', name, tenant }
     const endsAt = this.#ports.clock.monotonic() + (timeoutMs ?? Number.POSITIVE_INFINITY)
-    const fault = lengthFault(id) ?? rangeFault('the timeout in ms', timeoutMs, 0)
+    const fault = this.#nameFault(job) ?? rangeFault('the timeout in ms', timeoutMs, 0)
     return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
-      new Lookups(commands, layout).wait(id, endsAt, end),
+      new Lookups(commands, layout).wait(job, endsAt, end),
     )
   }
 
@@ -169,7 +188,7 @@ export class JobService {
   }
 
   cancel(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
-    const fault = isFurther(job.group) ? cancelsForAll : lengthFault(job.name)
+    const fault = isFurther(job.group) ? cancelsForAll : this.#nameFault(job)
     return this.#onLayout(caller, job, fault, done, (commands, layout, end) =>
       new Lookups(commands, layout).cancel(job, end),
     )
@@ -179,10 +198,23 @@ export class JobService {
     const { queue, settings, partitions } = request
     const fault =
       settingsFault(settings) ??
+      (needsTenantsLevel(settings) ? levelFault(this.#level, TENANTS_LEVEL) : null) ??
       (settings.groups?.length ? levelFault(this.#level, PARTITIONS_LEVEL) : null) ??
       countFault(queue, partitions, this.#level)
     return this.#call(caller, request, fault, done, (commands, end) =>
       configure(commands, request, end),
+    )
+  }
+
+  configureTenant(caller: JobCaller, request: ConfigureTenantRequest, done: Done<null>): Cancel {
+    const { queue, tenant, settings, partitions } = request
+    const fault =
+      tenantSettingsFault(settings) ??
+      tenantNameFault(tenant, this.#level) ??
+      levelFault(this.#level, TENANTS_LEVEL) ??
+      countFault(queue, partitions, this.#level)
+    return this.#call(caller, request, fault, done, (commands, end) =>
+      configureTenant(commands, request, end),
     )
   }
 
@@ -275,7 +307,11 @@ export class JobService {
   }
 
   #jobFault(job: OfJob): ErrorReply | null {
-    return lengthFault(job.name) ?? this.#viewFault(job)
+    return this.#nameFault(job) ?? this.#viewFault(job)
+  }
+
+  #nameFault({ name, tenant }: JobName): ErrorReply | null {
+    return lengthFault(name) ?? tenantNameFault(tenant, this.#level)
   }
 
   #viewFault({ group = '' }: OfGroup): ErrorReply | null {

@@ -41,7 +41,7 @@ export class Layout {
     return storedSettingsIn(this.settingsText)
   }
 
-  /** Where the jobs with this order, id or name of a schedule go. */
+  /** Where the jobs with this tenant, order, id or name of a schedule go. */
   indexOf(word: string | Uint8Array): number {
     return this.partitions <= 1 ? 0 : crc32(Buffer.from(word)) % this.partitions
   }

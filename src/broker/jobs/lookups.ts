@@ -2,7 +2,7 @@
 //
 // `add` returns an entry, and callers pass that back as an `id`. So a text that is no job's `id` is tried as an entry.
 
-import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { splitEntry } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
@@ -12,6 +12,7 @@ import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Listed } from '../../machine/stream/jobs/listing.ts'
+import { TENANT_BYTES_MAX } from '../../machine/stream/tenants/tenant-name.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { failureAmong, inAll, inEach } from './fan-out.ts'
@@ -27,6 +28,7 @@ import { search } from './search.ts'
 const RECHECK_MS: Ms = 3_000
 /** An entry without its partition. Longer numbers would not fit an ID. */
 const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}$/
+const BACKLOG_ENTRY = /^tenant:(.+):\d{1,19}-\d{1,19}$/s
 
 const cannotAwait = fail(
   'ERR the job needs an id: a queue notes the outcome only of the job that an id names. Add the job with an id of its own, and wait for that id',
@@ -38,7 +40,12 @@ const ambiguous = fail(
   'ERR the job needs an id: no job has this one, but it is the entry of a job whose id has the same form. Name that job by its id',
 )
 
-export type JobName = { readonly by: 'id' | 'entry' | 'schedule'; readonly name: string }
+export type JobName = {
+  readonly by: 'id' | 'entry' | 'schedule'
+  readonly name: string
+  /** The `id` belongs to it. An entry or a schedule of another tenant is not found. Empty: there is none. */
+  readonly tenant?: string | undefined
+}
 export type PageRequest = {
   readonly listed: Listed
   readonly pageSize?: number | undefined
@@ -57,7 +64,18 @@ type Found = { readonly index: number; readonly job: JobInfo; readonly isIdFree:
 
 /** Whether it is an entry with a time of this era, as queues give them out. `2027-1` is rather an `id`. */
 function isIssuedEntry(text: string): boolean {
-  return /^(?:later:|dead:)?\d{13}-\d+(?:@\d+)?$/.test(text)
+  return /^(?:later:|dead:|tenant:.+:)?\d{13}-\d+(?:@\d+)?$/s.test(text)
+}
+
+/** The tenant whose backlog has this entry, which lacks its partition; '': it is in no backlog. */
+function tenantOfEntry(entry: string): string {
+  const [, tenant = ''] = BACKLOG_ENTRY.exec(entry) ?? []
+  return Buffer.byteLength(tenant) > TENANT_BYTES_MAX ? '' : tenant
+}
+
+/** Older nodes do not know these words, so they are left out unless they matter. */
+function tenantWords({ by, tenant }: JobName): string[] {
+  return by === 'id' && tenant ? ['TENANT', tenant] : []
 }
 
 function needsId(outcome: unknown): boolean {
@@ -109,8 +127,13 @@ export class Lookups {
   }
 
   /** Earlier libraries may have added a schedule to several partitions (schedules.ts). */
-  #mayHaveNamesakes({ by }: JobName): boolean {
-    return by === 'schedule' && this.#layout.partitions > 1 && this.#commands.hasUniqueSchedules
+  #mayHaveNamesakes({ by, tenant }: JobName): boolean {
+    return (
+      by === 'schedule' &&
+      !tenant &&
+      this.#layout.partitions > 1 &&
+      this.#commands.hasUniqueSchedules
+    )
   }
 
   /** A name is normally in one partition, so those that are down matter only if no other has it. */
@@ -153,9 +176,12 @@ export class Lookups {
         (_, end, index) => this.#changeIn(index, action, job, end),
         onSuccess(done, all => orAsEntry(all.includes(true))),
       )
-    if (this.#isEntry(job))
+    if (job.tenant && (job.by === 'schedule' || this.#isEntry(job)))
+      this.#changeOwn(action, job, done)
+    else if (this.#isEntry(job))
       this.#atEntry(job, done, (index, own) => this.#changeIn(index, action, own, done))
-    else if (layout.partitions === 0) this.#changeIn(0, action, job, orAsEntry)
+    else if (layout.partitions === 0 || job.tenant)
+      this.#changeIn(layout.indexOf(job.tenant ?? ''), action, job, orAsEntry)
     else if (action === 'REMOVE' && this.#mayHaveNamesakes(job))
       this.#removeNamesakes(job, ({ index }, end) => this.#changeIn(index, action, job, end), done)
     else
@@ -167,17 +193,27 @@ export class Lookups {
       )
   }
 
-  /** @param name an `id`, or else an entry @param endsAt monotonic */
-  wait(name: string, endsAt: Ms, done: Done<JobInfo | null>): void {
-    const byId: JobName = { by: 'id', name }
-    if (this.#layout.partitions === 0 && !this.#mayBeEntry(byId))
-      this.#waitIn(0, name, endsAt, done)
+  /** The shard would change the entry or the schedule of any tenant, so the job is looked up first. */
+  #changeOwn(action: Action, job: JobName, done: Done<boolean>): void {
+    this.#find(
+      job,
+      onSuccess(done, found =>
+        found ? this.change(action, { by: 'entry', name: found.job.entry }, done) : done(false),
+      ),
+    )
+  }
+
+  /** @param byId an `id`, or else an entry @param endsAt monotonic */
+  wait(byId: JobName, endsAt: Ms, done: Done<JobInfo | null>): void {
+    const layout = this.#layout
+    if ((layout.partitions === 0 || byId.tenant) && !this.#mayBeEntry(byId))
+      this.#waitIn(layout.indexOf(byId.tenant ?? ''), byId, endsAt, done)
     else
       this.#search(
         byId,
         onSuccess(done, found => {
-          if (found !== null) this.#waitIn(found.index, name, endsAt, done)
-          else if (this.#mayBeEntry(byId)) this.#waitAtEntry(name, endsAt, done)
+          if (found !== null) this.#waitIn(found.index, byId, endsAt, done)
+          else if (this.#mayBeEntry(byId)) this.#waitAtEntry(byId, endsAt, done)
           else done(null)
         }),
       )
@@ -261,7 +297,7 @@ export class Lookups {
     if (this.#isEntry(job)) this.#atEntry(job, done, (index, own) => this.#ask(index, own, done))
     else
       this.#search(job, found =>
-        found === null && this.#mayBeEntry(job) ? this.#findAsEntry(job.name, done) : done(found),
+        found === null && this.#mayBeEntry(job) ? this.#findAsEntry(job, done) : done(found),
       )
   }
 
@@ -277,14 +313,16 @@ export class Lookups {
     const { partitions } = this.#layout
     const { index, entry } = splitEntry(name)
     const fits = index === null ? partitions === 0 : index < partitions
-    return by === 'id' && fits && ENTRY.test(entry)
+    const knowsBacklogs = this.#commands.ports.directory.map().level >= TENANTS_LEVEL
+    const hasForm = ENTRY.test(entry) || (knowsBacklogs && tenantOfEntry(entry) !== '')
+    return by === 'id' && fits && hasForm
   }
 
-  /** @param text no job has it as its `id` */
-  #findAsEntry(text: string, done: Done<Found | null>): void {
-    const isIssued = isIssuedEntry(text)
+  /** @param job no job has its name as its `id` */
+  #findAsEntry(job: JobName, done: Done<Found | null>): void {
+    const isIssued = isIssuedEntry(job.name)
     const follows = this.#commands.ports.directory.map().level >= SHARED_QUEUES_LEVEL
-    this.#atEntry({ by: 'entry', name: text }, done, (index, own) =>
+    this.#atEntry({ ...job, by: 'entry' }, done, (index, own) =>
       this.#ask(index, own, found => {
         if (isError(found)) done(needsId(found) && !isIssued ? null : found)
         // A program may use the entries of another stream as ids. An equal entry here is then mere chance.
@@ -305,9 +343,9 @@ export class Lookups {
     })
   }
 
-  #changeIn(index: number, action: Action, { by, name }: JobName, done: Done<boolean>): void {
+  #changeIn(index: number, action: Action, job: JobName, done: Done<boolean>): void {
     this.#commands.run(
-      ['XJOB', action, this.#layout.keys[index] as string, by, name, ...this.#ofGroup],
+      this.#wordsOn(action, index, job),
       onSuccess(done, reply => done(numberIn(reply) === 1)),
     )
   }
@@ -316,7 +354,7 @@ export class Lookups {
   #changeAsEntry(action: Action, job: JobName, done: Done<boolean>): void {
     this.#find(job, found => {
       // A user may have the right to change jobs, but not to look them up.
-      if (isError(found) && reasonOf(found) === 'NOPERM')
+      if (isError(found) && reasonOf(found) === 'NOPERM' && !job.tenant)
         this.change(action, { ...job, by: 'entry' }, done)
       else if (isError(found)) done(found)
       else if (found === null || found.job.id === job.name) done(false)
@@ -325,9 +363,9 @@ export class Lookups {
   }
 
   /** Only a record tells an acknowledgement from a trim, so this waits for the `id` of the job, if that names it. */
-  #waitAtEntry(entry: string, endsAt: Ms, done: Done<JobInfo | null>): void {
+  #waitAtEntry(entry: JobName, endsAt: Ms, done: Done<JobInfo | null>): void {
     const take = onSuccess<Found | null>(done, found => {
-      if (found === null) return done(isIssuedEntry(entry) ? hasEnded : null)
+      if (found === null) return done(isIssuedEntry(entry.name) ? hasEnded : null)
       const { index, job } = found
       if (job.state === 'dead' || job.state === 'done') return done({ ...job, data: undefined })
       if (job.id === '') return done(cannotAwait)
@@ -341,11 +379,12 @@ export class Lookups {
           onSuccess(done, still => done(still && cannotAwait)),
         )
       })
+      const byId: JobName = { by: 'id', name: job.id, tenant: job.tenant }
       this.#ask(
         index,
-        { by: 'id', name: job.id },
+        byId,
         onSuccess(done, named =>
-          isSame(named?.job) ? this.#waitIn(index, job.id, endsAt, end) : done(cannotAwait),
+          isSame(named?.job) ? this.#waitIn(index, byId, endsAt, end) : done(cannotAwait),
         ),
       )
     })
@@ -355,22 +394,30 @@ export class Lookups {
   #atEntry(job: JobName, fail: Done<never>, then: (index: number, own: JobName) => void): void {
     const place = this.#layout.resolve(job.name)
     if (isError(place)) fail(place)
-    else then(place.index, { by: 'entry', name: place.entry })
+    else then(place.index, { by: 'entry', name: place.entry, tenant: job.tenant })
   }
 
-  #ask(index: number, { by, name }: JobName, done: Done<Found | null>): void {
+  #wordsOn(action: Action | 'GET', index: number, job: JobName): string[] {
+    const key = this.#layout.keys[index] as string
+    return ['XJOB', action, key, job.by, job.name, ...tenantWords(job), ...this.#ofGroup]
+  }
+
+  #ask(index: number, asked: JobName, done: Done<Found | null>): void {
     this.#commands.persist(
-      ['XJOB', 'GET', this.#layout.keys[index] as string, by, name, ...this.#ofGroup],
+      this.#wordsOn('GET', index, asked),
       onSuccess(done, reply => {
         const job = this.#jobIn(index, reply)
-        done(job && { index, job, isIdFree: namedIn(reply).has('id-free') })
+        // A finished job without an `id` has no fields, so only its entry tells its tenant.
+        const tenant = job?.tenant || (asked.by === 'entry' ? tenantOfEntry(asked.name) : '')
+        if (job === null || (asked.tenant && asked.tenant !== tenant)) done(null)
+        else done({ index, job, isIdFree: namedIn(reply).has('id-free') })
       }),
     )
   }
 
   #search(job: JobName, done: Done<Found | null>): void {
     const layout = this.#layout
-    if (layout.partitions <= 1) this.#ask(0, job, done)
+    if (layout.partitions <= 1 || job.tenant) this.#ask(layout.indexOf(job.tenant ?? ''), job, done)
     else
       search<Found>(
         this.#commands,
@@ -399,19 +446,19 @@ export class Lookups {
     )
   }
 
-  #waitIn(index: number, id: string, endsAt: Ms, done: Done<JobInfo | null>): void {
+  #waitIn(index: number, byId: JobName, endsAt: Ms, done: Done<JobInfo | null>): void {
     const commands = this.#commands
     const { clock } = commands.ports
     const key = this.#layout.keys[index] as string
     const wordsOf = (blocks: boolean): string[] => {
       const ms = blocks ? Math.min(RECHECK_MS, Math.ceil(endsAt - clock.monotonic())) : 1
-      return ['XJOB', 'WAIT', key, id, String(Math.max(1, ms))]
+      return ['XJOB', 'WAIT', key, byId.name, String(Math.max(1, ms)), ...tenantWords(byId)]
     }
     const take = onSuccess<Reply>(done, reply => {
       const job = this.#jobIn(index, reply)
       if (reply.kind !== 'null-array') done(job && { ...job, data: undefined })
       else if (clock.monotonic() < endsAt) block()
-      else commands.persist(['XJOB', 'GET', key, 'ID', id], take)
+      else commands.persist(this.#wordsOn('GET', index, byId), take)
     })
     const block = (): Cancel =>
       commands.wait(wordsOf, reply =>

@@ -7,17 +7,21 @@ import type { Reply } from '../../machine/replies/reply.ts'
 import { decodeFailure, type Failure } from '../../machine/stream/delivery/failure.ts'
 import { JOB_FIELDS, type JobState, WORKERS } from '../../machine/stream/jobs/format.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
+import { BACKLOG_FIELDS } from '../../machine/stream/tenants/names.ts'
+import { tenantFault } from '../../machine/stream/tenants/tenant-name.ts'
 
 export const NO_BYTES: Buffer = Buffer.alloc(0)
-const KNOWN = Object.entries(JOB_FIELDS).map(([key, name]) => ({
-  key: key as keyof typeof JOB_FIELDS,
+const KNOWN = Object.entries({ ...JOB_FIELDS, ...BACKLOG_FIELDS }).map(([key, name]) => ({
+  key: key as KnownField,
   name,
 }))
 
 export type EntryField = { readonly name: Buffer; readonly value: Buffer }
 
-/** The first value of each of JOB_FIELDS, and the other fields with `order`. */
-type JobFields = Record<keyof typeof JOB_FIELDS, Buffer | undefined> & {
+type KnownField = keyof typeof JOB_FIELDS | keyof typeof BACKLOG_FIELDS
+
+/** The first value of each known field, and the other fields with `order`. */
+type JobFields = Record<KnownField, Buffer | undefined> & {
   readonly others: EntryField[]
 }
 
@@ -28,7 +32,10 @@ export type AttemptInfo = Readonly<
 
 /** See `Job` in job.proto. A time that is not known is 0. */
 export type JobInfo = Readonly<
-  Record<'id' | 'entry' | 'order' | 'worker' | 'error' | 'schedule' | 'rule' | 'group', string> &
+  Record<
+    'id' | 'tenant' | 'entry' | 'order' | 'worker' | 'error' | 'schedule' | 'rule' | 'group',
+    string
+  > &
     Record<'addedAt' | 'dueAt' | 'startedAt' | 'endedAt', Ms>
 > & {
   readonly state: JobState
@@ -77,6 +84,8 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
     replace: undefined,
     request: undefined,
     tenant: undefined,
+    from: undefined,
+    first: undefined,
     others: [],
   }
   if (reply?.kind !== 'bulks') return found
@@ -94,8 +103,13 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
   return found
 }
 
-/** Which of JOB_FIELDS has the name from `from` to `to`. It makes no string, since it runs for each job. */
-function knownAt(bytes: Buffer, from: number, to: number): keyof typeof JOB_FIELDS | null {
+/** Any client can write the field, so a bad name counts as none, as it does for the shard. */
+export function tenantIn(field: Buffer | undefined): string {
+  return field === undefined || tenantFault(field.latin1Slice()) !== null ? '' : field.toString()
+}
+
+/** Which known field has the name from `from` to `to`. It makes no string, since it runs for each job. */
+function knownAt(bytes: Buffer, from: number, to: number): KnownField | null {
   for (const { key, name } of KNOWN) if (isTextAt(name, bytes, from, to)) return key
   return null
 }
@@ -110,6 +124,7 @@ export function jobIn(reply: Reply): JobInfo | null {
   const failure = bytesIn(named.get('failure'))
   return {
     id: text('id'),
+    tenant: text('tenant'),
     entry: text('entry'),
     state: text('state') as JobState,
     data,

@@ -1,7 +1,7 @@
-// Checks the name of a queue and its number of partitions, and whether the cluster's version allows a call.
+// Checks the names of a queue and a tenant and the number of partitions, and whether the cluster's version allows a call.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
-import { type Level, PARTITIONS_LEVEL } from '../../base/level.ts'
+import { type Level, PARTITIONS_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { canHavePartitions, PARTITIONS_MAX } from '../../base/partitions.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
@@ -9,6 +9,7 @@ import { companionOf } from '../../machine/stream/delivery/companions.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { badPartitionedName } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, rangeFault } from '../../machine/stream/jobs/queue-settings.ts'
+import { tenantFault } from '../../machine/stream/tenants/tenant-name.ts'
 
 const badName = fail(
   'ERR the name of a queue must not be empty or over 64 KiB, and may have a } only with a hash tag',
@@ -25,6 +26,14 @@ export function levelFault(level: Level, needed: Level): ErrorReply | null {
   return fail(
     `${NOT_UPGRADED.text()}: this needs cluster version ${needed}. See \`slotcast ctl upgrade\``,
   )
+}
+
+/** The empty name stands for no tenant, which every version knows. */
+export function tenantNameFault(tenant: string | undefined, level: Level): ErrorReply | null {
+  if (!tenant) return null
+  // Half of a surrogate pair would become U+FFFD, and so several names would be one.
+  const bytes = tenant.isWellFormed() ? latin1Of(tenant) : '\xff'
+  return tenantFault(bytes) ?? levelFault(level, TENANTS_LEVEL)
 }
 
 export function countFault(

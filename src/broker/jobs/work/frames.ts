@@ -63,6 +63,7 @@ export type LeasedJob = {
   readonly queue: string
   readonly entry: string
   readonly id: string
+  readonly tenant: string
   readonly data: Buffer
   readonly delivery: number
   readonly keepResult: boolean

@@ -11,7 +11,7 @@ import {
 } from '../../../machine/stream/jobs/format.ts'
 import { compareIds, MIN_ID } from '../../../machine/stream/stream-id.ts'
 import type { JobCommands } from '../commands.ts'
-import { fieldsIn, NO_BYTES } from '../replies.ts'
+import { fieldsIn, NO_BYTES, tenantIn } from '../replies.ts'
 import { Attempt, type CancelReason, markOf, oldestFirst } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
 import type { ReadEntry, ReadSlice } from './job-reader.ts'
@@ -130,6 +130,7 @@ export class HeldJobs {
       queue: link.name,
       entry: entryIn(link.partition, entry),
       id,
+      tenant: tenantIn(known.tenant),
       data,
       delivery,
       keepResult,

@@ -197,6 +197,8 @@ export interface LeasedJob {
     | undefined;
   /** See `series`. */
   first: number;
+  /** The tenant that it was added with, if any. Such a job is never in a series. */
+  tenant: string;
 }
 
 /** Tells the worker to stop a handler. */
@@ -1381,6 +1383,7 @@ function createBaseLeasedJob(): LeasedJob {
     timeout: undefined,
     series: undefined,
     first: 0,
+    tenant: "",
   };
 }
 
@@ -1418,6 +1421,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.first !== 0) {
       writer.uint32(88).uint32(message.first);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(98).string(message.tenant);
     }
     return writer;
   },
@@ -1523,6 +1529,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.first = reader.uint32();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1552,6 +1566,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
       series: isSet(object.series) ? PackedFields.fromJSON(object.series) : undefined,
       first: isSet(object.first) ? globalThis.Number(object.first) : 0,
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
     };
   },
 
@@ -1590,6 +1605,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.first !== 0) {
       obj.first = Math.round(message.first);
     }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
     return obj;
   },
 
@@ -1613,6 +1631,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       ? PackedFields.fromPartial(object.series)
       : undefined;
     message.first = object.first ?? 0;
+    message.tenant = object.tenant ?? "";
     return message;
   },
 };

@@ -64,14 +64,15 @@ function writeSeries(writer: ProtobufWriter, series: LeasedSeries): void {
 }
 
 function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
-  const { token, queue, entry, id, data } = job
-  const texts = token.length + queue.length + entry.length + id.length
+  const { token, queue, entry, id, tenant, data } = job
+  const texts = token.length + queue.length + entry.length + id.length + tenant.length
   writer.reserve(TAGS_BYTES + 3 * texts + data.length)
   const at = writer.open(3, texts + data.length)
   writer.text(1, token)
   writer.text(2, queue)
   writer.text(3, entry)
   if (id !== '') writer.text(4, id)
+  if (tenant !== '') writer.text(12, tenant)
   writer.bytes(5, data)
   writer.uint(6, job.delivery)
   writer.flag(7, job.keepResult)

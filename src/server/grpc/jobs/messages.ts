@@ -11,6 +11,7 @@ import type * as wire from '../../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../../gen/slotcast/v1/job_service.ts'
 import { JOB_STATES } from '../../../machine/stream/jobs/format.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
+import type { TenantSettings } from '../../../machine/stream/tenants/limits.ts'
 import { durationOf } from '../mapping/reading.ts'
 import { milliseconds } from '../mapping/writing.ts'
 
@@ -39,6 +40,33 @@ export function settingsOf(given: wire.QueueSettings | undefined): QueueSettings
     paused,
     retentionMs: msOf(given.retention),
     groups: given.groups,
+    maxRunning: given.maxRunning,
+    tenants: given.tenants && tenantSettingsOf(given.tenants),
+  }
+}
+
+export function tenantSettingsOf(given: wire.TenantSettings | undefined): TenantSettings {
+  if (given === undefined) return {}
+  const { concurrency, rate, weight, paused, pausedFor, reset } = given
+  return {
+    concurrency,
+    rate: rate && [rate.count, msOf(rate.period) ?? 0],
+    weight,
+    paused,
+    pausedForMs: msOf(pausedFor),
+    reset: reset || undefined,
+  }
+}
+
+function tenantSettingsMessageOf(settings: TenantSettings): wire.TenantSettings {
+  const { concurrency, rate, weight, paused, pausedForMs = 0 } = settings
+  return {
+    concurrency,
+    rate: rate && { count: rate[0], period: durationOrNone(rate[1]) },
+    weight,
+    paused,
+    pausedFor: durationOrNone(pausedForMs),
+    reset: false,
   }
 }
 
@@ -111,6 +139,8 @@ export function descriptionMessageOf({
             paused: settings.paused,
             retention: durationOrNone(settings.retentionMs),
             groups: [...settings.groups],
+            maxRunning: settings.maxRunning,
+            tenants: tenantSettingsMessageOf(settings.tenants),
           },
   }
 }

@@ -13,7 +13,14 @@ import { type Handler, oneRequest } from '../call.ts'
 import { errorMessageOf } from '../failure.ts'
 import { producerFault, producerOf } from '../producer.ts'
 import { invalid, statusOf } from '../status.ts'
-import { descriptionMessageOf, jobMessageOf, msOf, newJobOf, settingsOf } from './messages.ts'
+import {
+  descriptionMessageOf,
+  jobMessageOf,
+  msOf,
+  newJobOf,
+  settingsOf,
+  tenantSettingsOf,
+} from './messages.ts'
 
 /** @returns a text: what is wrong with the request */
 type Begin<Q, T> = (caller: JobCaller, request: Q, done: Done<T>) => Cancel | string
@@ -33,7 +40,11 @@ function onJob<T>(begin: Begin<OfJob, T>): Begin<wire.JobServiceGetRequest, T> {
   return (caller, { queue, job, group }, done) =>
     job?.by === undefined
       ? 'job needs an id, an entry or a schedule'
-      : begin(caller, { queue, group, by: job.by.$case, name: job.by.value }, done)
+      : begin(
+          caller,
+          { queue, group, by: job.by.$case, name: job.by.value, tenant: job.tenant },
+          done,
+        )
 }
 
 function addedMessageOf(added: AddedJob): wire.AddedJob {
@@ -68,8 +79,8 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
       foundOf,
     ),
     wait: unary(
-      (caller, { queue, id, timeout }: wire.JobServiceWaitRequest, done) =>
-        jobs.wait(caller, { queue, id, timeoutMs: msOf(timeout) }, done),
+      (caller, { timeout, ...request }: wire.JobServiceWaitRequest, done) =>
+        jobs.wait(caller, { ...request, timeoutMs: msOf(timeout) }, done),
       foundOf,
     ),
     list: unary(
@@ -126,6 +137,11 @@ function queueHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
     configure: unary(
       (caller, { settings, ...request }: wire.JobServiceConfigureRequest, done: Done<null>) =>
         jobs.configure(caller, { ...request, settings: settingsOf(settings) }, done),
+      () => ({}),
+    ),
+    configureTenant: unary(
+      (caller, { settings, ...request }: wire.JobServiceConfigureTenantRequest, done: Done<null>) =>
+        jobs.configureTenant(caller, { ...request, settings: tenantSettingsOf(settings) }, done),
       () => ({}),
     ),
     describe: unary(

@@ -22,6 +22,9 @@ public abstract class EntryOptions {
       "keep-result",
       "id-unique",
       "id-replace",
+      "@tenant",
+      "@from",
+      "@first",
       "id-request");
 
   final JobOuterClass.NewJob job;
@@ -73,6 +76,13 @@ public abstract class EntryOptions {
     return job.getReplace();
   }
 
+  /**
+   * Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders.
+   */
+  public Optional<String> tenant() {
+    return Values.text(job.getTenant());
+  }
+
   /** Whether a node may refuse one of these options. */
   static boolean mayHaveInvalidOption(JobOuterClass.NewJob job) {
     if (job.hasTimeout() && !Values.isUsual(job.getTimeout(), 1)) return true;
@@ -98,6 +108,7 @@ public abstract class EntryOptions {
       throw new IllegalArgumentException("the option replace needs the option id");
     }
     if (job.getReplace()) options.put("replace", job.getReplace());
+    if (!job.getTenant().isEmpty()) options.put("tenant", job.getTenant());
     return options;
   }
 
@@ -105,6 +116,7 @@ public abstract class EntryOptions {
   void requireVersions(Jobs jobs) {
     if (!job.getUnique().isEmpty()) jobs.requireVersion(16, "the option unique");
     if (job.getReplace()) jobs.requireVersion(16, "the option replace");
+    if (!job.getTenant().isEmpty()) jobs.requireVersion(16, "the option tenant");
   }
 
   /** The methods of {@link AddOptions.Builder} for these options. */
@@ -159,6 +171,14 @@ public abstract class EntryOptions {
      */
     public AddOptions.Builder replace(boolean replace) {
       job.setReplace(replace);
+      return (AddOptions.Builder) this;
+    }
+
+    /**
+     * Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders.
+     */
+    public AddOptions.Builder tenant(String tenant) {
+      job.setTenant(Values.name("the tenant", tenant));
       return (AddOptions.Builder) this;
     }
   }
