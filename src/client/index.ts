@@ -33,13 +33,16 @@ export type { Transaction, TransactionOptions } from './jobs/outbox-writer.ts'
 export type { Schema } from './jobs/payload.ts'
 export {
   type DeadJob,
+  type FilterOptions,
   type ListOptions,
+  type LookUpOptions,
   Queue,
   type QueueOptions,
   type RunOptions,
 } from './jobs/queue.ts'
-export type { QueueSettings } from './jobs/queue-settings.ts'
+export type { QueueSettings, TenantLimits, TenantSettings } from './jobs/queue-settings.ts'
 export type { JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
+export type { JobFilter, TenantStatus } from './jobs/tenants.ts'
 export { type TestJob, type TestJobOptions, testJob } from './jobs/test-job.ts'
 export type { WaitOptions } from './jobs/waiting.ts'
 export type { WorkOptions } from './jobs/work-options.ts'

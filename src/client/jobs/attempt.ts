@@ -44,8 +44,9 @@ export class Attempt {
 
   /** For logs. An `id` may have line breaks. */
   get title(): string {
-    const { id, entry, queue } = this.leased
-    return `job ${id ? JSON.stringify(id) : entry} of queue ${queue}`
+    const { id, tenant, entry, queue } = this.leased
+    const whose = tenant ? ` of tenant ${JSON.stringify(tenant)}` : ''
+    return `job ${id ? JSON.stringify(id) : entry}${whose} of queue ${queue}`
   }
 
   get signal(): AbortSignal {

@@ -6,11 +6,15 @@ import { checkText } from '../arguments.ts'
 import { ReplyError, UsageError } from '../errors.ts'
 import { GROUP } from './job.ts'
 import { type JobStatus, statusOf } from './status.ts'
+import { checkTenant } from './tenants.ts'
 
 /** An `id`, what `add` has returned, or a job from `addMany`, `list`, `get` or a handler. */
 export type JobName = string | (Pick<JobStatus, 'entryId'> & Partial<JobStatus>)
 
-export type Selector = { readonly by: { readonly $case: 'id' | 'entry'; readonly value: string } }
+export type Selector = {
+  readonly by: { readonly $case: 'id' | 'entry'; readonly value: string }
+  readonly tenant?: string | undefined
+}
 
 /**
  * The broker takes a text as an `id`, or else as an entry. An object's entry changes when its job moves, and its `id`
@@ -21,17 +25,18 @@ export type Selector = { readonly by: { readonly $case: 'id' | 'entry'; readonly
  */
 export async function selectorOf(
   job: JobName,
+  tenant: string | undefined,
   get: (selector: Selector) => Promise<wire.Job | undefined>,
 ): Promise<Selector> {
   if (typeof job !== 'object' || job === null) {
     checkText('id', job ?? '')
-    return { by: { $case: 'id', value: job } }
+    return { by: { $case: 'id', value: job }, tenant }
   }
   checkText('the entryId of a listed job', job.entryId ?? '')
   checkText('id', job.id)
   const byEntry = { by: { $case: 'entry', value: job.entryId } } as const
   if (job.id === undefined || job.id === job.entryId) return byEntry
-  const byId = { by: { $case: 'id', value: job.id } } as const
+  const byId = { by: { $case: 'id', value: job.id }, tenant } as const
   const holder = await get(byId).catch(error => {
     // A user may have the right to change jobs, and none to read them.
     if (!(error instanceof ReplyError && error.code === 'NOPERM')) throw error
@@ -55,9 +60,21 @@ export function groupOf(job: JobName, given: string | undefined): string {
   return given ?? job.group
 }
 
+/** The tenant that a call is about: that of the job, or else the given one. @throws UsageError */
+export function tenantOf(job: JobName, given: string | undefined): string | undefined {
+  const own = typeof job === 'object' ? job?.tenant : undefined
+  checkTenant(given)
+  checkTenant(own)
+  if (own !== undefined && given !== undefined && own !== given)
+    throw new UsageError(
+      `the job belongs to the tenant ${JSON.stringify(own)}, not to ${JSON.stringify(given)}`,
+    )
+  return (own ?? given) || undefined
+}
+
 /** A job never changes its partition, and none of its entries is older than its add. */
 function canBeSame(job: Exclude<JobName, string>, holder: JobStatus): boolean {
   if (splitEntry(job.entryId).index !== splitEntry(holder.entryId).index) return false
-  const addedBy = job.times?.addedAt ?? Number(/\d+/.exec(job.entryId)?.[0])
+  const addedBy = job.times?.addedAt ?? Number(/(\d+)-\d+(?:@\d+)?$/.exec(job.entryId)?.[1])
   return (holder.times.addedAt ?? 0) <= addedBy
 }

@@ -16,6 +16,8 @@ export class Job<Data> {
   readonly queue: string
   /** The `id` that the job was added with, or else `entryId`. */
   readonly id: string
+  /** The `tenant` that the job was added with. */
+  readonly tenant: string | undefined
   /** The ID of its entry in the queue's stream. A delayed job gets it on arrival. */
   readonly entryId: string
   /** 1 at the first attempt. */
@@ -27,10 +29,11 @@ export class Job<Data> {
 
   /** Made by a worker. */
   constructor(attempt: Attempt, data: Data, context: unknown, group = GROUP) {
-    const { queue, id, entry, delivery } = attempt.leased
+    const { queue, id, tenant, entry, delivery } = attempt.leased
     this.data = data
     this.queue = queue
     this.id = id || entry
+    this.tenant = tenant || undefined
     this.entryId = entry
     this.delivery = delivery
     this.context = context

@@ -1,12 +1,13 @@
 // A job as a node has sent it: alone, or in a series, where its token and its fields are made only on demand.
 
 import { fillPattern } from '../../base/id-series.ts'
+import { OWN_FIELDS } from '../../base/job-options.ts'
 import type { Field } from '../../gen/slotcast/v1/stream.ts'
 import type { LeasedJob } from '../../gen/slotcast/v1/work.ts'
 import type { PackedEntries } from '../consume/packed-reader.ts'
 
 /** These do not count among a job's `fields`. */
-const HIDDEN = new Set(['data', 'id', 'timeout-ms', 'id-unique', 'id-replace', 'id-request'])
+const HIDDEN = new Set(OWN_FIELDS.filter(name => name !== 'order' && name !== 'keep-result'))
 
 export type Leased = Readonly<Omit<LeasedJob, 'series' | 'first'>>
 
@@ -58,6 +59,10 @@ export class SeriesJob implements Leased {
     this.delivery = series.common.delivery
     this.id = series.idField < 0 ? '' : series.packed.text(index, series.idField)
     this.timeout = series.common.timeout
+  }
+
+  get tenant(): string {
+    return this.series.common.tenant
   }
 
   get token(): string {

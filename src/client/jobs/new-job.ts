@@ -20,6 +20,7 @@ import type { Word } from '../session/call.ts'
 import { type AppendOptions, addDeliveryWords, PLAIN_HEAD } from '../typed/append-options.ts'
 import { JsonText, jsonOf, type Schema } from './payload.ts'
 import { SETTING_HINTS } from './queue-settings.ts'
+import { checkTenant } from './tenants.ts'
 
 /** Jobs wait in another stream, whose IDs may equal those of the queue. */
 export const LATER = 'later:'
@@ -30,6 +31,7 @@ const REMEMBER_DEFAULT = 86_400_001
 /** The cluster version of release 0.4, which is the oldest that has jobs. */
 export const JOBS_VERSION = OOM_RETRY_LEVEL
 
+const TENANT_HEAD: readonly Word[] = ['TENANTS', '*']
 const TRACE_FIELDS = ['traceparent', 'tracestate', 'baggage']
 
 type JobOptions = Omit<EntryOptions, 'unique'> &
@@ -48,6 +50,8 @@ export type AddedJob = {
   readonly id: string
   /** What `add` returns. */
   readonly entryId: string
+  /** Only a job with that option has this. */
+  readonly tenant?: string
   /** It was not added, because the queue remembers its `id`. */
   readonly duplicate: boolean
   /** It has taken the place of a delayed job. Only a job with the option `replace` has this. */
@@ -77,12 +81,13 @@ export type Destination = {
 export type PreparedJob = {
   readonly to: Destination
   readonly id: string | undefined
+  readonly tenant: string | undefined
   /** The given one, or the default of `replace`. */
   readonly order: string | undefined
   readonly replaces: boolean
   /** The text that decides its partition, if any. */
   readonly partitionBy: string | undefined
-  /** What its ID begins with. */
+  /** What its entry has before the ID in the reply. A reply to JOB or TENANTS has the whole entry. */
   readonly prefix: string
   /** The words of XADD between its key and its fields, for a queue without partitions. */
   readonly head: readonly Word[]
@@ -107,6 +112,7 @@ export const JOB_HINTS = {
   backoffMs: ofQueue('it'),
   removeOnComplete: ofQueue('keepFinished'),
   jobId: 'use id',
+  group: 'use tenant for fair turns, or order for one job at a time',
   repeat: 'use every',
   name: 'a job has no name, so put it into the data',
 } as const
@@ -124,26 +130,29 @@ export const ENTRY_NAMES = Object.fromEntries(JOB_OPTIONS.map(({ key }) => [key,
 /** Takes all that is stored from `data` and `options` at once, since the caller may change them. @throws UsageError */
 export function prepare(to: Destination, data: unknown, options: JobOptions): PreparedJob {
   const { id, replace = false, order = replace ? id : undefined, delayMs, at, every } = options
+  const { tenant } = options
   const fields: Word[] = ['data', '']
   // The cluster checks this too, but would refuse a whole batch, and the row of a transaction only after its commit.
   if (options.unique !== undefined && options.unique !== 'unfinished')
     throw new UsageError("unique must be 'unfinished'")
   const newest = addOptionWords(fields, options)
+  checkTenant(tenant)
   checkRecurrence(options)
   const json = data instanceof JsonText ? data.text : jsonOf('the data of a job', data)
   fields[1] = json
   const isLater = (delayMs ?? at ?? every) !== undefined
-  const head = isLater ? laterHeadOf(to, options) : id === undefined ? PLAIN_HEAD : onceHeadOf(to)
+  const head = isLater ? laterHeadOf(to, options) : headOf(to, options)
   const outgoing = to.hasMiddleware ? outgoingOf(to, data, json, options) : null
   // Another context would be other fields, which replace the schedule.
   if (every === undefined && outgoing === null) addContextWords(fields, to.propagator)
   return {
     to,
     id,
+    tenant,
     order,
     replaces: replace,
-    partitionBy: every?.name ?? order ?? id,
-    prefix: isLater ? LATER : '',
+    partitionBy: tenant ?? every?.name ?? order ?? id,
+    prefix: isLater && (id ?? tenant) === undefined ? LATER : '',
     head,
     fields,
     dataLength: json.length,
@@ -247,20 +256,27 @@ export function withFields(job: PreparedJob, given: OutgoingJob['fields']): Prep
   return job.schedule === null ? { ...job, fields, dataLength } : job
 }
 
-/** Jobs that share this array join a batch without a comparison of their words. */
+/** Jobs that share one of these arrays join a batch without a comparison of their words. */
 let lastOnceHead: readonly Word[] = []
+let lastTenantOnceHead: readonly Word[] = []
 
-function onceHeadOf(to: Destination): readonly Word[] {
+/** The name of a tenant is a field, so the jobs of all tenants have the same head. */
+function headOf(to: Destination, { id, tenant }: JobOptions): readonly Word[] {
+  if (id === undefined) return tenant === undefined ? PLAIN_HEAD : TENANT_HEAD
   const remember = rememberWordOf(to)
-  if (lastOnceHead[1] !== remember) lastOnceHead = ['JOB', remember, '*']
-  return lastOnceHead
+  if (lastOnceHead[1] !== remember) {
+    lastOnceHead = ['JOB', remember, '*']
+    lastTenantOnceHead = ['JOB', remember, ...TENANT_HEAD]
+  }
+  return tenant === undefined ? lastOnceHead : lastTenantOnceHead
 }
 
 function laterHeadOf(to: Destination, options: JobOptions): Word[] {
-  const { id, delayMs, at, every, skipIfWaiting } = options
+  const { id, tenant, delayMs, at, every, skipIfWaiting } = options
   const head: Word[] = id === undefined ? [] : ['JOB', rememberWordOf(to)]
   addDeliveryWords(head, { delayMs, at, every })
   if (skipIfWaiting) head.push('SKIP')
+  if (tenant !== undefined) head.push('TENANTS')
   head.push('*')
   return head
 }

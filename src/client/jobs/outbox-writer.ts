@@ -79,7 +79,7 @@ export class OutboxWriter {
       line.leave(turn)
       await inserted
       checkOpen('the job was added outside of it')
-      return { id, entryId: id, duplicate: false }
+      return { id, entryId: id, ...(job.tenant && { tenant: job.tenant }), duplicate: false }
     }
     try {
       const added = line.add(job, checked, turn, { deadlineMs, restarts: false, signal }, insert)

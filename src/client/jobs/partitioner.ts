@@ -189,7 +189,7 @@ export class Partitioner {
       const { deadlineMs = this.#limits.deadlineMs, progress, signal } = add.limits
       add.endsAt ||= performance.now() + deadlineMs
       this.#schedules.add(add.job, add.endsAt, progress && deadlineMs, signal).then(
-        entryId => add.end({ id: entryId, entryId, duplicate: false }),
+        entryId => add.end(addedOf(add.job, entryId)),
         error => add.end(error),
       )
       // A route without jobs has to go.
@@ -207,11 +207,8 @@ export class Partitioner {
     const { job } = add
     const key = route.keys[route.index]
     if (typeof outcome === 'string') {
-      // The reply to JOB has the prefix already, since a duplicate may have another one.
-      const entry = job.id === undefined ? job.prefix + outcome : outcome
-      const entryId = entryIn(key === undefined ? null : route.index, entry)
-      const added = { id: job.id ?? entryId, entryId, duplicate: effect === 'duplicate' }
-      add.end(job.replaces ? { ...added, replaced: effect === 'replaced' } : added)
+      const entryId = entryIn(key === undefined ? null : route.index, job.prefix + outcome)
+      add.end(addedOf(job, entryId, effect))
     } else if (outcome === null)
       this.#hold(route, add, { partitions: job.to.partitions, missing: key })
     else if (key === undefined && isWrongType(outcome))
@@ -283,6 +280,13 @@ export class Partitioner {
       this.#place(add)
     }
   }
+}
+
+function addedOf(job: PreparedJob, entryId: string, effect?: Effect): AddedJob {
+  const { id = entryId, tenant } = job
+  const duplicate = effect === 'duplicate'
+  const added = tenant === undefined ? { id, entryId, duplicate } : { id, entryId, tenant, duplicate }
+  return job.replaces ? { ...added, replaced: effect === 'replaced' } : added
 }
 
 /** Only the broker makes a partition, since it needs the queue's settings. */

@@ -29,7 +29,33 @@ export type QueueSettings = {
   readonly retentionMs?: number
   /** Groups beside `workers`, each of which gets every job. Missing ones are created, and others stay. */
   readonly groups?: readonly string[]
+  /** How many jobs all workers together run at once. Not with partitions. Default: 0, no limit. */
+  readonly maxRunning?: number
+  /** The limits of each tenant that has none of its own. */
+  readonly tenants?: TenantLimits
 }
+
+export type TenantLimits = {
+  /** How many of the tenant's jobs run at once. Default: 0, no limit. */
+  readonly concurrency?: number
+  /** On average `count` of its jobs begin in `perMs`, including retries. Default: null, no limit. */
+  readonly rate?: Rate | null
+  /** Its share of the workers beside other busy tenants, from 1 to 1,000. Default: 1. */
+  readonly weight?: number
+  /** Workers get none of its jobs. */
+  readonly paused?: boolean
+}
+
+export type TenantSettings = TenantLimits & {
+  /** Pauses the tenant for this time. */
+  readonly pausedForMs?: number
+  /** Forgets its earlier settings first, so that it has the queue's limits again. */
+  readonly reset?: boolean
+}
+
+/** These need cluster version 16. */
+type Newer = 'maxRunning' | 'tenants'
+export type StoredSettings = Required<Omit<QueueSettings, Newer>> & Pick<QueueSettings, Newer>
 
 type Rate = { readonly count: number; readonly perMs: number }
 
@@ -51,16 +77,27 @@ export const SETTING_HINTS = {
   priority: 'use a queue for each priority, and give them all to client.work',
 } as const
 const RATE_NAMES = new OptionNames<Rate>('rate', { count: true, perMs: true })
+const LIMITS = { concurrency: true, rate: true, weight: true, paused: true } as const
+const LIMIT_NAMES = new OptionNames<TenantLimits>('tenants', LIMITS, {
+  pausedForMs: 'give it to configureTenant',
+})
+export const TENANT_NAMES = new OptionNames<TenantSettings>('configureTenant', {
+  ...LIMITS,
+  pausedForMs: true,
+  reset: true,
+})
 
 /** Has only the given settings. @throws UsageError */
 export function settingsMessageOf(settings: QueueSettings): wire.QueueSettings {
   const { leaseMs, maxDeliveries, backoffMs, rate, keepFinished, timeoutMs, paused } = settings
-  const { retentionMs, groups = [] } = settings
+  const { retentionMs, groups = [], maxRunning, tenants } = settings
   if (!Array.isArray(groups)) throw new UsageError('groups must be an array of names')
   for (const group of groups) checkText('the name of a group', group ?? '')
   checkWhole('retentionMs', retentionMs)
   checkWhole('leaseMs', leaseMs, LEASE_MS_MIN)
   checkCount('maxDeliveries', maxDeliveries, 0)
+  checkCount('maxRunning', maxRunning, 0)
+  if (tenants !== undefined) LIMIT_NAMES.check(tenants)
   checkWhole('timeoutMs', timeoutMs)
   checkFlag('paused', paused)
   if (keepFinished !== Infinity) checkWhole('keepFinished', keepFinished)
@@ -74,23 +111,48 @@ export function settingsMessageOf(settings: QueueSettings): wire.QueueSettings {
     paused,
     retention: ifGiven(retentionMs, durationOf),
     groups: [...groups],
+    maxRunning,
+    tenants: ifGiven(tenants, tenantMessageOf),
   }
 }
 
-export function settingsIn(message: wire.QueueSettings): Required<QueueSettings> {
+/** Has only the given settings. @throws UsageError */
+export function tenantMessageOf(settings: TenantSettings): wire.TenantSettings {
+  const { concurrency, rate, weight, paused, pausedForMs, reset = false } = settings
+  checkCount('concurrency', concurrency, 0)
+  checkCount('weight', weight, 1)
+  checkFlag('paused', paused)
+  checkWhole('pausedForMs', pausedForMs, 1)
+  checkFlag('reset', reset)
+  const pausedFor = ifGiven(pausedForMs, durationOf)
+  return { concurrency, rate: ifGiven(rate, rateOf), weight, paused, pausedFor, reset }
+}
+
+export function settingsIn(message: wire.QueueSettings): StoredSettings {
   const { lease, maxDeliveries = 0, backoff, rate, keepFinished, timeout, paused = false } = message
   const ms = (duration: typeof lease): number => ifGiven(duration, msOf) ?? 0
   return {
     leaseMs: ms(lease),
     maxDeliveries,
     backoffMs: [ms(backoff?.min), ms(backoff?.max)],
-    rate: rate?.count ? { count: rate.count, perMs: ms(rate.period) } : null,
+    rate: rateIn(rate),
     keepFinished: keepFinished === KEEP_ALL ? Infinity : Number(keepFinished ?? 0),
     timeoutMs: ms(timeout),
     paused,
     retentionMs: ms(message.retention),
     groups: message.groups,
+    ...(message.maxRunning !== undefined && { maxRunning: message.maxRunning }),
+    ...(message.tenants && { tenants: tenantLimitsIn(message.tenants) }),
   }
+}
+
+export function tenantLimitsIn(message: Partial<wire.TenantSettings> = {}): Required<TenantLimits> {
+  const { concurrency = 0, rate, weight = 1, paused = false } = message
+  return { concurrency, rate: rateIn(rate), weight, paused }
+}
+
+function rateIn(rate: wire.QueueSettings['rate']): Rate | null {
+  return rate?.count ? { count: rate.count, perMs: ifGiven(rate.period, msOf) ?? 0 } : null
 }
 
 function ifGiven<T, U>(value: T | undefined, convert: (value: T) => U): U | undefined {

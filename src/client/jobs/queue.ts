@@ -1,5 +1,6 @@
 // A queue of jobs: a stream with the group `workers` (docs/jobs.md), or one for each partition (docs/partitions.md).
 
+import { TENANTS_LEVEL } from '../../base/level.ts'
 import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
@@ -29,7 +30,7 @@ import {
 import type { JobStory } from './failure.ts'
 import { GROUP, type JobHandler } from './job.ts'
 import type { JobCalls } from './job-calls.ts'
-import { groupOf, type JobName, type Selector, selectorOf } from './job-name.ts'
+import { groupOf, type JobName, type Selector, selectorOf, tenantOf } from './job-name.ts'
 import type { Locator } from './locator.ts'
 import {
   type AddedJob,
@@ -50,6 +51,9 @@ import {
   SETTING_HINTS,
   SETTING_NAMES,
   settingsMessageOf,
+  TENANT_NAMES,
+  type TenantSettings,
+  tenantMessageOf,
 } from './queue-settings.ts'
 import {
   descriptionOf,
@@ -61,6 +65,7 @@ import {
   stateNumberOf,
   statusOf,
 } from './status.ts'
+import { checkTenant, FILTER_NAMES, filterMessageOf, type JobFilter, strictFilterOf, type TenantOption, type TenantStatus, tenantStatusOf } from './tenants.ts'
 import { resultOf, type WaitOptions } from './waiting.ts'
 import type { WorkOptions } from './work-options.ts'
 import type { Worker } from './worker.ts'
@@ -91,13 +96,16 @@ export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResul
   readonly waitMs?: number
 }
 
-export type ListOptions = GroupOptions & {
+export type LookUpOptions = GroupOptions & TenantOption
+export type FilterOptions = GroupOptions & JobFilter
+
+export type ListOptions = FilterOptions & {
   /** Dead or done jobs come in the reverse order of their end. */
   readonly newestFirst?: boolean
 }
 
 /** `data` is undefined if it is not JSON. No schema has checked it. */
-export type DeadJob = DeadLetter & { readonly data: unknown }
+export type DeadJob = DeadLetter & { readonly data: unknown; readonly tenant?: string }
 
 const CALL = { deadlineMs: true, signal: true } as const
 const QUEUE_NAMES = new OptionNames<QueueOptions<unknown>>('queue', {
@@ -116,21 +124,24 @@ const TRANSACTION_NAMES = new OptionNames<TransactionOptions>(
 )
 const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
 const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
-const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, signal: true })
+const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, tenant: true, signal: true })
 const CONFIGURE_NAMES = new OptionNames<QueueSettings>(
   'configure',
-  { ...SETTING_NAMES, paused: true, retentionMs: true, groups: true },
+  { ...SETTING_NAMES, paused: true, retentionMs: true, groups: true, maxRunning: true, tenants: true },
   SETTING_HINTS,
 )
 const CALL_NAMES = new OptionNames<CallOptions>('this call', CALL)
 const OF_GROUP = { group: true, ...CALL } as const
 const GROUP_NAMES = new OptionNames<GroupOptions>('this call', OF_GROUP)
-const LIST_NAMES = new OptionNames<ListOptions>('list', { newestFirst: true, ...OF_GROUP })
-const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...OF_GROUP })
+const LOOK_UP_NAMES = new OptionNames<LookUpOptions>('this call', { tenant: true, ...OF_GROUP })
+const FILTER = { ...FILTER_NAMES, ...OF_GROUP } as const
+const MATCH_NAMES = new OptionNames<FilterOptions>('a filter', FILTER)
+const LIST_NAMES = new OptionNames<ListOptions>('list', { newestFirst: true, ...FILTER })
+const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...OF_GROUP }, { tenant: 'use retryAll' })
 const DEAD_LETTER_NAMES = new OptionNames<DeadLetterOptions>('deadLetters', {
   ...{ count: true, after: true },
   ...OF_GROUP,
-})
+}, { tenant: 'use list' })
 
 type JobRequest = {
   readonly queue: string
@@ -198,7 +209,7 @@ export class Queue<Data = unknown, Input = Data> {
    * Adds a job, exactly once.
    *
    * @returns the ID of its entry, or that of the first job with its `id`. For a delayed job it begins with
-   *   `later:`. `get`, `wait`, `retry` and `remove` take it.
+   *   `later:`, and for one in a backlog with `tenant:`. `get`, `wait`, `retry` and `remove` take it.
    */
   async add(data: Input, options: AddOptions = {}, ...more: never[]): Promise<string> {
     if (more.length > 0) throw new UsageError(`add takes data and options. ${NAMELESS}`)
@@ -265,20 +276,21 @@ export class Queue<Data = unknown, Input = Data> {
       keepResult: true,
     })
     await this.#host.adder.add(job, options)
-    return (await resultOf(this.#host.calls, this.name, id, { ...options, waitMs })) as Result
+    const selector = { by: { $case: 'id', value: id }, tenant: job.tenant } as const
+    return (await resultOf(this.#host.calls, this.name, selector, { ...options, waitMs })) as Result
   }
 
   /** Waits until a job is done. @returns its result, if that was kept @throws JobError */
   async wait<Result = unknown>(job: JobName, given: WaitOptions = {}): Promise<Result> {
     const options = WAIT_NAMES.take(given)
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
-    const { by } = (await this.#select(job, { ...options, group: GROUP })).job
-    return (await resultOf(this.#host.calls, this.name, by.value, options)) as Result
+    const { job: selector } = await this.#select(job, { ...options, group: GROUP })
+    return (await resultOf(this.#host.calls, this.name, selector, options)) as Result
   }
 
   /** @returns undefined: the queue does not know what became of it */
-  async get(job: JobName, given: GroupOptions = {}): Promise<(JobStatus & JobStory) | undefined> {
-    const options = GROUP_NAMES.take(given)
+  async get(job: JobName, given: LookUpOptions = {}): Promise<(JobStatus & JobStory) | undefined> {
+    const options = LOOK_UP_NAMES.take(given)
     const found = await this.#get(await this.#select(job, options), options)
     return found && statusOf(found)
   }
@@ -288,13 +300,15 @@ export class Queue<Data = unknown, Input = Data> {
     return (await this.#host.calls.repeating(service.get, request, options)).job
   }
 
-  async #select(name: JobName, options: GroupOptions): Promise<JobRequest> {
+  async #select(name: JobName, options: LookUpOptions): Promise<JobRequest> {
     // The caller may change the object while this waits.
     const own =
       typeof name === 'object' && name !== null ? { ...name, entryId: name.entryId } : name
+    const tenant = tenantOf(name, options.tenant)
     const group = await this.#furtherGroup(groupOf(name, options.group), options)
+    if (tenant !== undefined) await this.#requireTenants('tenant', options)
     const requestOf = (job: Selector): JobRequest => ({ queue: this.name, job, group })
-    const selector = await selectorOf(own, byId => this.#get(requestOf(byId), options))
+    const selector = await selectorOf(own, tenant, byId => this.#get(requestOf(byId), options))
     await this.#declare(options)
     return requestOf(selector)
   }
@@ -306,7 +320,11 @@ export class Queue<Data = unknown, Input = Data> {
     return group
   }
 
-  /** The jobs in a state, fetched page by page. Of those that are done, only jobs with an `id` are known. */
+  #requireTenants(feature: string, options: CallOptions): Promise<void> {
+    return this.#host.version.require(feature, options, TENANTS_LEVEL)
+  }
+
+  /** The jobs in a state that fit the options, fetched page by page. Of those that are done, only jobs with an `id` are known. */
   list(
     state: JobState,
     options: ListOptions = {},
@@ -324,23 +342,25 @@ export class Queue<Data = unknown, Input = Data> {
     const { newestFirst } = options
     checkText('group', options.group)
     checkFlag('newestFirst', newestFirst)
+    const filter = filterMessageOf(options)
     if (newestFirst && state !== 'dead' && state !== 'done')
       throw new UsageError('newestFirst is only for dead and done jobs')
+    if (filter) await this.#requireTenants('a filter', options)
     if (newestFirst) await this.#host.version.require('newestFirst', options)
     const group = await this.#furtherGroup(options.group ?? GROUP, options)
-    for await (const job of this.#list({ which, group, newestFirst }, options)) yield statusOf(job)
+    for await (const job of this.#list({ which, group, newestFirst, filter }, options)) yield statusOf(job)
   }
 
   async schedules(given: CallOptions = {}): Promise<Schedule[]> {
     const options = CALL_NAMES.take(given)
     const all: Schedule[] = []
-    for await (const job of this.#list({ which: { $case: 'schedules', value: true } }, options))
+    for await (const job of this.#list({ which: { $case: 'schedules', value: true }, filter: undefined }, options))
       all.push(scheduleOf(job))
     return all
   }
 
   async *#list(
-    query: Pick<JobServiceListRequest, 'which' | 'group' | 'newestFirst'>,
+    query: Pick<JobServiceListRequest, 'which' | 'group' | 'newestFirst' | 'filter'>,
     options: CallOptions,
   ): AsyncGenerator<wire.Job> {
     const request = { queue: this.name, ...query, pageSize: PAGE_JOBS, pageToken: '' }
@@ -353,8 +373,8 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Lets a dead or delayed job run now. @returns false: it is neither */
-  async retry(job: JobName, given: GroupOptions = {}): Promise<boolean> {
-    const options = GROUP_NAMES.take(given)
+  async retry(job: JobName, given: LookUpOptions = {}): Promise<boolean> {
+    const options = LOOK_UP_NAMES.take(given)
     const request = await this.#select(job, options)
     return (await this.#host.calls.once(service.retry, request, options)).retried
   }
@@ -365,9 +385,40 @@ export class Queue<Data = unknown, Input = Data> {
    *
    * @returns false: it is unknown
    */
-  async remove(job: JobName, given: GroupOptions = {}): Promise<boolean> {
-    const options = GROUP_NAMES.take(given)
+  async remove(job: JobName, given: LookUpOptions = {}): Promise<boolean> {
+    const options = LOOK_UP_NAMES.take(given)
     return await this.#remove(await this.#select(job, options), options)
+  }
+
+  /** Lets the dead or delayed jobs that fit `filter` run now. With `{}`, all fit. @returns how many */
+  retryAll(state: 'dead' | 'delayed', filter: FilterOptions): Promise<number> {
+    return this.#changeAll(service.retryMatching, state, filter)
+  }
+
+  /** Deletes the jobs in a state that fit `filter`, as `remove` does. With `{}`, all fit. @returns how many */
+  removeAll(state: JobState, filter: FilterOptions): Promise<number> {
+    return this.#changeAll(service.removeMatching, state, filter)
+  }
+
+  async #changeAll(
+    method: typeof service.retryMatching | typeof service.removeMatching,
+    state: JobState,
+    given: FilterOptions,
+  ): Promise<number> {
+    const options = MATCH_NAMES.take(given)
+    checkText('group', options.group)
+    const { group = '' } = options
+    const which = { state: stateNumberOf(state), filter: strictFilterOf(given) }
+    const request = { queue: this.name, ...which, group, pageToken: '' }
+    await this.#requireTenants('a filter', options)
+    await this.#declare(options)
+    let count = 0
+    do {
+      const page = await this.#host.calls.once(method, request, options)
+      count += page.count
+      request.pageToken = page.nextPageToken
+    } while (request.pageToken !== '')
+    return count
   }
 
   /** Ends a recurring job. @returns false: none has this name */
@@ -389,7 +440,40 @@ export class Queue<Data = unknown, Input = Data> {
     const options = CALL_NAMES.take(given)
     const { name: queue, partitions } = this
     const request = { queue, partitions, settings: settingsMessageOf(settings) }
+    for (const name of ['maxRunning', 'tenants'] as const)
+      if (request.settings[name] !== undefined) await this.#requireTenants(name, options)
     await this.#host.calls.repeating(service.configure, request, options)
+  }
+
+  /** Gives a tenant limits in place of the queue's. Absent ones stay as they are. @param name '': jobs without one */
+  async configureTenant(name: string, settings: TenantSettings, given: CallOptions = {}): Promise<void> {
+    if (typeof name !== 'string') throw new UsageError('the name of a tenant must be a string')
+    checkTenant(name)
+    TENANT_NAMES.check(settings)
+    const options = CALL_NAMES.take(given)
+    const { name: queue, partitions } = this
+    const request = { queue, partitions, tenant: name, settings: tenantMessageOf(settings) }
+    await this.#requireTenants('configureTenant', options)
+    await this.#host.calls.repeating(service.configureTenant, request, options)
+  }
+
+  /** The tenants that have jobs or settings, fetched page by page in the order of their names. */
+  tenants(options: GroupOptions = {}): AsyncGenerator<TenantStatus, void, void> {
+    return this.#tenants(options?.constructor === Object ? { ...options } : options)
+  }
+
+  async *#tenants(options: GroupOptions): AsyncGenerator<TenantStatus, void, void> {
+    GROUP_NAMES.check(options)
+    checkText('group', options.group)
+    const { group = '' } = options
+    const request = { queue: this.name, group, pageSize: PAGE_JOBS, pageToken: '' }
+    await this.#requireTenants('tenants', options)
+    await this.#declare(options)
+    do {
+      const page = await this.#host.calls.repeating(service.listTenants, request, options)
+      yield* page.tenants.map(tenantStatusOf)
+      request.pageToken = page.nextPageToken
+    } while (request.pageToken !== '')
   }
 
   async describe(given: CallOptions = {}): Promise<Required<QueueDescription>> {
@@ -419,7 +503,7 @@ export class Queue<Data = unknown, Input = Data> {
 
   async #cancel(added: string, options: CallOptions): Promise<boolean> {
     const { index, entry } = splitEntry(added)
-    if (!/^(?:later:)?\d+-\d+$/.test(entry))
+    if (!/^(?:later:|tenant:.+:)?\d+-\d+$/s.test(entry))
       throw new UsageError(
         'cancel takes the ID that add has returned; remove takes an id, and removeSchedule a name',
       )
@@ -452,7 +536,11 @@ export class Queue<Data = unknown, Input = Data> {
     checkText('group', options.group)
     await this.#declare(options)
     const letters = await deadLettersOf(this.#host, this.name, options)
-    return letters.map(letter => ({ ...letter, data: storedValueOf(letter.entry.bytes('data')) }))
+    return letters.map(letter => {
+      const tenant = letter.entry.get('@tenant')
+      const data = storedValueOf(letter.entry.bytes('data'))
+      return { ...letter, data, ...(tenant && { tenant }) }
+    })
   }
 
   /** Returns dead letters to the queue, as `groups.redrive` does. @returns how many */

@@ -7,7 +7,7 @@ import { UsageError } from '../errors.ts'
 import { JobFailure, type JobStory } from './failure.ts'
 import { GROUP } from './job.ts'
 import { storedValueOf } from './payload.ts'
-import { type QueueSettings, settingsIn } from './queue-settings.ts'
+import { type StoredSettings, settingsIn } from './queue-settings.ts'
 
 /** In the order of job.proto, from 1. */
 const STATES = ['delayed', 'waiting', 'running', 'done', 'dead'] as const
@@ -19,7 +19,8 @@ export type JobStatus = Partial<JobStory> & {
   /** The group whose view this is. */
   readonly group?: string
   readonly id: string | undefined
-  /** After `later:` or `dead:` if it is in such a stream. It changes when the job moves. */
+  readonly tenant?: string | undefined
+  /** After `later:`, `dead:` or `tenant:NAME:` if it is in such a stream. It changes when the job moves. */
   readonly entryId: string
   readonly state: JobState
   /** No schema has checked it. It goes with the entry of a finished job. */
@@ -40,6 +41,7 @@ export type JobStatus = Partial<JobStory> & {
 
 export type Schedule = {
   readonly name: string
+  readonly tenant?: string
   readonly rule: string | number
   readonly data: unknown
   readonly dueAt: number | undefined
@@ -61,7 +63,7 @@ export type QueueDescription = {
     readonly strings: number
   } | null
   /** Null until a worker or `configure` has set up the queue. */
-  readonly settings: Required<QueueSettings> | null
+  readonly settings: StoredSettings | null
   /** By their numbers; empty if the queue has none. */
   readonly partitions: readonly { readonly key: string; readonly counts: Counts }[]
 }
@@ -86,6 +88,7 @@ export function storyOf({ failure, attempts }: wire.Job): JobStory {
 export function statusOf(job: wire.Job): JobStatus & JobStory {
   return {
     id: job.id || undefined,
+    ...(job.tenant && { tenant: job.tenant }),
     entryId: job.entry,
     state: STATES[job.state - 1] as JobState,
     data: storedValueOf(job.data),
@@ -106,9 +109,10 @@ export function statusOf(job: wire.Job): JobStatus & JobStory {
   }
 }
 
-export function scheduleOf({ schedule, rule, data, dueTime }: wire.Job): Schedule {
+export function scheduleOf({ schedule, tenant, rule, data, dueTime }: wire.Job): Schedule {
   return {
     name: schedule,
+    ...(tenant && { tenant }),
     rule: /^\d+$/.test(rule) ? Number(rule) : rule,
     data: storedValueOf(data),
     dueAt: dueTime && msOf(dueTime),

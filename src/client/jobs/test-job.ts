@@ -5,12 +5,14 @@ import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
 import { Attempt } from './attempt.ts'
 import { Job } from './job.ts'
+import { checkTenant } from './tenants.ts'
 
 export type TestJobOptions = {
   /** Default: `test`. */
   readonly queue?: string
   /** Default: the `entryId`. */
   readonly id?: string
+  readonly tenant?: string
   /** Default: one that no other test job of this process has. */
   readonly entryId?: string
   /** Default: 1. */
@@ -23,7 +25,7 @@ export type TestJobOptions = {
 
 const NAMES = new OptionNames<TestJobOptions>('testJob', {
   ...{ queue: true, id: true, entryId: true, delivery: true },
-  ...{ group: true, fields: true, context: true },
+  ...{ tenant: true, group: true, fields: true, context: true },
 })
 
 let made = 0
@@ -37,13 +39,14 @@ export class TestJob<Data> extends Job<Data> {
   constructor(data: Data, options: TestJobOptions) {
     made += 1
     const { queue = 'test', id = '', entryId: entry = `${made}-0`, delivery = 1 } = options
+    const { tenant = '' } = options
     const fields = Object.entries(options.fields ?? {}).map(([name, value]) => ({
       name: Buffer.from(name),
       value: Buffer.from(value),
     }))
     const unused = { token: '', data: Buffer.alloc(0), keepResult: false, timeout: undefined }
     const reported: unknown[] = []
-    const attempt = new Attempt({ ...unused, queue, id, entry, delivery, fields }, ({ progress }) =>
+    const attempt = new Attempt({ ...unused, queue, id, tenant, entry, delivery, fields }, ({ progress }) =>
       reported.push(JSON.parse(String(progress))),
     )
     super(attempt, data, options.context, options.group)
@@ -63,6 +66,7 @@ export function testJob<Data>(data: Data, options: TestJobOptions = {}): TestJob
   const { queue = '', id = '', entryId = '', group = '', delivery = 1, fields } = options
   for (const [name, value] of Object.entries({ ...fields, queue, id, entryId, group }))
     if (typeof value !== 'string') throw new UsageError(`${name} must be a string`)
+  checkTenant(options.tenant)
   checkWhole('delivery', delivery, 1)
   return new TestJob(data, options)
 }

@@ -5,14 +5,16 @@ import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
 import { durationOf } from '../consume/duration.ts'
 import { DeadlineError, JobError } from '../errors.ts'
 import type { JobCalls } from './job-calls.ts'
+import type { Selector } from './job-name.ts'
 import { storedValueOf } from './payload.ts'
 import { storyOf } from './status.ts'
+import type { TenantOption } from './tenants.ts'
 
 const SLICE_MS = 5_000
 /** For the answer to the last slice. */
 const GRACE_MS = 2_000
 
-export type WaitOptions = {
+export type WaitOptions = TenantOption & {
   /** Default: no limit. */
   readonly waitMs?: number
   readonly signal?: AbortSignal
@@ -22,7 +24,7 @@ export type WaitOptions = {
 export async function resultOf(
   calls: JobCalls,
   queue: string,
-  id: string,
+  { by: { value: id }, tenant }: Selector,
   options: WaitOptions,
 ): Promise<unknown> {
   const { waitMs = Infinity } = options
@@ -32,6 +34,7 @@ export async function resultOf(
   const request = {
     queue,
     id,
+    tenant,
     // Each attempt has less time left.
     get timeout() {
       return durationOf(Math.min(leftMs(), SLICE_MS))

@@ -23,7 +23,7 @@ const HOST_LENGTH_MAX = 64
  */
 export type WorkOptions<Data = unknown> = Omit<
   QueueSettings,
-  'paused' | 'retentionMs' | 'groups'
+  'paused' | 'retentionMs' | 'groups' | 'maxRunning' | 'tenants'
 > & {
   /** Each group gets every job, but only `workers`, the default, decides a job's state. */
   readonly group?: string
@@ -39,6 +39,8 @@ const NAMES = new OptionNames<WorkOptions>(
   {
     ...SETTING_HINTS,
     retentionMs: 'give it to configure',
+    maxRunning: 'give it to configure',
+    tenants: 'give it to configure',
     groups: 'use group, or give it to configure',
   },
 )
