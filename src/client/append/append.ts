@@ -12,6 +12,8 @@ export type Effect = (typeof EFFECTS)[number]
 export interface Receiver {
   /** It looks for partitions after WRONGTYPE, and then adds the entry again. */
   readonly isJob?: boolean
+  /** The reply may repeat this name. */
+  readonly tenant?: string | undefined
   /** @param id null: XADD has added nothing, because of NOMKSTREAM or ACK */
   stored(id: string | null, effect: Effect): void
   failed(error: Error): void

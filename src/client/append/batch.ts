@@ -14,6 +14,8 @@ export const BATCH_BYTES_MAX = 256 * 1024
 const WEIGHT_BYTES = 1024
 /** However large they are, so many batches fit into that window. */
 const LARGE_BATCHES = 8
+/** So many bytes of a reply weigh as much as an entry. */
+const REPLY_BYTES = 32
 
 /** Gets the outcome of each append: an ID, null or an error. */
 type Settle = (append: Append, outcome: string | null | Error, effect: Effect) => void
@@ -67,10 +69,8 @@ export class Batch implements CallBatch {
     this.call = new Call(head, 'text', lane.slot, false, false)
     this.call.batch = this
     this.call.isMarked = true
-    // The reply to a job with an `id` is about twice as long, and the shard has to remember it.
-    const entries = appends.length * (head.includes('JOB') ? 2 : 1)
     const size = Math.min(Math.floor(bytes / WEIGHT_BYTES), WINDOW_WEIGHT / LARGE_BATCHES)
-    this.call.weight = Math.max(entries, size)
+    this.call.weight = Math.max(replyWeightOf(head, appends), size)
   }
 
   /**
@@ -147,6 +147,14 @@ export class Batch implements CallBatch {
     for (; next < appends.length; next += 1)
       settle(appends[next] as Append, new ProtocolError('a batch has too few replies'), 'added')
   }
+}
+
+/** The shard has to remember the reply. That to a job with an `id` or a tenant is about twice as long, plus the name. */
+function replyWeightOf(head: readonly Word[], appends: readonly Append[]): number {
+  if (!head.includes('TENANTS')) return appends.length * (head.includes('JOB') ? 2 : 1)
+  let bytes = 0
+  for (const { receiver } of appends) bytes += Buffer.byteLength(receiver.tenant ?? '')
+  return 2 * appends.length + Math.floor(bytes / REPLY_BYTES)
 }
 
 function outcomeOf(reply: Value): string | null | Error {

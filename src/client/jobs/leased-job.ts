@@ -49,6 +49,7 @@ export class SeriesJob implements Leased {
   readonly delivery: number
   readonly id: string
   readonly keepResult = false
+  readonly tenant = ''
   readonly timeout: Leased['timeout']
 
   constructor(series: LeasedSeries, index: number, entry: string) {
@@ -59,10 +60,6 @@ export class SeriesJob implements Leased {
     this.delivery = series.common.delivery
     this.id = series.idField < 0 ? '' : series.packed.text(index, series.idField)
     this.timeout = series.common.timeout
-  }
-
-  get tenant(): string {
-    return this.series.common.tenant
   }
 
   get token(): string {

@@ -62,6 +62,10 @@ export class Add implements Receiver {
     return true
   }
 
+  get tenant(): string | undefined {
+    return this.job.tenant
+  }
+
   stored(id: string | null, effect: Effect): void {
     this.#answered(this, id, effect)
   }
@@ -285,7 +289,8 @@ export class Partitioner {
 function addedOf(job: PreparedJob, entryId: string, effect?: Effect): AddedJob {
   const { id = entryId, tenant } = job
   const duplicate = effect === 'duplicate'
-  const added = tenant === undefined ? { id, entryId, duplicate } : { id, entryId, tenant, duplicate }
+  const added =
+    tenant === undefined ? { id, entryId, duplicate } : { id, entryId, tenant, duplicate }
   return job.replaces ? { ...added, replaced: effect === 'replaced' } : added
 }
 

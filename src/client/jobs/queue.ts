@@ -65,7 +65,16 @@ import {
   stateNumberOf,
   statusOf,
 } from './status.ts'
-import { checkTenant, FILTER_NAMES, filterMessageOf, type JobFilter, strictFilterOf, type TenantOption, type TenantStatus, tenantStatusOf } from './tenants.ts'
+import {
+  checkTenant,
+  FILTER_NAMES,
+  filterMessageOf,
+  type JobFilter,
+  strictFilterOf,
+  type TenantOption,
+  type TenantStatus,
+  tenantStatusOf,
+} from './tenants.ts'
 import { resultOf, type WaitOptions } from './waiting.ts'
 import type { WorkOptions } from './work-options.ts'
 import type { Worker } from './worker.ts'
@@ -124,10 +133,21 @@ const TRANSACTION_NAMES = new OptionNames<TransactionOptions>(
 )
 const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
 const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
-const WAIT_NAMES = new OptionNames<WaitOptions>('wait', { waitMs: true, tenant: true, signal: true })
+const WAIT_NAMES = new OptionNames<WaitOptions>('wait', {
+  waitMs: true,
+  tenant: true,
+  signal: true,
+})
 const CONFIGURE_NAMES = new OptionNames<QueueSettings>(
   'configure',
-  { ...SETTING_NAMES, paused: true, retentionMs: true, groups: true, maxRunning: true, tenants: true },
+  {
+    ...SETTING_NAMES,
+    paused: true,
+    retentionMs: true,
+    groups: true,
+    maxRunning: true,
+    tenants: true,
+  },
   SETTING_HINTS,
 )
 const CALL_NAMES = new OptionNames<CallOptions>('this call', CALL)
@@ -137,11 +157,19 @@ const LOOK_UP_NAMES = new OptionNames<LookUpOptions>('this call', { tenant: true
 const FILTER = { ...FILTER_NAMES, ...OF_GROUP } as const
 const MATCH_NAMES = new OptionNames<FilterOptions>('a filter', FILTER)
 const LIST_NAMES = new OptionNames<ListOptions>('list', { newestFirst: true, ...FILTER })
-const REDRIVE_NAMES = new OptionNames<RedriveOptions>('redrive', { count: true, ...OF_GROUP }, { tenant: 'use retryAll' })
-const DEAD_LETTER_NAMES = new OptionNames<DeadLetterOptions>('deadLetters', {
-  ...{ count: true, after: true },
-  ...OF_GROUP,
-}, { tenant: 'use list' })
+const REDRIVE_NAMES = new OptionNames<RedriveOptions>(
+  'redrive',
+  { count: true, ...OF_GROUP },
+  { tenant: 'use retryAll' },
+)
+const DEAD_LETTER_NAMES = new OptionNames<DeadLetterOptions>(
+  'deadLetters',
+  {
+    ...{ count: true, after: true },
+    ...OF_GROUP,
+  },
+  { tenant: 'use list' },
+)
 
 type JobRequest = {
   readonly queue: string
@@ -348,13 +376,17 @@ export class Queue<Data = unknown, Input = Data> {
     if (filter) await this.#requireTenants('a filter', options)
     if (newestFirst) await this.#host.version.require('newestFirst', options)
     const group = await this.#furtherGroup(options.group ?? GROUP, options)
-    for await (const job of this.#list({ which, group, newestFirst, filter }, options)) yield statusOf(job)
+    for await (const job of this.#list({ which, group, newestFirst, filter }, options))
+      yield statusOf(job)
   }
 
   async schedules(given: CallOptions = {}): Promise<Schedule[]> {
     const options = CALL_NAMES.take(given)
     const all: Schedule[] = []
-    for await (const job of this.#list({ which: { $case: 'schedules', value: true }, filter: undefined }, options))
+    for await (const job of this.#list(
+      { which: { $case: 'schedules', value: true }, filter: undefined },
+      options,
+    ))
       all.push(scheduleOf(job))
     return all
   }
@@ -446,7 +478,11 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Gives a tenant limits in place of the queue's. Absent ones stay as they are. @param name '': jobs without one */
-  async configureTenant(name: string, settings: TenantSettings, given: CallOptions = {}): Promise<void> {
+  async configureTenant(
+    name: string,
+    settings: TenantSettings,
+    given: CallOptions = {},
+  ): Promise<void> {
     if (typeof name !== 'string') throw new UsageError('the name of a tenant must be a string')
     checkTenant(name)
     TENANT_NAMES.check(settings)

@@ -46,8 +46,9 @@ export class TestJob<Data> extends Job<Data> {
     }))
     const unused = { token: '', data: Buffer.alloc(0), keepResult: false, timeout: undefined }
     const reported: unknown[] = []
-    const attempt = new Attempt({ ...unused, queue, id, tenant, entry, delivery, fields }, ({ progress }) =>
-      reported.push(JSON.parse(String(progress))),
+    const attempt = new Attempt(
+      { ...unused, queue, id, tenant, entry, delivery, fields },
+      ({ progress }) => reported.push(JSON.parse(String(progress))),
     )
     super(attempt, data, options.context, options.group)
     this.reported = reported
