@@ -30,6 +30,7 @@ const JOB = {
   timeout: 0x4a,
   series: 0x52,
   first: 0x58,
+  tenant: 0x62,
 } as const
 // Numbers of the fields of JobServiceWorkRequest, TokenSeries and JobOutcome.
 const REQUEST = { outcomes: 4, done: 7 } as const
@@ -100,6 +101,7 @@ function readJob(
     timeout: undefined,
     series: undefined,
     first: 0,
+    tenant: '',
   }
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -114,6 +116,7 @@ function readJob(
     else if (tag === JOB.timeout) job.timeout = durationOf(readMs(reader))
     else if (tag === JOB.series) packed = new PackedEntries(reader)
     else if (tag === JOB.first) job.first = reader.varint()
+    else if (tag === JOB.tenant) job.tenant = reader.text()
     else reader.skip(tag)
   }
   reader.close(outer)
