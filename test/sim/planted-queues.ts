@@ -4,6 +4,7 @@ import type { Planted } from './planted-bug.ts'
 
 const MODEL = { seeds: '1..100', flags: ['--queues'] }
 const TABLE = 'src/machine/stream/jobs/table'
+const TENANTS = 'src/machine/stream/tenants'
 const DEFINITION = 'src/machine/stream/jobs/definition.ts'
 
 export const queueBugs: readonly Planted[] = [
@@ -311,5 +312,47 @@ export const queueBugs: readonly Planted[] = [
       },
     ],
     caughtBy: { ...MODEL, seeds: '1..500', likely: 161 },
+  },
+  {
+    name: 'flood-keeps-its-turn',
+    what: 'the tenant that has come first is served for as long as it has jobs',
+    edits: [
+      {
+        file: `${TENANTS}/turns.ts`,
+        from: 'a.rank - b.rank || a.turn - b.turn || a.since - b.since',
+        to: 'a.number - b.number',
+      },
+    ],
+    caughtBy: { ...MODEL, seeds: '1..500' },
+  },
+  {
+    name: 'add-overtakes-backlog',
+    what: 'a new job takes the room in the window, although earlier ones of its tenant are in the backlog',
+    edits: [
+      {
+        file: `${TENANTS}/backlogs.ts`,
+        from: 'hasRoom && backlogIn(state, queue, tenant) === null',
+        to: 'hasRoom',
+      },
+    ],
+    caughtBy: { ...MODEL, seeds: '1..500' },
+  },
+  {
+    name: 'retries-ignore-concurrency',
+    what: 'a retry starts although its tenant runs all the jobs that it may',
+    edits: [
+      {
+        file: `${TENANTS}/tenant.ts`,
+        from: 'concurrency === 0 ? NEVER',
+        to: 'concurrency === 0 || this.retryCount > 0 ? NEVER',
+      },
+    ],
+    caughtBy: { ...MODEL, seeds: '1..500' },
+  },
+  {
+    name: 'moved-tenant-has-no-limits',
+    what: 'a tenant loses its limits in a snapshot or a slot move',
+    edits: [{ file: `${TENANTS}/tenant.ts`, from: 'writeLimits(writer, limits)\n  for (const value of [debt.amount,', to: 'writeLimits(writer, {})\n  for (const value of [0,' }],
+    caughtBy: { ...MODEL, seeds: '1..500' },
   },
 ]

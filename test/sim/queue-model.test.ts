@@ -33,11 +33,13 @@ const MUST_HAPPEN = [
     'replays',
     'replays of retried jobs',
   ],
+  ...['configureTenant', 'jobs in backlogs', 'jobs that overtake another tenant', 'rates'],
+  'starts that reach a limit of running jobs',
   // These are too rare for a few seeds.
   ...(IS_FULL
     ? [
         'late failures',
-
+        'rates across a fault',
         'redrives of several pages',
         'deaths during a redrive',
         'runs in their turn',

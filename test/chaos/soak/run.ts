@@ -20,6 +20,7 @@ import { lateOutcomes } from './workloads/late-outcomes.ts'
 import { moves } from './workloads/moves.ts'
 import { pubsub } from './workloads/pubsub.ts'
 import { scripts } from './workloads/scripts.ts'
+import { tenants } from './workloads/tenants.ts'
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
   backlogs,
@@ -29,6 +30,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   counters,
   batches,
   jobs,
+  tenants,
   lateOutcomes,
   pubsub,
   histories,

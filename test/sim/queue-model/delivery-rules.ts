@@ -17,6 +17,7 @@ import {
   attemptsIn,
   compareEntries,
   FRAME_MS,
+  isInBacklog,
   type Job,
   overlaps,
   parseEntry,
@@ -162,9 +163,21 @@ function faultOfOrder(queue: QueueHistory, attempt: Attempt, earlier: Attempt[])
   return skipped === undefined ? null : `the replay has left out job ${skipped.job.number}`
 }
 
+/** The first entry of the job in the queue's stream. After a backlog only a worker can tell it. Empty: unknown. */
+function arrivalOf(queue: QueueHistory, job: Job): string {
+  if (!isInBacklog(job.entry)) return job.entry
+  const first = job.attempts.find(
+    ({ worker, begin }) => !revivalsOf(queue, job, worker.group).some(call => call.begin <= begin),
+  )
+  return first?.entry ?? ''
+}
+
 /** Jobs of one `order` get rising entries in one partition. */
 function* checkArrivals(queue: QueueHistory): Generator<Violation> {
-  const jobs = queue.jobs.filter(job => job.fate === 'added' && job.order !== '' && !job.delayMs)
+  const jobs = queue.jobs
+    .filter(job => job.fate === 'added' && job.order !== '' && !job.delayMs)
+    .map(job => ({ ...job, entry: arrivalOf(queue, job) }))
+    .filter(({ entry }) => entry !== '')
   for (const job of jobs) {
     const first = jobs.find(
       each =>

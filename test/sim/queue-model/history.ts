@@ -13,6 +13,13 @@ export const WORKERS = 'workers'
 /** `end` is Infinity while it lasts. */
 export type Span = { readonly begin: number; end: number }
 
+export type Limits = {
+  concurrency?: number
+  rate?: readonly [number, number]
+  weight?: number
+  paused?: boolean
+}
+
 export type Settings = {
   leaseMs?: number
   maxDeliveries?: number
@@ -23,6 +30,8 @@ export type Settings = {
   paused?: boolean
   retentionMs?: number
   groups?: readonly string[]
+  maxRunning?: number
+  tenants?: Limits
 }
 
 export type Request = {
@@ -34,6 +43,9 @@ export type Request = {
   readonly time?: number
   readonly partitions?: number
   readonly settings?: Settings
+  /** The tenant that gets `limits` of its own. */
+  readonly tenant?: string
+  readonly limits?: Limits
   /** The name of the schedule that the call adds or removes. */
   readonly schedule?: string
   /** The redrive of which the call is a page. */
@@ -58,6 +70,8 @@ export type Call = Span &
 export type Job = {
   /** The job's data, which no other job has. */
   readonly number: number
+  readonly tenant: string
+  /** The `id` and the `order` belong to the tenant, so they begin with its name (`scoped`). */
   readonly id: string
   readonly order: string
   readonly delayMs: number
@@ -278,6 +292,15 @@ export class QueueHistory {
   }
 }
 
+export function scoped(tenant: string, name: string): string {
+  return tenant && name ? `${tenant}/${name}` : name
+}
+
+/** The name as callers give it. */
+export function unscoped(name: string): string {
+  return name.slice(name.indexOf('/') + 1)
+}
+
 export function attemptsIn(job: Job, group: string): Attempt[] {
   return job.attempts.filter(attempt => attempt.worker.group === group)
 }
@@ -286,6 +309,10 @@ export function attemptsIn(job: Job, group: string): Attempt[] {
 export function parseEntry(entry: string): { ms: number; sequence: number; partition: string } {
   const [, ms, sequence, partition = ''] = /(\d+)-(\d+)(?:@(\d+))?$/.exec(entry) ?? []
   return { ms: Number(ms), sequence: Number(sequence), partition }
+}
+
+export function isInBacklog(entry: string): boolean {
+  return entry.startsWith('tenant:')
 }
 
 export function compareEntries(a: string, b: string): number {

@@ -9,6 +9,7 @@
 import { settingsKeyOf } from '../../../src/base/partitions.ts'
 import { keySettings } from '../../../src/machine/keys/key-settings.ts'
 import { tableKeyOf } from '../../../src/machine/stream/jobs/table/table-key.ts'
+import { useSmallWindows } from '../../support/small-windows.ts'
 import { Cluster } from '../cluster.ts'
 import { cut, kill, pause } from '../pop-faults.ts'
 import { Prng } from '../prng.ts'
@@ -19,7 +20,7 @@ import { Scheduler } from '../scheduler.ts'
 import { factsOfTables, sizeTablesFor } from '../tables-of-ids.ts'
 import { Caller } from './caller.ts'
 import { checkDeliveries, type Debt, debtsOf } from './delivery-rules.ts'
-import { DAY_MS, FRAME_MS, QueueHistory, Timeline, type Violation } from './history.ts'
+import { DAY_MS, FRAME_MS, isInBacklog, QueueHistory, Timeline, type Violation } from './history.ts'
 import { checkLookups } from './lookup-rules.ts'
 import { checkOptions } from './option-rules.ts'
 import { checkOutcomes } from './outcome-rules.ts'
@@ -28,6 +29,7 @@ import { checkSchedules, silentSchedules } from './schedule-rules.ts'
 import { DELAY_MS_MAX, GROUPS, Services } from './services.ts'
 import { checkSettings } from './settings-rules.ts'
 import { SlotMover } from './slot-mover.ts'
+import { checkTenants } from './tenant-rules.ts'
 
 const RULES = [
   checkDeliveries,
@@ -36,6 +38,7 @@ const RULES = [
   checkOutcomes,
   checkRedrives,
   checkSettings,
+  checkTenants,
 ]
 const FAULTS = { kill, pause, cut }
 const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
@@ -89,6 +92,11 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
   }
   let failure: Error | null = null
   const restoreTables = sizeTablesFor(seed)
+  const sizes = prng.fork('windows')
+  const restoreWindows = useSmallWindows({
+    jobs: sizes.pick([1, 2, 4, 8, 1_000]),
+    crowd: sizes.pick([10, 1_000]),
+  })
   try {
     const cluster = new Cluster(scheduler, prng.fork('cluster'), knobs)
     new QueueRun(new Scenario(`queues ${seed}`, cluster), prng, timeline, queues).play()
@@ -96,6 +104,7 @@ export function runSeed(seed: number, { onTrace }: RunOptions = {}): RunResult {
     failure = error as Error
   }
   restoreTables()
+  restoreWindows()
   const calls = queues.flatMap(queue => queue.calls)
   return {
     seed,
@@ -129,7 +138,10 @@ function countsOf(timeline: Timeline, queues: readonly QueueHistory[]): Map<stri
   const count = (what: string) => counts.set(what, (counts.get(what) ?? 0) + 1)
   for (const { calls, jobs, attempts } of queues) {
     for (const { method, isAcked, result } of calls) if (isAcked && result !== false) count(method)
-    for (const { fate } of jobs) count(`jobs ${fate}`)
+    for (const { fate, entry } of jobs) {
+      count(`jobs ${fate}`)
+      if (isInBacklog(entry)) count('jobs in backlogs')
+    }
     for (const { outcome, cancelled } of attempts)
       count(`attempts ${cancelled?.reason ?? outcome ?? 'crashed'}`)
   }
@@ -274,6 +286,7 @@ class QueueRun {
       for (const process of services.running) process.exit('is killed')
       if (services.queue.calls.some(({ settings }) => settings?.paused))
         services.call('configure', { settings: { paused: false } })
+      services.liftLimits()
     }
     this.#jump(DELAY_MS_MAX)
     const settings = this.#prng.chance(0.8) ? ALL_OPTIONS : {}

@@ -14,10 +14,13 @@ import {
   type Call,
   DAY_MS,
   type Job,
+  type Limits,
   type Paging,
   type QueueHistory,
   type Request,
   type Settings,
+  scoped,
+  unscoped,
   WORKERS,
 } from './history.ts'
 import { addSchedule, listSchedules, removeSchedule } from './schedule-calls.ts'
@@ -29,6 +32,10 @@ export const DELAY_MS_MAX = 3 * DAY_MS
 const REMEMBER_DEFAULT = DAY_MS + 1
 const WORKERS_MAX = 5
 const LATE_STEPS = 18
+const FLOODING = 'big'
+/** The tenants of a queue's jobs. The last names must not be mistaken for parts of an entry. */
+const TENANT_MIXES = [[FLOODING], [FLOODING, FLOODING, 'b', ''], [FLOODING, 'b', 'c', 'd:1-1@0']]
+const FLOODS_MAX = 2
 
 /** Each step, the share of the seeds that have it, and its weight in those. */
 const STEP_TABLE = [
@@ -59,7 +66,13 @@ const STEP_TABLE = [
   ['deleteList', 0.5, 0.7],
 ] as const
 
-type Step = (typeof STEP_TABLE)[number][0]
+/** The steps of a queue with tenants, in the same form. */
+const TENANT_STEP_TABLE = [
+  ['flood', 0.8, 2],
+  ['limit', 0.8, 3],
+] as const
+
+type Step = (typeof STEP_TABLE | typeof TENANT_STEP_TABLE)[number][0]
 
 /** Some rules have a case only where several rare steps meet. A queue with a theme has its steps, at these weights. */
 const THEMES = {
@@ -104,6 +117,9 @@ export class Services {
   /** The last redrive by pages. */
   #paging: Paging | null = null
   #stepCount = 0
+  /** Empty: the queue has none. */
+  readonly #tenants: readonly string[]
+  #floods = 0
 
   constructor(cluster: Cluster, caller: Caller, prng: Prng, queue: QueueHistory) {
     this.queue = queue
@@ -112,7 +128,9 @@ export class Services {
     this.#prng = prng
     this.#theme = prng.pick(['none', 'none', 'stalls', ...(Object.keys(THEMES) as Theme[])])
     const themed: Partial<Record<Step, number>> = THEMES[this.#theme]
-    this.#weights = STEP_TABLE.map(([step, share, weight]) => {
+    this.#tenants = prng.fork('tenants').pick([[], [], [], [], ...TENANT_MIXES])
+    const steps = [...STEP_TABLE, ...(this.#hasTenants ? TENANT_STEP_TABLE : [])]
+    this.#weights = steps.map(([step, share, weight]) => {
       const drawn = prng.chance(share) ? weight * prng.pick([0.5, 1, 2]) : 0
       return [step, themed[step] ?? drawn] as const
     }).filter(([, weight]) => weight > 0)
@@ -130,6 +148,10 @@ export class Services {
         keys: null,
       }),
     )
+  }
+
+  get #hasTenants(): boolean {
+    return this.#tenants.length > 0
   }
 
   get mayDelete(): boolean {
@@ -206,6 +228,8 @@ export class Services {
     // DEL must meet the list, since it would delete the jobs of a plain queue.
     delete: () => this.#isOver('DEL') && this.call('delete'),
     deleteList: () => this.#deleteList(),
+    flood: () => this.#awaits('producers') || this.#flood(),
+    limit: () => this.#awaits('owners') || this.#limit(),
   }
 
   call(method: string, request: Request = {}): Call {
@@ -221,12 +245,23 @@ export class Services {
 
   /** Libraries pass any text as the `id`, and a listed job by its entry. */
   onJob(method: string, job: Job, byId: boolean): void {
-    const name = byId ? job.id : job.entry
+    const name = byId ? unscoped(job.id) : job.entry
     const by = byId || method === 'wait' || this.#prng.chance(0.5) ? 'id' : 'entry'
-    const wire =
+    const named =
       method === 'wait' ? { id: name, timeoutMs: this.#prng.pick([20, 1_000]) } : { by, name }
+    const wire = { ...named, tenant: job.tenant }
     const call = this.#caller.begin(this.queue, method, { job, byId })
-    this.#caller.send(this.queue, call, `${method} ${by} ${name}`, { wire })
+    this.#caller.send(this.queue, call, `${method} ${by} ${byId ? job.id : name}`, { wire })
+  }
+
+  /** Lifts the limits that would keep the drain from ending. Concurrencies and weights stay. */
+  liftLimits(): void {
+    const limits: Limits = { paused: false, rate: [0, 0] }
+    const { queue } = this
+    if (queue.callsOf('configure').some(({ settings }) => settings?.tenants))
+      this.call('configure', { settings: { tenants: limits, maxRunning: 0 } })
+    for (const tenant of new Set(queue.callsOf('configureTenant').map(call => call.tenant)))
+      this.#configureTenant(tenant as string, limits)
   }
 
   /** Replays all jobs if that is the queue's theme. @returns whether it does */
@@ -268,12 +303,12 @@ export class Services {
   }
 
   /** @param like a job whose options it shares, so that one command can add both */
-  #drawJob(add: Call, rememberMs: number | undefined, like?: Job): Job {
+  #drawJob(add: Call, rememberMs: number | undefined, like?: Job, tenant = this.#anyTenant()): Job {
     const prng = this.#prng
     const { jobs } = this.queue
     const number = jobs.length + 1
     // An id always has the same order, since it is unique only within a partition.
-    const named = jobs.slice(like === undefined ? 0 : -8).filter(job => job.id !== '')
+    const named = jobs.slice(like === undefined ? 0 : -8).filter(job => job.id !== '' && job.tenant === tenant)
     const hasOption = like === undefined ? prng.chance(this.#optionShare) : like.option !== null
     const repeats = like?.id !== '' && prng.chance(hasOption ? 0.7 : 0.25)
     const same = repeats ? this.#anyOf(hasOption ? named.slice(-8) : named) : undefined
@@ -281,12 +316,13 @@ export class Services {
     const delayMs = prng.chance(hasOption ? 0.5 : 0.25)
       ? prng.pick([100, 600, 3_600_000, DELAY_MS_MAX])
       : 0
-    const id = same?.id ?? (hasId ? `id${number}` : '')
+    const id = same?.id ?? (hasId ? this.#newId(tenant) : '')
     const option =
       hasOption && id !== '' ? (like?.option ?? prng.pick(['unique', 'replace'] as const)) : null
-    const order = same?.order ?? prng.pick(this.#orders)
+    const order = same?.order ?? scoped(tenant, prng.pick(this.#orders))
     const job: Job = {
       number,
+      tenant,
       id,
       keepResult: id !== '' && prng.chance(0.7),
       isPoison: this.#theme === 'poison' && prng.chance(0.5),
@@ -305,15 +341,53 @@ export class Services {
     return job
   }
 
-  #add(method: 'add' | 'addBatch'): void {
+  #anyTenant(): string {
+    return this.#anyOf(this.#tenants) ?? ''
+  }
+
+  /** Each tenant counts its own jobs, so all have the same ids. */
+  #newId(tenant: string): string {
+    return scoped(tenant, `id${this.queue.jobs.filter(job => job.tenant === tenant).length + 1}`)
+  }
+
+  /** Adds more jobs than a window takes, and then one of a tenant that has had none. */
+  #flood(): void {
+    this.#floods += 1
+    if (this.#floods > FLOODS_MAX) return
+    this.#add('addBatch', FLOODING, this.#prng.pick([8, 16]))
+    this.#add('add', `quiet${this.#floods}`, 1)
+  }
+
+  #limit(): void {
+    const prng = this.#prng
+    const all: [keyof Limits, unknown][] = [
+      ['concurrency', prng.pick([0, 1, 1, 2])],
+      ['rate', prng.pick([[0, 0], [1, 400], [2, 2_000]])],
+      ['weight', prng.pick([1, 3])],
+      ['paused', prng.chance(0.4)],
+    ]
+    const limits: Limits = Object.fromEntries(all.filter(() => prng.chance(0.4)))
+    const isBounded = this.#partitions === undefined && prng.chance(0.3)
+    const settings = { tenants: limits, ...(isBounded && { maxRunning: prng.pick([0, 2]) }) }
+    if (prng.chance(0.4)) this.call('configure', { partitions: this.#statedPartitions(), settings })
+    else this.#configureTenant(this.#anyTenant() || FLOODING, limits)
+  }
+
+  #configureTenant(tenant: string, limits: Limits): void {
+    const call = this.#caller.begin(this.queue, 'configureTenant', { tenant, limits })
+    const wire = { tenant, settings: limits }
+    this.#caller.send(this.queue, call, `configureTenant ${JSON.stringify(wire)}`, { wire })
+  }
+
+  #add(method: 'add' | 'addBatch', tenant?: string, count?: number): void {
     const { queue } = this
     const isBatch = method === 'addBatch'
     const { rememberMs, partitions, usesTable } = this.#prng.pick(this.#producers)
     const call = this.#caller.begin(queue, method, { partitions })
     const jobs: Job[] = []
-    for (let left = this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]); left > 0; left -= 1) {
+    for (let left = count ?? this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]); left > 0; left -= 1) {
       const like = isBatch && this.#prng.chance(0.75) ? jobs.at(-1) : undefined
-      jobs.push(this.#drawJob(call, rememberMs, like))
+      jobs.push(this.#drawJob(call, rememberMs, like, tenant))
     }
     const id = `${queue.name}${queue.calls.length}`
     const producer = this.#prng.chance(0.7) ? { id, epoch: 1, sequence: 1 } : undefined
@@ -344,12 +418,14 @@ export class Services {
     if (this.#awaits('producers')) return
     const call = this.#caller.begin(this.queue, 'XADD', {})
     const job = this.#drawJob(call, rememberMs)
-    const { number, delayMs } = job
+    const { number, tenant, delayMs } = job
     const { id, order, timeoutMs, unique, replace } = wireOf(job)
-    const index = (order || id ? crc32(order || id) : number) % keys.length
+    const word = tenant || order || id
+    const index = (word ? crc32(word) : number) % keys.length
     const key = keys[index]
     const fields = Object.entries({
       data: number,
+      '@tenant': tenant,
       id,
       order,
       'timeout-ms': timeoutMs,
@@ -361,6 +437,7 @@ export class Services {
       ...(key === undefined ? ['XADD', this.queue.name] : ['XADD', key, 'NOMKSTREAM']),
       ...(id === '' ? [] : ['JOB', rememberMs ?? REMEMBER_DEFAULT]),
       ...(id !== '' && usesTable ? ['TABLE'] : []),
+      ...(tenant === '' ? [] : ['TENANTS']),
       ...(delayMs === 0 ? [] : ['DELAY', delayMs]),
       '*',
       ...fields.filter(([, value]) => value).flat(),
@@ -372,7 +449,7 @@ export class Services {
         this.#locate(producer, reply === null ? key : undefined)
         return
       }
-      const [entry, code] = id === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
+      const [entry, code] = id + tenant === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
       const suffix = key === undefined ? '' : `@${index}`
       this.#settle(job, { entry: `${entry}${suffix}`, duplicate: code === 1, replaced: code === 2 })
     })
@@ -542,13 +619,14 @@ export class Services {
   }
 }
 
-function wireOf({ number, id, order, delayMs, timeoutMs, keepResult, option }: Job) {
+function wireOf({ number, tenant, id, order, delayMs, timeoutMs, keepResult, option }: Job) {
   const replace = option === 'replace'
   return {
     data: Buffer.from(`${number}`),
-    id,
+    tenant,
+    id: unscoped(id),
     // The broker itself must make the id the order.
-    order: replace && order === id ? '' : order,
+    order: replace && order === id ? '' : unscoped(order),
     delayMs: delayMs || undefined,
     timeoutMs,
     keepResult,
@@ -557,8 +635,8 @@ function wireOf({ number, id, order, delayMs, timeoutMs, keepResult, option }: J
   }
 }
 
-function showJob({ number, id, order, delayMs, timeoutMs, keepResult, option }: Job): string {
-  const options = Object.entries({ id, order, delayMs, timeoutMs, keepResult, option }).filter(
+function showJob({ number, tenant, id, order, delayMs, timeoutMs, keepResult, option }: Job): string {
+  const options = Object.entries({ tenant, id, order, delayMs, timeoutMs, keepResult, option }).filter(
     ([, value]) => value,
   )
   return [`job ${number}`, ...options.map(each => each.join('='))].join(' ')

@@ -232,7 +232,8 @@ export class WorkerProcess {
   }
 
   #beginJob(leased, job: Job): void {
-    const { entry, token, delivery } = leased
+    const { entry, token, delivery, tenant = '' } = leased
+    if (tenant !== job.tenant) throw new Error(`job ${job.number} has the tenant '${tenant}'`)
     const lag = this.#prng.pick(this.#plan.lags ?? [0])
     const span = { begin: this.#now, startsAt: this.#now + lag, end: Infinity }
     const result = `${this.#queue.attempts.length + 1}`

@@ -116,6 +116,6 @@ export class Leader {
   /** Lets time pass until `moment`, and rings each alarm on time. */
   passUntil(moment: number): void {
     for (this.ring(); this.now < moment; this.ring())
-      this.now = Math.min(moment, this.machine.alarms.next)
+      this.now = Math.min(moment, Math.ceil(this.machine.alarms.next))
   }
 }

@@ -12,7 +12,7 @@ import { FENCE_LEVEL, SHARED_QUEUES_LEVEL } from '../../../base/level.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, earlierId, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { settle } from './settle.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
 
@@ -49,13 +49,19 @@ export function seek(step: DeliveryStep, group: Group, id: StreamId): void {
   const isBack = compareIds(id, group.lastId) <= 0 && compareIds(id, stream.lastId) < 0
   stream.groups.place(group, id, isBack)
   const [turns, tenants] = [group.turns, stream.queue?.tenants]
-  if (turns && tenants)
-    turns.skipsTo = compareIds(id, stream.lastId) < 0 ? MIN_ID : tenants.lastBacklogId
+  if (turns && tenants) turns.skipsTo = skippedBy(id, stream.lastId, tenants.lastBacklogId)
   const { pending } = group
   const failed: StreamId[] = []
   for (pending.seek(id); pending.valid; pending.next())
     if (group.ownerHere() === null) failed.push(pending.id())
   endSuperseded(step, group, failed)
+}
+
+/** The last job of the backlogs that a seek to `id` passes. A seek to a time leaves those that were added since. */
+function skippedBy(id: StreamId, lastId: StreamId, lastBacklogId: StreamId): StreamId {
+  const order = compareIds(id, lastId)
+  if (order < 0 || equalIds(id, MIN_ID)) return MIN_ID
+  return order === 0 ? lastBacklogId : earlierId(id, lastBacklogId)
 }
 
 /** To be called before the entries of `consumer` are released. */

@@ -41,9 +41,9 @@ export function followBacklog(
   const id = anonymousId(locationText(start))
   if (table === null || inspectStreamAt(state, key, start.location)?.has(start.entryId)) return null
   if (table.find(id) !== null) return id
-  return isBacklog && inspectStreamAt(state, key, 'queue')?.queue?.tenants?.hasMovedIds
-    ? lostTrack
-    : null
+  const queue = inspectStreamAt(state, key, 'queue')
+  const hasArrived = !isBacklog && Boolean(queue?.trail?.after('later', start.entryId))
+  return !hasArrived && queue?.queue?.tenants?.hasMovedIds ? lostTrack : null
 }
 
 /** Returns the last entry that the job of `start` is known to have had. That entry may be gone. */

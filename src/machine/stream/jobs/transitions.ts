@@ -255,7 +255,7 @@ function passBacklog(
     JobTable.open(state, key, at, at.now + LOOK_MS)?.appendNew(record, at.now)
     return
   }
-  if (id !== '' && !isAnonymous(id) && location === 'queue') tenantsOf(stream).hasMovedIds = true
+  if (id !== '' && !isAnonymous(id)) tenantsOf(stream).hasMovedIds = true
   update(step, entry, first, record => Object.assign(record, { location, entryId }))
 }
 

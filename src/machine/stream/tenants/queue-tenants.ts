@@ -22,7 +22,7 @@ const [HEAD, OWN, UNREAD] = [0, 1, 2]
 export class QueueTenants {
   /** A job has had a tenant, so the groups take turns. */
   isOn = false
-  /** A job with an `id` has left a backlog. Its entry there does not lead to it any more. */
+  /** A job with an `id` has entered or left a backlog. Its earlier entry does not lead to it any more. */
   hasMovedIds = false
   defaults: OwnLimits = {}
   own = new Map<string, OwnLimits>()
