@@ -44,10 +44,14 @@ type Added struct {
 	Duplicate bool   // the queue remembers its ID, and EntryID is that of the first job
 	Err       error  // why it was not added. With ErrInDoubt it may have been.
 	Replaced  bool   // it has taken the place of a delayed job with its ID, by the option Replace
+
+	// Only a job with a tenant has these, as in its options. [Queue.Tenant] finds it by its ID, or without one by EntryID.
+	Tenant, ID string
 }
 
 // Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
-// changes when it arrives. The options may be nil. Concurrent calls for one queue share commands.
+// changes when it arrives. In a tenant's backlog it begins with "tenant:". The options may be nil. Concurrent calls for
+// one queue share commands.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
 	added, err := q.AddOne(ctx, data, options)
 	return added.EntryID, err
@@ -192,6 +196,9 @@ func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
 
 func (q *Queue[T]) cancel(ctx context.Context, added string) (bool, error) {
 	entry, waits := strings.CutPrefix(added, laterPrefix)
+	if strings.HasPrefix(added, backlogPrefix) {
+		entry = added[strings.LastIndexByte(added, ':')+1:]
+	}
 	entryID, index, err := splitEntry(entry)
 	if err != nil {
 		return false, cmp.Or(q.err, fmt.Errorf("%w: Cancel takes what Add has returned for a delayed job; %s", err, useRemove))

@@ -110,6 +110,7 @@ func (a *attempt) describe() *Handling {
 	job := &Handling{
 		Queue: a.worker.queueName(a.leased.Queue), Group: cmp.Or(a.worker.options.Group, workersGroup),
 		ID: a.id(), EntryID: a.entry(), Delivery: int(a.leased.Delivery), Fields: map[string]string{},
+		Tenant: a.leased.Tenant,
 	}
 	for _, field := range slices.Backward(a.fields()) {
 		if name := string(field.Name); !isOwnField(name) {

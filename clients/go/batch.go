@@ -52,11 +52,19 @@ type batch struct {
 }
 
 // newBatch weighs an entry as 1, or as 2 if its reply can be a duplicate's, and a KiB as 1. So a call near the limits
-// of a command has its window to itself, and goes as the XADD that was checked.
+// of a command has its window to itself, and goes as the XADD that was checked. The reply for a tenant's job may
+// also have the tenant's name.
 func newBatch(l *lane, calls []*pending, size int, isChained bool) *batch {
 	weight := len(calls)
-	if calls[0].isTracked() {
+	if calls[0].isTracked() || calls[0].hasTenant() {
 		weight *= 2
+	}
+	if calls[0].hasTenant() {
+		names := 0
+		for _, p := range calls {
+			names += len(backlogPrefix) + len(p.job.tenant.name)
+		}
+		weight += names / weightBytes
 	}
 	weight = max(weight, (len(l.key)+sizeOf(calls[0].head)+size)>>10)
 	b := &batch{lane: l, weight: weight, isChained: isChained}

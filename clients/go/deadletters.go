@@ -24,6 +24,7 @@ type DeadLetter struct {
 	At         time.Time
 	Consumer   string // who had it last
 	History    string // a line for each of the last failures
+	Tenant     string // the one from Add, if any
 
 	failure, times string // as stored, so that letters stay comparable
 }
@@ -203,6 +204,7 @@ func deadLetterOf(id string, values []any, suffix string) (_ DeadLetter, key, gr
 		At:         time.UnixMilli(at),
 		Consumer:   get(notes, "@consumer"),
 		History:    get(notes, "@history"),
+		Tenant:     get(job, tenantField),
 		failure:    get(notes, "@failure"),
 		times:      get(notes, "@times"),
 	}, get(notes, "@key"), get(notes, "@group")

@@ -56,6 +56,7 @@ node --input-type=module >"$GOBIN/options.go" <<'SCRIPT'
 import { FURTHER_FIELDS_MAX, JOB_OPTIONS, OWN_FIELDS } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
+import { TENANT_BYTES_MAX } from '../../src/machine/stream/tenants/tenant-name.ts'
 /** The library needs this cluster version anyway. */
 const VERSION_MIN = 14
 const KINDS = {
@@ -100,6 +101,7 @@ const furtherFieldsMax = ${FURTHER_FIELDS_MAX}
 const (
 durationMsMax = ${limits.durationMsMax}
 partitionsMax = ${PARTITIONS_MAX}
+tenantBytesMax = ${TENANT_BYTES_MAX}
 )
 
 var ownFields = []string{${OWN_FIELDS.map(name => `"${name}"`).join(', ')}}

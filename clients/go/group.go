@@ -33,9 +33,11 @@ func (q *Queue[T]) Group(name string) *Group[T] {
 func (q *Queue[T]) workers() *Group[T] { return q.Group(workersGroup) }
 
 // Get is [Queue.Get] for this group.
-func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
+func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) { return g.get(ctx, byID(id)) }
+
+func (g *Group[T]) get(ctx context.Context, job *pb.JobSelector) (JobInfo[T], error) {
 	var response pb.JobServiceGetResponse
-	err := g.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: g.queue.name, Job: byID(id), Group: g.wire()}, &response)
+	err := g.call(ctx, "Get", &pb.JobServiceGetRequest{Queue: g.queue.name, Job: job, Group: g.wire()}, &response)
 	if err != nil || response.Job == nil {
 		return JobInfo[T]{}, cmp.Or(err, ErrJobUnknown)
 	}
@@ -44,12 +46,12 @@ func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
 
 // List is [Queue.List] for this group. A further group has no jobs that are done.
 func (g *Group[T]) List(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
-	return g.list(ctx, state, false)
+	return g.list(ctx, state, JobFilter{}, false)
 }
 
 // ListNewest is [Queue.ListNewest] for this group.
 func (g *Group[T]) ListNewest(ctx context.Context, state JobState) iter.Seq2[JobInfo[T], error] {
-	return g.list(ctx, state, true)
+	return g.list(ctx, state, JobFilter{}, true)
 }
 
 // Retry is [Queue.Retry] for this group. The other groups do not get the job again.
@@ -70,25 +72,26 @@ func (g *Group[T]) RemoveEntry(ctx context.Context, entryID string) (bool, error
 	return g.remove(ctx, byEntry(entryID))
 }
 
-func (g *Group[T]) list(ctx context.Context, state JobState, newestFirst bool) iter.Seq2[JobInfo[T], error] {
+func (g *Group[T]) list(ctx context.Context, state JobState, filter JobFilter, newestFirst bool) iter.Seq2[JobInfo[T], error] {
 	return func(yield func(JobInfo[T], error) bool) {
 		which := &pb.JobServiceListRequest_State{State: state.wire()}
-		var err error
+		request := &pb.JobServiceListRequest{Queue: g.queue.name, Which: which, Group: g.wire(), NewestFirst: ifSet(newestFirst)}
+		err := state.check()
 		switch {
-		case which.State == pb.JobState_JOB_STATE_UNSPECIFIED:
-			err = invalid("%q is not the state of a job", state)
-		case !newestFirst:
-			err = g.check(ctx)
-		case state != JobDead && state != JobDone:
+		case err != nil:
+		case newestFirst && state != JobDead && state != JobDone:
 			err = invalid("only dead and done jobs can be listed newest first, and not those that are %s", state)
-		default:
+		case filter != JobFilter{}:
+			request.Filter, err = filter.wire(), g.queue.needVersion(ctx, tenantsVersion, "a filter")
+		case newestFirst:
 			err = g.queue.needVersion(ctx, groupViewsVersion, "listing the newest jobs first")
+		default:
+			err = g.check(ctx)
 		}
 		if err != nil {
 			yield(JobInfo[T]{}, err)
 			return
 		}
-		request := &pb.JobServiceListRequest{Queue: g.queue.name, Which: which, Group: g.wire(), NewestFirst: ifSet(newestFirst)}
 		g.queue.list(ctx, request, yield)
 	}
 }

@@ -33,6 +33,13 @@ func (s JobState) wire() pb.JobState {
 	return pb.JobState(pb.JobState_value[statePrefix+strings.ToUpper(string(s))])
 }
 
+func (s JobState) check() error {
+	if s.wire() == pb.JobState_JOB_STATE_UNSPECIFIED {
+		return invalid("%q is not the state of a job", s)
+	}
+	return nil
+}
+
 // JobInfo is what the broker knows of a job or a schedule. What it does not know is zero.
 type JobInfo[T any] struct {
 	ID      string // the one from Add, if any
@@ -55,10 +62,12 @@ type JobInfo[T any] struct {
 	Attempts   []Attempt       // the latest failed ones, oldest first
 
 	AddedAt, DueAt, StartedAt, EndedAt time.Time
+
+	Tenant string // the one from Add, if any
 }
 
 // Get returns the job that was added with an ID, or [ErrJobUnknown]. Like Wait, Retry and Remove, it also takes the ID
-// of an entry, as from Add, AddMany or a handler's Job.
+// of an entry, as from Add, AddMany or a handler's Job. The ID of a tenant's job needs [Queue.Tenant].
 func (q *Queue[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
 	return q.workers().Get(ctx, id)
 }
@@ -131,7 +140,7 @@ func byEntry(id string) *pb.JobSelector { return &pb.JobSelector{By: &pb.JobSele
 
 func infoOf[T any](job *pb.Job) JobInfo[T] {
 	info := JobInfo[T]{
-		ID: job.Id, EntryID: job.Entry, Order: job.Order, RawData: job.Data,
+		ID: job.Id, EntryID: job.Entry, Order: job.Order, Tenant: job.Tenant, RawData: job.Data,
 		State:      JobState(strings.ToLower(strings.TrimPrefix(job.State.String(), statePrefix))),
 		Every:      Schedule{Name: job.Schedule, Cron: job.Rule},
 		Deliveries: int(job.Deliveries), Worker: job.Worker, Progress: job.Progress, Result: job.Result, Error: job.Error,

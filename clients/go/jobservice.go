@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -13,6 +14,8 @@ import (
 )
 
 const jobService = "/slotcast.v1.JobService/"
+
+var onceOnly = []string{"Retry", "Remove", "Redrive", "RetryMatching", "RemoveMatching"}
 
 // call is ask, once the queue has the partitions of its options.
 func (q *Queue[T]) call(ctx context.Context, method string, request, response proto.Message) error {
@@ -32,7 +35,7 @@ func (q *Queue[T]) ask(ctx context.Context, method string, request, response pro
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	// By the time of a repetition the job may have died again, or a new one may have its ID.
-	cmd := command{slot: q.slot(), repeatable: method != "Retry" && method != "Remove" && method != "Redrive"}
+	cmd := command{slot: q.slot(), repeatable: !slices.Contains(onceOnly, method)}
 	return q.client.repeat(ctx, cmd, func(n *node, _ time.Time) (bool, error) {
 		return n.invoke(ctx, q.client.lifeOf(ctx), method, request, response)
 	})
@@ -41,7 +44,7 @@ func (q *Queue[T]) ask(ctx context.Context, method string, request, response pro
 // checkNames finds what gRPC would report like a broken connection.
 func checkNames(request proto.Message) error {
 	if encoded, err := proto.Marshal(request); err != nil || len(encoded) > argumentBytesMax {
-		return invalid("the name of a queue, group or job is not UTF-8, or is too long")
+		return invalid("the name of a queue, group, tenant or job is not UTF-8, or is too long")
 	}
 	return nil
 }

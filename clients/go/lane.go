@@ -207,7 +207,7 @@ func (l *lane) answered(b *batch, e *exchange, hadPredecessor bool) {
 		return
 	}
 	refusal, _ := err.(*ReplyError)
-	if refusal != nil && refusal.Reason == "NOT_UPGRADED" && (b.form == many || b.usesTable) {
+	if refusal != nil && refusal.Reason == "NOT_UPGRADED" && (b.form == many || b.usesTable || b.calls[0].hasTenant()) {
 		refusal.retryDelay = time.Millisecond // the node's map lags behind the version that another has told
 	}
 	if err == nil || isOutcome(err) {

@@ -58,6 +58,8 @@ type Handling struct {
 
 	// Result is set once next has succeeded, if the handler was made by [Returning].
 	Result any
+
+	Tenant string // the one from Add, if any
 }
 
 // Chain joins middleware into one, with the first as the outermost. It skips nil.

@@ -30,6 +30,7 @@ func rememberWord(given time.Duration) int64 {
 type addition struct {
 	queue     locator
 	order     string
+	tenant    *tenantJob // nil for a job without a tenant
 	isDelayed bool
 	isTracked bool                     // it has the option JOB, whose replies are longer
 	isRecent  bool                     // it has an option that release 0.3 lacks
@@ -44,17 +45,24 @@ type addition struct {
 	effect int64 // from the reply
 }
 
+// tenantJob has the names by which the job of a tenant is found.
+type tenantJob struct{ name, id string }
+
 // The effects of an add, other than a new job.
 const effectDuplicate, effectReplaced = 1, 2
 
 func (a *addition) outcome(entryID string, err error) Added {
-	return Added{EntryID: entryID, Duplicate: a.effect == effectDuplicate, Replaced: a.effect == effectReplaced, Err: err}
+	added := Added{EntryID: entryID, Duplicate: a.effect == effectDuplicate, Replaced: a.effect == effectReplaced, Err: err}
+	if a.tenant != nil {
+		added.Tenant, added.ID = a.tenant.name, a.tenant.id
+	}
+	return added
 }
 
 // prepare checks a job, and encodes it into a call.
 func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	arrival, err := o.arrival()
-	if err := cmp.Or(err, o.checkFields()); err != nil {
+	if err := cmp.Or(err, o.checkFields(), checkTenant(o.Tenant)); err != nil {
 		return err
 	}
 	payload, err := q.payloadOf(data)
@@ -67,6 +75,9 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	}
 	if args = append(args, arrival...); o.SkipIfWaiting {
 		args = append(args, "SKIP")
+	}
+	if o.Tenant != "" {
+		args = append(args, "TENANTS") // the name is a field, so the jobs of all tenants share batches
 	}
 	headWords := len(args) + 1
 	args = o.appendFields(append(args, "*", "data", payload))
@@ -87,8 +98,11 @@ func (q *Queue[T]) prepare(p *pending, data T, o AddOptions) error {
 	if o.Replace {
 		p.job.order = cmp.Or(o.Order, o.ID) // as the broker has it
 	}
+	if o.Tenant != "" {
+		p.job.tenant = &tenantJob{o.Tenant, o.ID}
+	}
 	p.job.isRecent, p.job.schedule = o.ID != "" || o.SkipIfWaiting, q.scheduleOf(payload, &o)
-	if key := cmp.Or(o.Order, o.ID, o.Every.Name); key != "" {
+	if key := cmp.Or(o.Tenant, o.Order, o.ID, o.Every.Name); key != "" {
 		p.job.turn, p.job.hasTurn = crc32.ChecksumIEEE([]byte(key)), true
 	}
 	return p.setWords(q.name, slices.Clip(words[:headWords]), words[headWords:])

@@ -105,7 +105,7 @@ type outboxRow struct {
 
 func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 	_, err := o.arrival()
-	if err := cmp.Or(err, o.checkFields()); err != nil {
+	if err := cmp.Or(err, o.checkFields(), checkTenant(o.Tenant)); err != nil {
 		return nil, err
 	}
 	table := cmp.Or(q.options.OutboxTable, "slotcast_outbox")

@@ -156,6 +156,8 @@ func (p *pending) isCalledOff() bool {
 
 func (p *pending) isTracked() bool { return p.job != nil && p.job.isTracked }
 
+func (p *pending) hasTenant() bool { return p.job != nil && p.job.tenant != nil }
+
 func (p *pending) order() string {
 	if p.job == nil {
 		return ""

@@ -13,6 +13,8 @@ const (
 	window = 511
 	// It also forgets replies that are too long together, so the batches of a window weigh at most this much.
 	windowWeight = 4096
+	// A weight of 1 stands for so many bytes of a reply.
+	weightBytes = 64
 	// Producers that are kept for blocking writes.
 	sparesMax = 1024
 )

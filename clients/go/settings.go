@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// Unlimited is for MaxDeliveries and KeepFinished, and in [WorkOptions] also for Timeout and the Count of Rate.
+	// Unlimited is for MaxDeliveries, KeepFinished and MaxRunning, and in [WorkOptions] also for Timeout and the Count of Rate.
 	Unlimited = -1
 	// KeepNone is for the KeepFinished of [WorkOptions], where 0 leaves the setting out.
 	KeepNone = -2
@@ -40,6 +40,10 @@ type QueueSettings struct {
 
 	Retention *time.Duration // finished jobs are kept until they are this old, for Seek; 0 means not by age
 	Groups    []string       // beside "workers". Configure creates missing ones at the oldest job, and others stay.
+
+	// These need cluster version 16.
+	MaxRunning *int            // how many jobs all workers together run at once; 0 means no limit. Not with partitions.
+	Tenants    *TenantSettings // the limits of each tenant that has none of its own
 }
 
 // QueueInfo has the settings of a queue, and the numbers of its jobs by state.
@@ -72,6 +76,11 @@ func (q *Queue[T]) Configure(ctx context.Context, settings QueueSettings) error 
 	if err := settings.check(); err != nil {
 		return err
 	}
+	if settings.MaxRunning != nil || settings.Tenants != nil {
+		if err := q.needVersion(ctx, tenantsVersion, "setting MaxRunning or Tenants"); err != nil {
+			return err
+		}
+	}
 	request := &pb.JobServiceConfigureRequest{Queue: q.name, Settings: settings.wire(), Partitions: ifSet(q.declared())}
 	return q.noteCheck(q.ask(ctx, "Configure", request, &pb.JobServiceConfigureResponse{}))
 }
@@ -98,16 +107,24 @@ func (q *Queue[T]) Describe(ctx context.Context) (QueueInfo, error) {
 			Lease:         new(s.Lease.AsDuration()),
 			MaxDeliveries: new(cmp.Or(int(s.GetMaxDeliveries()), Unlimited)),
 			Backoff:       &Backoff{s.Backoff.GetMin().AsDuration(), s.Backoff.GetMax().AsDuration()},
-			Rate:          &Rate{int(s.Rate.GetCount()), s.Rate.GetPeriod().AsDuration()},
+			Rate:          rateOf(s.Rate),
 			KeepFinished:  new(int(s.GetKeepFinished())),
 			Timeout:       new(s.Timeout.AsDuration()),
 			Paused:        new(s.GetPaused()),
 			Retention:     new(s.Retention.AsDuration()),
 			Groups:        s.Groups,
 		}
+		if s.MaxRunning != nil {
+			info.Settings.MaxRunning = new(int(*s.MaxRunning))
+		}
+		if s.Tenants != nil {
+			info.Settings.Tenants = new(tenantSettingsOf(s.Tenants))
+		}
 	}
 	return info, err
 }
+
+func rateOf(rate *pb.Rate) *Rate { return &Rate{int(rate.GetCount()), rate.GetPeriod().AsDuration()} }
 
 func countsOf(n *pb.JobCounts) JobCounts {
 	return JobCounts{
@@ -117,7 +134,7 @@ func countsOf(n *pb.JobCounts) JobCounts {
 }
 
 func (s QueueSettings) check() error {
-	switch backoff, rate, timeout := orZero(s.Backoff), orZero(s.Rate), orZero(s.Timeout); {
+	switch backoff, timeout := orZero(s.Backoff), orZero(s.Timeout); {
 	case s.Lease != nil && *s.Lease < time.Millisecond:
 		return invalid("Lease is %v, which is below 1 ms", *s.Lease)
 	case timeout != 0 && timeout < time.Millisecond:
@@ -132,25 +149,34 @@ func (s QueueSettings) check() error {
 		return invalid("KeepFinished is negative")
 	case backoff.Min < 0 || backoff.Max < backoff.Min:
 		return invalid("Backoff needs 0 <= Min <= Max")
-	case rate != Rate{} && (rate.Count <= 0 || rate.Per <= 0):
+	case orZero(s.MaxRunning) < Unlimited:
+		return invalid("MaxRunning is negative")
+	}
+	return cmp.Or(s.Rate.check(), s.Tenants.check())
+}
+
+func (r *Rate) check() error {
+	if orZero(r) != (Rate{}) && (r.Count <= 0 || r.Per <= 0) {
 		return invalid("Rate needs a positive Count and Per")
 	}
 	return nil
 }
 
+func (r *Rate) wire() *pb.Rate {
+	if r == nil {
+		return nil
+	}
+	return &pb.Rate{Count: wireCount(r.Count), Period: wireDuration(&r.Per)}
+}
+
 func (s QueueSettings) wire() *pb.QueueSettings {
 	settings := &pb.QueueSettings{
 		Lease: wireDuration(s.Lease), Timeout: wireDuration(s.Timeout), Paused: s.Paused,
-		Retention: wireDuration(s.Retention), Groups: s.Groups,
-	}
-	if s.MaxDeliveries != nil {
-		settings.MaxDeliveries = new(wireCount(*s.MaxDeliveries))
+		Retention: wireDuration(s.Retention), Groups: s.Groups, MaxDeliveries: wireLimit(s.MaxDeliveries),
+		Rate: s.Rate.wire(), MaxRunning: wireLimit(s.MaxRunning), Tenants: s.Tenants.wire(),
 	}
 	if s.Backoff != nil {
 		settings.Backoff = &pb.Backoff{Min: wireDuration(&s.Backoff.Min), Max: wireDuration(&s.Backoff.Max)}
-	}
-	if s.Rate != nil {
-		settings.Rate = &pb.Rate{Count: wireCount(s.Rate.Count), Period: wireDuration(&s.Rate.Per)}
 	}
 	if s.KeepFinished != nil {
 		settings.KeepFinished = new(int64(*s.KeepFinished))
@@ -160,6 +186,13 @@ func (s QueueSettings) wire() *pb.QueueSettings {
 
 // wireCount keeps a count that is too large from wrapping around to one that a node accepts.
 func wireCount(count int) uint32 { return uint32(min(max(int64(count), 0), math.MaxUint32)) }
+
+func wireLimit(count *int) *uint32 {
+	if count == nil {
+		return nil
+	}
+	return new(wireCount(*count))
+}
 
 func wireDuration(duration *time.Duration) *durationpb.Duration {
 	if duration == nil {

@@ -36,7 +36,7 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 	if _, err := queue.Add(ctx, data, &o); err != nil {
 		return err
 	}
-	if err := q.Wait(ctx, o.ID, result); err != nil {
+	if err := q.wait(ctx, o.Tenant, o.ID, result); err != nil {
 		return fmt.Errorf("job %s: %w", o.ID, err)
 	}
 	return nil
@@ -46,12 +46,14 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 // pointer or nil. Otherwise Wait ends with [ErrJobDead], [ErrJobUnknown], [ErrResultDropped] or the context's error.
 //
 // Without a deadline it waits for any time, but gives up when no node has answered for some 10 seconds.
-func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
+func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error { return q.wait(ctx, "", id, result) }
+
+func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any) error {
 	if err := cmp.Or(q.err, checkResult(result)); err != nil {
 		return err
 	}
 	for {
-		switch job, err := q.waitOnce(ctx, id); {
+		switch job, err := q.waitOnce(ctx, tenant, id); {
 		case err != nil || job == nil:
 			return cmp.Or(err, ErrJobUnknown)
 		case job.State == pb.JobState_JOB_STATE_DEAD:
@@ -70,7 +72,7 @@ func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
 	}
 }
 
-func (q *Queue[T]) waitOnce(ctx context.Context, id string) (*pb.Job, error) {
+func (q *Queue[T]) waitOnce(ctx context.Context, tenant, id string) (*pb.Job, error) {
 	select {
 	case q.client.waits <- struct{}{}:
 		defer func() { <-q.client.waits }()
@@ -78,7 +80,7 @@ func (q *Queue[T]) waitOnce(ctx context.Context, id string) (*pb.Job, error) {
 		return nil, ctx.Err()
 	}
 	var response pb.JobServiceWaitResponse
-	request := &pb.JobServiceWaitRequest{Queue: q.name, Id: id, Timeout: durationpb.New(waitSlice)}
+	request := &pb.JobServiceWaitRequest{Queue: q.name, Id: id, Tenant: ifSet(tenant), Timeout: durationpb.New(waitSlice)}
 	err := q.call(ctx, "Wait", request, &response)
 	return response.Job, err
 }

@@ -30,6 +30,7 @@ type Job[T any] struct {
 	EntryID  string
 	Delivery int // 1 at first
 	Queue    string
+	Tenant   string // the one from Add, if any
 
 	attempt  *attempt          // nil if a test has made the job
 	recorder *testjob.Recorder // nil unless package slotcasttest has made it
@@ -146,7 +147,7 @@ func Work[T any](
 		entry := a.entry()
 		return handler(ctx, Job[T]{
 			Data: *data.(*T), ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery),
-			Queue: byName[a.leased.Queue].name, attempt: a,
+			Queue: byName[a.leased.Queue].name, Tenant: a.leased.Tenant, attempt: a,
 		})
 	}
 	return w.run(ctx)

@@ -1,9 +1,10 @@
 // The options of a job in the Java library, as source text: their getters, builder methods and checks.
 
 import { readFileSync } from 'node:fs'
-import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
+import { FURTHER_FIELDS_MAX, OWN_FIELDS } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
+import { TENANT_BYTES_MAX } from '../../src/machine/stream/tenants/tenant-name.ts'
 import { optionsIn } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
@@ -108,9 +109,7 @@ function outboxLinesOf(row: Row, rows: readonly Row[]): string {
 
 export function javaOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
-  const ownFields = ['data', ...rows.map(({ field }) => field), 'id-request'].map(
-    name => `      "${name}"`,
-  )
+  const ownFields = OWN_FIELDS.map(name => `      "${name}"`)
   return `// Made from \`NewJob\` in job.proto by \`npm run docs\`. Do not edit.
 
 package io.slotcast.jobs;
@@ -127,6 +126,7 @@ public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = ${FURTHER_FIELDS_MAX};
   static final long DURATION_MS_MAX = ${limits.durationMsMax}L;
   static final int PARTITIONS_MAX = ${PARTITIONS_MAX};
+  static final int TENANT_BYTES_MAX = ${TENANT_BYTES_MAX};
   static final Set<String> OWN_FIELDS = Set.of(
 ${ownFields.join(',\n')});
 

@@ -18,6 +18,7 @@ type JobOptions struct {
 	EntryID  string // "1-0" by default
 	Queue    string // "test" by default
 	Delivery int    // 1 by default
+	Tenant   string // none by default
 }
 
 // NewJob makes a job to call a handler with, and needs no cluster. The data passes through JSON, so the handler sees
@@ -31,7 +32,7 @@ func NewJob[T any](t testing.TB, data T, options *JobOptions) slotcast.Job[T] {
 	entryID := cmp.Or(o.EntryID, "1-0")
 	job := slotcast.Job[T]{
 		Data: data, ID: cmp.Or(o.ID, entryID), EntryID: entryID,
-		Queue: cmp.Or(o.Queue, "test"), Delivery: cmp.Or(o.Delivery, 1),
+		Queue: cmp.Or(o.Queue, "test"), Delivery: cmp.Or(o.Delivery, 1), Tenant: o.Tenant,
 	}
 	if err := testjob.Prepare(&job); err != nil {
 		t.Fatalf("slotcasttest.NewJob: %v", err)

@@ -3,6 +3,7 @@
 package io.slotcast.jobs;
 
 import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -52,12 +53,16 @@ public final class AddOptions extends EntryOptions {
     return !job.getUnique().isEmpty() && !job.getUnique().equals("unfinished");
   }
 
+  static boolean hasInvalidTenant(JobOuterClass.NewJob job) {
+    return !job.getTenant().isEmpty() && job.getTenant().getBytes(StandardCharsets.UTF_8).length > TENANT_BYTES_MAX;
+  }
+
   /** False if a node surely takes the job's options and fields. It is the node that decides, and words the error. */
   static boolean mayBeInvalid(JobOuterClass.NewJob job) {
     if (job.hasEvery() || job.getSkipIfWaiting() || mayHaveInvalidOption(job) || hasInvalidUnique(job)) return true;
     if (job.hasDelay() && !Values.isUsual(job.getDelay(), 0)) return true;
     if (job.getAt().getSeconds() > Values.USUAL_SECONDS_MAX) return true;
-    return hasInvalidFields(job) || job.getSerializedSize() > VALUE_BYTES_MAX;
+    return hasInvalidTenant(job) || hasInvalidFields(job) || job.getSerializedSize() > VALUE_BYTES_MAX;
   }
 
   static boolean hasInvalidFields(JobOuterClass.NewJob job) {

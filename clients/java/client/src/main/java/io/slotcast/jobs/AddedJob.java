@@ -2,6 +2,8 @@
 
 package io.slotcast.jobs;
 
+import java.util.Optional;
+
 /**
  * A job that the queue has.
  *
@@ -12,5 +14,15 @@ public record AddedJob(String entryId, boolean duplicate) {
   /** Whether it has taken the place of a delayed job with its id. This is no component, so equals ignores it. */
   public boolean replaced() {
     return KnownJob.isReplacement(this);
+  }
+
+  /** The id that it was added with. Like {@link #tenant}, this is no component either. */
+  public Optional<String> id() {
+    return Values.text(KnownJob.namesOf(this).id());
+  }
+
+  /** The tenant that it was added with, or the empty name. */
+  public String tenant() {
+    return KnownJob.namesOf(this).tenant();
   }
 }

@@ -10,11 +10,13 @@ import io.slotcast.internal.Errors;
 import io.slotcast.internal.Outcome;
 import io.slotcast.internal.Slots;
 import io.slotcast.internal.Writes;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
@@ -34,8 +37,17 @@ final class Adder {
   private static final int ROOM = 2048;
   private static final int BYTES_PER_ROOM = 32 << 10;
 
-  /** Names a lane. The jobs of an order share one, whichever options their queue was opened with. */
-  private record Key(String queue, String order, @Nullable JobServiceAddRequest options) {}
+  /**
+   * Names a lane. The jobs of an order share one, whichever options their queue was opened with.
+   *
+   * @param share tells the lanes of tenants apart, and is null for the others
+   */
+  record Key(String queue, String order, @Nullable JobServiceAddRequest options, @Nullable Long share) {}
+
+  private record Tenant(String queue, String name) {}
+
+  /** A tenant stays in its lane while it has jobs there, so that they keep their order. */
+  private record Seat(Key lane, int jobs) {}
 
   /** Has one batch on its way at a time. */
   private static final class Lane {
@@ -50,6 +62,8 @@ final class Adder {
   private final JobProducers producers = new JobProducers();
   private final Semaphore room = new Semaphore(ROOM, true);
   private final Map<Key, Lane> lanes = new HashMap<>();
+  /** The lock of the lanes guards it. */
+  private final Map<Tenant, Seat> seats = new HashMap<>();
 
   Adder(Cluster cluster, Router router, List<JobMiddleware> middleware) {
     this.middleware = middleware;
@@ -131,19 +145,43 @@ final class Adder {
 
   private static Key keyOf(Addition addition) {
     String order = addition.order();
-    return new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null);
+    return new Key(addition.queue.getQueue(), order, order.isEmpty() ? addition.queue : null, null);
+  }
+
+  private static Tenant tenantOf(Addition addition) {
+    return new Tenant(addition.queue.getQueue(), addition.tenant());
+  }
+
+  /** Tenants share a lane, and so its batches, unless they may be in different partitions. */
+  private Key sharedKeyOf(Addition addition) {
+    var hash = new CRC32();
+    if (router.slotOf(addition.queue) == Slots.EVERY) hash.update(addition.tenant().getBytes(StandardCharsets.UTF_8));
+    int partitions = addition.queue.getPartitions();
+    long share = partitions > 0 ? hash.getValue() % partitions : hash.getValue();
+    return new Key(addition.queue.getQueue(), "", addition.queue, share);
+  }
+
+  private void leaveSeat(Addition addition) {
+    synchronized (lanes) {
+      seats.compute(tenantOf(addition), (tenant, seat) -> seat.jobs == 1 ? null : new Seat(seat.lane, seat.jobs - 1));
+    }
   }
 
   private void start(Addition addition) {
-    if (addition.order().isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
+    boolean hasTenant = !addition.tenant().isEmpty();
+    if (!hasTenant && addition.order().isEmpty() && router.slotOf(addition.queue) == Slots.EVERY) {
       // In a lane, a partition that is down would hold up the others.
       var batch = new Batch(cluster, router, false);
       batch.offer(addition);
       send(batch);
       return;
     }
-    Key key = keyOf(addition);
+    Key key = hasTenant ? sharedKeyOf(addition) : keyOf(addition);
     synchronized (lanes) {
+      if (hasTenant) {
+        key = seats.merge(tenantOf(addition), new Seat(key, 1), (old, next) -> new Seat(old.lane, old.jobs + 1)).lane;
+      }
+      addition.lane = key;
       boolean isBusy = lanes.containsKey(key);
       lanes.computeIfAbsent(key, none -> new Lane()).waiting.add(addition);
       if (isBusy) return;
@@ -199,7 +237,7 @@ final class Adder {
     Batch sent;
     boolean wasWaiting;
     synchronized (lanes) {
-      Lane lane = lanes.get(keyOf(job));
+      Lane lane = lanes.get(job.lane);
       sent = lane == null ? null : lane.sent;
       if (sent == null) return;
       wasWaiting = lane.waiting.remove(job);
@@ -224,6 +262,7 @@ final class Adder {
     for (Addition job : jobs) {
       boolean isFirst = job.added != null ? job.complete(job.added) : job.completeExceptionally(job.error);
       if (!isFirst || job.period == null) continue;
+      if (!job.tenant().isEmpty()) leaveSeat(job);
       freed += job.room;
       job.period.settle(1);
       if (job.caller == null) continue;
@@ -311,12 +350,18 @@ final class Adder {
     }
   }
 
-  /** Returns the jobs in lanes that the batch must not overtake, because they have one of its orders. */
+  /** Returns the jobs in lanes that the batch must not overtake, because they have one of its orders or tenants. */
   private CompletableFuture<?>[] predecessorsOf(Batch batch) {
     var jobs = new ArrayList<Addition>();
     synchronized (lanes) {
-      for (String order : batch.orders) {
-        Lane lane = lanes.get(new Key(batch.queue().getQueue(), order, null));
+      var keys = new HashSet<Key>();
+      for (Addition job : batch.all) {
+        Seat seat = seats.isEmpty() ? null : seats.get(tenantOf(job));
+        if (seat != null) keys.add(seat.lane);
+        else if (job.tenant().isEmpty() && !job.order().isEmpty()) keys.add(keyOf(job));
+      }
+      for (Key key : keys) {
+        Lane lane = lanes.get(key);
         if (lane == null) continue;
         if (lane.sent != null) jobs.addAll(lane.sent.all);
         jobs.addAll(lane.waiting);

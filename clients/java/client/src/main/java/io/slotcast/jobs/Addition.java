@@ -21,6 +21,8 @@ final class Addition extends CompletableFuture<AddedJob> {
   int room;
   /** When its deadline passes, in monotonic time. */
   long dueAt;
+  /** Its lane, or null if it is in none. */
+  Adder.@Nullable Key lane;
   /** The middleware that waits for its outcome. */
   private final @Nullable AddChain chain;
   @Nullable AddedJob added;
@@ -35,6 +37,10 @@ final class Addition extends CompletableFuture<AddedJob> {
   /** A replacement must not overtake the job that it replaces, so here too its id is the default. */
   String order() {
     return job.getReplace() && job.getOrder().isEmpty() ? job.getId() : job.getOrder();
+  }
+
+  String tenant() {
+    return job.getTenant();
   }
 
   void tellMiddleware(@Nullable AddedJob result, @Nullable Throwable failure) {

@@ -136,6 +136,11 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
+  public String tenant() {
+    return job.getTenant();
+  }
+
+  @Override
   public String group() {
     return task.group();
   }

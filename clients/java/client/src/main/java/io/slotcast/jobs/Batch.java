@@ -30,7 +30,7 @@ final class Batch {
   private static final int RENEWALS_MAX = 3;
 
   final List<Addition> all = new ArrayList<>();
-  final Set<String> orders = new HashSet<>();
+  private final Set<String> orders = new HashSet<>();
   private final Cluster cluster;
   private final Router router;
   /** It never changes, since the two calls use the sequences of a request in different ways. */
@@ -144,11 +144,11 @@ final class Batch {
         refused.put(job, isAddBatch ? Errors.ofBatch(error) : error);
       } else {
         entry = outcome.getEntry();
-        job.added = KnownJob.added(outcome, job.job.getId());
+        job.added = KnownJob.added(outcome, job.job);
         hasProgressed = true;
       }
     }
-    if (entry != null) router.learn(queue().getQueue(), entry.contains("@"));
+    if (entry != null) router.learn(queue().getQueue(), !KnownJob.partitionOf(entry).isEmpty());
     refused.values().forEach(this::note);
     Optional<RuntimeException> passing = refused.values().stream().filter(Errors::passes).findFirst();
     if (inDoubt && passing.isPresent()) {

@@ -21,6 +21,11 @@ public interface Job<T> {
   /** The name of its queue. */
   String queue();
 
+  /** The tenant that it was added with, or the empty name. */
+  default String tenant() {
+    return "";
+  }
+
   /** The group of its worker. */
   default String group() {
     return JobGroup.WORKERS;

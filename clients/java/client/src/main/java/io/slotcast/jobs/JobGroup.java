@@ -13,14 +13,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobOuterClass.JobSelector;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceGetRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceGetResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceListResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceListTenantsRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceListTenantsResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRemoveMatchingRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRemoveMatchingResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRemoveRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRetryMatchingRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceRetryMatchingResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
 
 /**
@@ -45,7 +52,11 @@ public final class JobGroup<T> {
   }
 
   public Optional<JobStatus<T>> get(String id) {
-    return get(byId(id));
+    return get(id, "");
+  }
+
+  public Optional<JobStatus<T>> get(String id, String tenant) {
+    return get(byId(id, queue.jobs.requireTenant(tenant)));
   }
 
   Optional<JobStatus<T>> get(JobSelector job) {
@@ -58,9 +69,42 @@ public final class JobGroup<T> {
     return pages(listing(state));
   }
 
+  public Stream<JobStatus<T>> list(JobState state, JobFilter filter) {
+    return pages(listing(state).setFilter(checked(filter)));
+  }
+
+  public Stream<JobStatus<T>> listNewestFirst(JobState state, JobFilter filter) {
+    return pages(listing(state).setFilter(checked(filter)).setNewestFirst(true));
+  }
+
   public Stream<JobStatus<T>> listNewestFirst(JobState state) {
     queue.jobs.requireVersion(15, "listing the newest jobs first");
     return pages(listing(state).setNewestFirst(true));
+  }
+
+  public Stream<TenantStatus> tenants() {
+    queue.jobs.requireVersion(Jobs.TENANTS_VERSION, "listing tenants");
+    var request = JobServiceListTenantsRequest.newBuilder().setQueue(queue.name()).setGroup(name);
+    return paged("", JobServiceListTenantsResponse::getNextPageToken, token ->
+            queue.call(JobServiceGrpc.getListTenantsMethod(), request.setPageToken(token).build(), Safety.REPEATABLE))
+        .flatMap(page -> page.getTenantsList().stream())
+        .map(TenantStatus::of);
+  }
+
+  public long retryAll(JobState state, JobFilter filter) {
+    var request = JobServiceRetryMatchingRequest.newBuilder().setQueue(queue.name()).setGroup(name);
+    request.setStateValue(state.ordinal() + 1).setFilter(checked(filter));
+    return paged("", JobServiceRetryMatchingResponse::getNextPageToken, token ->
+            queue.call(JobServiceGrpc.getRetryMatchingMethod(), request.setPageToken(token).build(), Safety.ONCE))
+        .mapToLong(JobServiceRetryMatchingResponse::getCount).sum();
+  }
+
+  public long removeAll(JobState state, JobFilter filter) {
+    var request = JobServiceRemoveMatchingRequest.newBuilder().setQueue(queue.name()).setGroup(name);
+    request.setStateValue(state.ordinal() + 1).setFilter(checked(filter));
+    return paged("", JobServiceRemoveMatchingResponse::getNextPageToken, token ->
+            queue.call(JobServiceGrpc.getRemoveMatchingMethod(), request.setPageToken(token).build(), Safety.ONCE))
+        .mapToLong(JobServiceRemoveMatchingResponse::getCount).sum();
   }
 
   public List<JobStatus<T>> deadLetters() {
@@ -125,7 +169,11 @@ public final class JobGroup<T> {
   }
 
   public boolean retry(String id) {
-    return retry(byId(id));
+    return retry(id, "");
+  }
+
+  public boolean retry(String id, String tenant) {
+    return retry(byId(id, queue.jobs.requireTenant(tenant)));
   }
 
   public boolean retry(JobStatus<?> job) {
@@ -140,7 +188,11 @@ public final class JobGroup<T> {
 
   /** In a group other than {@code workers}, it deletes only that group's dead job. */
   public boolean remove(String id) {
-    return remove(byId(id), false);
+    return remove(id, "");
+  }
+
+  public boolean remove(String id, String tenant) {
+    return remove(byId(id, queue.jobs.requireTenant(tenant)), false);
   }
 
   public boolean remove(JobStatus<?> job) {
@@ -169,12 +221,21 @@ public final class JobGroup<T> {
   Stream<JobStatus<T>> pages(JobServiceListRequest.Builder request) {
     checkVersion();
     request.setQueue(queue.name()).setGroup(name);
-    Function<String, JobServiceListResponse> fetch =
-        token -> queue.call(JobServiceGrpc.getListMethod(), request.setPageToken(token).build(), Safety.REPEATABLE);
-    return Stream.iterate(fetch.apply(request.getPageToken()), Objects::nonNull,
-            page -> Values.text(page.getNextPageToken()).map(fetch).orElse(null))
+    return paged(request.getPageToken(), JobServiceListResponse::getNextPageToken, token ->
+            queue.call(JobServiceGrpc.getListMethod(), request.setPageToken(token).build(), Safety.REPEATABLE))
         .flatMap(page -> page.getJobsList().stream())
         .map(queue::statusOf);
+  }
+
+  /** Fetches the first page now, and the others on demand. */
+  private static <P> Stream<P> paged(String firstToken, Function<P, String> nextToken, Function<String, P> fetch) {
+    return Stream.iterate(fetch.apply(firstToken), Objects::nonNull,
+        page -> Values.text(nextToken.apply(page)).map(fetch).orElse(null));
+  }
+
+  private JobOuterClass.JobFilter checked(JobFilter filter) {
+    queue.jobs.requireVersion(Jobs.TENANTS_VERSION, "a filter");
+    return filter.wire;
   }
 
   private CompletableFuture<JobServiceGetResponse> lookUp(JobSelector job) {
@@ -187,8 +248,9 @@ public final class JobGroup<T> {
     if (!name.equals(WORKERS)) queue.jobs.requireVersion(15, "a call on the jobs of the group " + name);
   }
 
-  private static JobSelector byId(String id) {
-    return JobSelector.newBuilder().setId(Values.name("the id", id)).build();
+  static JobSelector byId(String id, String tenant) {
+    var job = JobSelector.newBuilder().setId(Values.name("the id", id));
+    return (tenant.isEmpty() ? job : job.setTenant(tenant)).build();
   }
 
   private static JobServiceListRequest.Builder listing(JobState state) {

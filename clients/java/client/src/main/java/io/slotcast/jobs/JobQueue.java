@@ -24,6 +24,7 @@ import slotcast.v1.JobOuterClass.JobSelector;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceConfigureRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceConfigureTenantRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDeleteRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDescribeRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
@@ -40,8 +41,11 @@ import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
  * primitive. Only {@code long} and the big numbers may come as text. Unknown and missing properties are up to the
  * client's mapper, so check required ones in the constructor.
  *
- * <p>In a failover, {@code retry}, {@code remove}, {@code cancel} and {@code redrive} may throw an
- * {@link io.slotcast.InDoubtException}. All other calls outlast it.
+ * <p>In a failover, {@code retry}, {@code remove}, {@code retryAll}, {@code removeAll}, {@code cancel} and
+ * {@code redrive} may throw an {@link io.slotcast.InDoubtException}. All other calls outlast it.
+ *
+ * <p>An id belongs to its job's tenant, so each call that takes an id can also take a tenant. The empty name stands for
+ * the jobs without one.
  */
 public final class JobQueue<T> {
   /** A wait is a series of calls, so that it notices a cluster that is down. */
@@ -112,8 +116,8 @@ public final class JobQueue<T> {
   }
 
   /**
-   * Jobs with the same {@code order} arrive in the order of these calls. It blocks, at most until its deadline, while
-   * the client has some 2,000 unanswered adds or 64 MiB of them, or while callbacks lag.
+   * Jobs with the same {@code order} or {@code tenant} arrive in the order of these calls. It blocks, at most until its
+   * deadline, while the client has some 2,000 unanswered adds or 64 MiB of them, or while callbacks lag.
    */
   public CompletableFuture<String> addAsync(T data, AddOptions options) {
     return jobs.adder.addAsync(queue, data, () -> encode(data, options));
@@ -169,7 +173,7 @@ public final class JobQueue<T> {
     CompletableFuture<?> entry = isAsync
         ? jobs.adder.addAsync(request.build(), data, encoded)
         : CompletableFuture.completedFuture(jobs.adder.add(request.build(), data, encoded));
-    return wait.after(entry.thenApply(added -> job.getId()));
+    return wait.after(entry.thenApply(added -> JobGroup.byId(job.getId(), job.getTenant())));
   }
 
   /**
@@ -178,7 +182,11 @@ public final class JobQueue<T> {
    * @throws JobException if it is dead or unknown, its result was dropped, or the time is over
    */
   public <R> @Nullable R await(String id, Class<R> resultType, Duration timeout) {
-    return Cluster.await(startWait(id, resultType, timeout));
+    return await(id, "", resultType, timeout);
+  }
+
+  public <R> @Nullable R await(String id, String tenant, Class<R> resultType, Duration timeout) {
+    return Cluster.await(startWait(id, tenant, resultType, timeout));
   }
 
   /** Awaits a job that {@link #addOne} or {@link #addMany} has returned. */
@@ -187,21 +195,26 @@ public final class JobQueue<T> {
   }
 
   public <R> CompletableFuture<@Nullable R> awaitAsync(String id, Class<R> resultType, Duration timeout) {
-    return cluster.handOver(startWait(id, resultType, timeout));
+    return awaitAsync(id, "", resultType, timeout);
+  }
+
+  public <R> CompletableFuture<@Nullable R> awaitAsync(
+      String id, String tenant, Class<R> resultType, Duration timeout) {
+    return cluster.handOver(startWait(id, tenant, resultType, timeout));
   }
 
   public <R> CompletableFuture<@Nullable R> awaitAsync(AddedJob job, Class<R> resultType, Duration timeout) {
     return cluster.handOver(startWait(job, resultType, timeout));
   }
 
-  private <R> CompletableFuture<@Nullable R> startWait(String id, Class<R> resultType, Duration timeout) {
-    Values.name("the id", id);
-    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(none -> id));
+  private <R> CompletableFuture<@Nullable R> startWait(
+      String id, String tenant, Class<R> resultType, Duration timeout) {
+    JobSelector job = JobGroup.byId(id, jobs.requireTenant(tenant));
+    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(none -> job));
   }
 
   private <R> CompletableFuture<@Nullable R> startWait(AddedJob job, Class<R> resultType, Duration timeout) {
-    return new Wait<R>(resultType, Values.nanos("the timeout", timeout))
-        .after(workers.select(KnownJob.of(job)).thenApply(by -> by.hasId() ? by.getId() : by.getEntry()));
+    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(workers.select(KnownJob.of(job)));
   }
 
   public Worker work(JobHandler<T> handler) {
@@ -235,6 +248,10 @@ public final class JobQueue<T> {
     return workers.get(id);
   }
 
+  public Optional<JobStatus<T>> get(String id, String tenant) {
+    return workers.get(id, tenant);
+  }
+
   /** Looks up a job that {@link #addOne} or {@link #addMany} has returned. */
   public Optional<JobStatus<T>> get(AddedJob job) {
     return workers.get(Cluster.await(workers.select(KnownJob.of(job))));
@@ -245,9 +262,22 @@ public final class JobQueue<T> {
     return workers.list(state);
   }
 
+  public Stream<JobStatus<T>> list(JobState state, JobFilter filter) {
+    return workers.list(state, filter);
+  }
+
   /** The dead or done jobs, beginning with the one that has ended last. */
   public Stream<JobStatus<T>> listNewestFirst(JobState state) {
     return workers.listNewestFirst(state);
+  }
+
+  public Stream<JobStatus<T>> listNewestFirst(JobState state, JobFilter filter) {
+    return workers.listNewestFirst(state, filter);
+  }
+
+  /** The tenants that have jobs or settings, by their names, fetched page by page. */
+  public Stream<TenantStatus> tenants() {
+    return workers.tenants();
   }
 
   /** The recurring jobs. */
@@ -280,6 +310,10 @@ public final class JobQueue<T> {
     return workers.retry(id);
   }
 
+  public boolean retry(String id, String tenant) {
+    return workers.retry(id, tenant);
+  }
+
   /** Retries a listed job, which needs no id, in the group that has listed it. */
   public boolean retry(JobStatus<?> job) {
     return group(job.group()).retry(job);
@@ -295,6 +329,10 @@ public final class JobQueue<T> {
     return workers.remove(id);
   }
 
+  public boolean remove(String id, String tenant) {
+    return workers.remove(id, tenant);
+  }
+
   /** Removes a listed job, which needs no id, from the group that has listed it. */
   public boolean remove(JobStatus<?> job) {
     return group(job.group()).remove(job);
@@ -303,6 +341,16 @@ public final class JobQueue<T> {
   /** Removes a job that {@link #addOne} or {@link #addMany} has returned. */
   public boolean remove(AddedJob job) {
     return workers.remove(Cluster.await(workers.select(KnownJob.of(job))), false);
+  }
+
+  /** Lets the dead or the delayed jobs that fit the filter run now, and tells how many. */
+  public long retryAll(JobState state, JobFilter filter) {
+    return workers.retryAll(state, filter);
+  }
+
+  /** Deletes the jobs with this state that fit the filter, frees their ids, and tells how many. */
+  public long removeAll(JobState state, JobFilter filter) {
+    return workers.removeAll(state, filter);
   }
 
   /** Ends a recurring job. False: none has this name. */
@@ -326,9 +374,22 @@ public final class JobQueue<T> {
 
   /** Stores settings, which workers change only by explicit options. It creates the queue. */
   public void configure(QueueSettings settings) {
+    if (settings.wire().hasMaxRunning() || settings.wire().hasTenants()) {
+      jobs.requireVersion(Jobs.TENANTS_VERSION, "setting maxRunning or tenants");
+    }
     var request = JobServiceConfigureRequest.newBuilder().setQueue(name()).setSettings(settings.wire());
     if (queue.hasPartitions()) request.setPartitions(queue.getPartitions());
     Cluster.await(ask(JobServiceGrpc.getConfigureMethod(), request.build(), Safety.REPEATABLE, 0));
+    isDeclared = true;
+  }
+
+  /** Gives one tenant limits in place of those of {@link QueueSettings.Builder#tenants}. It creates the queue. */
+  public void configureTenant(String tenant, TenantSettings settings) {
+    var request = JobServiceConfigureTenantRequest.newBuilder().setQueue(name()).setSettings(settings.wire);
+    request.setTenant(Values.nameOrEmpty("the tenant", tenant));
+    if (queue.hasPartitions()) request.setPartitions(queue.getPartitions());
+    jobs.requireVersion(Jobs.TENANTS_VERSION, "configureTenant");
+    Cluster.await(ask(JobServiceGrpc.getConfigureTenantMethod(), request.build(), Safety.REPEATABLE, 0));
     isDeclared = true;
   }
 
@@ -413,21 +474,27 @@ public final class JobQueue<T> {
       endsAt = System.nanoTime() + nanos;
     }
 
-    CompletableFuture<@Nullable R> after(CompletableFuture<String> id) {
-      passError(id.thenAccept(this::next));
+    CompletableFuture<@Nullable R> after(CompletableFuture<JobSelector> job) {
+      passError(job.thenAccept(this::next));
       return result;
     }
 
-    private void next(String id) {
+    private void next(JobSelector by) {
       if (result.isDone()) return;
       long nanos = Math.max(0, Math.min(endsAt - System.nanoTime(), WAIT_SLICE_NANOS));
-      var request = JobServiceWaitRequest.newBuilder().setQueue(name()).setId(id);
+      var request = JobServiceWaitRequest.newBuilder().setQueue(name()).setId(idOf(by));
+      if (by.hasTenant()) request.setTenant(by.getTenant());
       request.setTimeout(Values.wire(Duration.ofNanos(nanos)));
       passError(ask(JobServiceGrpc.getWaitMethod(), request.build(), Safety.REPEATABLE, nanos)
-          .thenAccept(response -> take(id, response)));
+          .thenAccept(response -> take(by, response)));
     }
 
-    private void take(String id, JobServiceWaitResponse response) {
+    private static String idOf(JobSelector by) {
+      return by.hasId() ? by.getId() : by.getEntry();
+    }
+
+    private void take(JobSelector by, JobServiceWaitResponse response) {
+      String id = idOf(by);
       if (!response.hasJob()) {
         throw new JobException(JobException.Why.UNKNOWN, id, "is unknown: it was removed, forgotten or never added");
       }
@@ -437,7 +504,7 @@ public final class JobQueue<T> {
         throw new JobException(JobException.Why.DEAD, id, "is dead: " + job.error(), job.failure().orElse(null));
       }
       if (job.state() != JobState.DONE) {
-        if (endsAt - System.nanoTime() > 0) next(id);
+        if (endsAt - System.nanoTime() > 0) next(by);
         else throw new JobException(JobException.Why.TIMEOUT, id, "is not done in time, but " + job.state());
       } else if (job.error().isEmpty()) {
         R value = json.isEmpty() ? null : jobs.json.<R>read("the result", json, type);

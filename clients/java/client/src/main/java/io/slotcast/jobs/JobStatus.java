@@ -26,6 +26,11 @@ public final class JobStatus<T> {
     return Values.text(job.getId());
   }
 
+  /** The tenant that it was added with, or the empty name. */
+  public String tenant() {
+    return job.getTenant();
+  }
+
   /** Its entry, which changes when it arrives, dies or is retried. */
   public String entryId() {
     return job.getEntry();

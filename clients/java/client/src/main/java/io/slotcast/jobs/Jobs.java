@@ -22,6 +22,7 @@ import slotcast.v1.Work.WorkOpen;
 
 /** The queues and workers of a client. */
 public final class Jobs {
+  static final int TENANTS_VERSION = 16;
   private static final Log LOG = new Log(Jobs.class);
   private static final int HINTS_MAX = 1000;
 
@@ -111,6 +112,12 @@ public final class Jobs {
     if (hasVersion(version)) return;
     String text = "ERR " + feature + " needs cluster version " + version + ": upgrade all nodes first";
     throw new ReplyException(text, Duration.ZERO, "NOT_UPGRADED");
+  }
+
+  /** Returns the name, which is empty for the jobs without a tenant. */
+  String requireTenant(String name) {
+    if (!Values.nameOrEmpty("the tenant", name).isEmpty()) requireVersion(TENANTS_VERSION, "a tenant");
+    return name;
   }
 
   boolean hasVersion(int version) {

@@ -16,7 +16,7 @@ import slotcast.v1.Work.LeasedJob;
 /** Reads {@code LeasedJob.series}. What only some handlers need of a job is made on demand. */
 final class LeasedSeries {
   private static final Set<String> HIDDEN_FIELDS =
-      Set.of("data", "id", "timeout-ms", "id-unique", "id-replace", "id-request");
+      Set.of("data", "id", "timeout-ms", "id-unique", "id-replace", "id-request", "@tenant", "@from", "@first");
   private static final int SKIPPED_VARINTS = 3;
 
   /** Its token and its entry are patterns. */

@@ -44,7 +44,7 @@ final class Outbox {
       chain.settle(null, error);
       throw error;
     }
-    chain.settle(new AddedJob(id, false), null);
+    chain.settle(KnownJob.named(new AddedJob(id, false), sealed), null);
     return id;
   }
 
@@ -77,6 +77,8 @@ final class Outbox {
     require(!job.hasEvery() || job.getId().isEmpty(), "a recurring job cannot have an id: its name identifies it");
     require(job.hasEvery() || !job.getSkipIfWaiting(), "the option skipIfWaiting needs the option every");
     require(!AddOptions.hasInvalidUnique(job), "the option unique has only the value unfinished");
+    require(!AddOptions.hasInvalidTenant(job),
+        "the name of a tenant has at most " + EntryOptions.TENANT_BYTES_MAX + " bytes");
     require(!AddOptions.hasInvalidFields(job), "a job has at most " + EntryOptions.FURTHER_FIELDS_MAX
         + " further fields, and none with the name of one of its own, such as data or id");
     require(job.getFieldsList().stream().noneMatch(field -> field.getName().isEmpty()), "a field has no name");

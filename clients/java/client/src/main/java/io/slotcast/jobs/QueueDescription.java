@@ -44,7 +44,24 @@ public record QueueDescription(Counts counts, @Nullable Settings settings, List<
   /** As in {@link QueueSettings.Builder}. */
   public record Settings(
       Duration lease, long maxDeliveries, Duration backoffMin, Duration backoffMax, int rateCount, Duration ratePeriod,
-      long keepFinished, Duration timeout, boolean paused, Duration retention, List<String> groups) {}
+      long keepFinished, Duration timeout, boolean paused, Duration retention, List<String> groups) {
+    /** By identity, for the settings that are no components. Equality ignores those. */
+    private static final Map<Settings, JobOuterClass.QueueSettings> WIRES = new MapMaker().weakKeys().makeMap();
+
+    /** It is 0 without a limit. */
+    public int maxRunning() {
+      return wire().getMaxRunning();
+    }
+
+    /** The limits of each tenant that has none of its own. */
+    public TenantLimits tenants() {
+      return TenantLimits.of(wire().getTenants());
+    }
+
+    private JobOuterClass.QueueSettings wire() {
+      return WIRES.getOrDefault(this, JobOuterClass.QueueSettings.getDefaultInstance());
+    }
+  }
 
   static QueueDescription of(JobServiceDescribeResponse queue) {
     var description = new QueueDescription(
@@ -64,11 +81,13 @@ public record QueueDescription(Counts counts, @Nullable Settings settings, List<
   }
 
   private static Settings settingsOf(JobOuterClass.QueueSettings s) {
-    return new Settings(
+    var settings = new Settings(
         Values.duration(s.getLease()), Integer.toUnsignedLong(s.getMaxDeliveries()),
         Values.duration(s.getBackoff().getMin()), Values.duration(s.getBackoff().getMax()),
         s.getRate().getCount(), Values.duration(s.getRate().getPeriod()),
         s.getKeepFinished(), Values.duration(s.getTimeout()), s.getPaused(),
         Values.duration(s.getRetention()), List.copyOf(s.getGroupsList()));
+    Settings.WIRES.put(settings, s);
+    return settings;
   }
 }

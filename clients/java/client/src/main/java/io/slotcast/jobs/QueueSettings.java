@@ -51,6 +51,18 @@ public final class QueueSettings {
       return this;
     }
 
+    /** How many jobs all workers together run at once; 0: no limit. Not with partitions. */
+    public Builder maxRunning(int count) {
+      settings().setMaxRunning(Values.atLeast(0, "maxRunning", count));
+      return this;
+    }
+
+    /** The limits of each tenant that has none of its own. */
+    public Builder tenants(TenantSettings limits) {
+      settings().setTenants(limits.wire);
+      return this;
+    }
+
     /** The builder can be used again. */
     public QueueSettings build() {
       return new QueueSettings(settings().build());

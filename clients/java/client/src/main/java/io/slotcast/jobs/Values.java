@@ -82,6 +82,10 @@ final class Values {
     return name;
   }
 
+  static String nameOrEmpty(String what, String name) {
+    return Objects.requireNonNull(name, what).isEmpty() ? name : name(what, name);
+  }
+
   static int atLeast(int least, String what, int value) {
     if (value < least) {
       throw new IllegalArgumentException(what + " is " + value + ", and must be at least " + least);

@@ -25,6 +25,7 @@ public final class TestJob<T> implements Job<T> {
   private volatile String entryId = "1-0";
   private volatile String queue = "test";
   private volatile String group = Job.super.group();
+  private volatile String tenant = "";
   private volatile int delivery = 1;
   private volatile @Nullable String cancellation;
 
@@ -54,6 +55,11 @@ public final class TestJob<T> implements Job<T> {
 
   public TestJob<T> withGroup(String group) {
     this.group = named(group, "the name of the group");
+    return this;
+  }
+
+  public TestJob<T> withTenant(String tenant) {
+    this.tenant = named(tenant, "the name of the tenant");
     return this;
   }
 
@@ -120,6 +126,11 @@ public final class TestJob<T> implements Job<T> {
   @Override
   public String queue() {
     return queue;
+  }
+
+  @Override
+  public String tenant() {
+    return tenant;
   }
 
   @Override
