@@ -1,11 +1,11 @@
 // The options of a job in the Java library, as source text: their getters, builder methods and checks.
 
 import { readFileSync } from 'node:fs'
-import { FURTHER_FIELDS_MAX, OWN_FIELDS } from '../../src/base/job-options.ts'
+import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
 import { TENANT_BYTES_MAX } from '../../src/machine/stream/tenants/tenant-name.ts'
-import { optionsIn } from './job-options.ts'
+import { optionsIn, ownFieldsOf } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
 /** Java's expressions for one option, which is a field of the message `job`. */
@@ -109,7 +109,7 @@ function outboxLinesOf(row: Row, rows: readonly Row[]): string {
 
 export function javaOptions(): string {
   const rows = optionsIn(readFileSync('proto/slotcast/v1/job.proto', 'utf8'))
-  const ownFields = OWN_FIELDS.map(name => `      "${name}"`)
+  const ownFields = ownFieldsOf(rows).map(name => `      "${name}"`)
   return `// Made from \`NewJob\` in job.proto by \`npm run docs\`. Do not edit.
 
 package io.slotcast.jobs;

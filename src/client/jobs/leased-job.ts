@@ -1,12 +1,13 @@
 // A job as a node has sent it: alone, or in a series, where its token and its fields are made only on demand.
 
 import { fillPattern } from '../../base/id-series.ts'
+import { OWN_FIELDS } from '../../base/job-options.ts'
 import type { Field } from '../../gen/slotcast/v1/stream.ts'
 import type { LeasedJob } from '../../gen/slotcast/v1/work.ts'
 import type { PackedEntries } from '../consume/packed-reader.ts'
 
 /** These do not count among a job's `fields`. */
-const HIDDEN = new Set(['data', 'id', 'timeout-ms', 'id-unique', 'id-replace', 'id-request'])
+const HIDDEN = new Set(OWN_FIELDS.filter(name => name !== 'order' && name !== 'keep-result'))
 
 export type Leased = Readonly<Omit<LeasedJob, 'series' | 'first'>>
 
@@ -48,6 +49,7 @@ export class SeriesJob implements Leased {
   readonly delivery: number
   readonly id: string
   readonly keepResult = false
+  readonly tenant = ''
   readonly timeout: Leased['timeout']
 
   constructor(series: LeasedSeries, index: number, entry: string) {
