@@ -33,7 +33,9 @@ func (q *Queue[T]) Group(name string) *Group[T] {
 func (q *Queue[T]) workers() *Group[T] { return q.Group(workersGroup) }
 
 // Get is [Queue.Get] for this group.
-func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) { return g.get(ctx, byID(id)) }
+func (g *Group[T]) Get(ctx context.Context, id string) (JobInfo[T], error) {
+	return g.get(ctx, byID(id))
+}
 
 func (g *Group[T]) get(ctx context.Context, job *pb.JobSelector) (JobInfo[T], error) {
 	var response pb.JobServiceGetResponse

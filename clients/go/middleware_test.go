@@ -56,7 +56,7 @@ func TestMiddlewareWrapsAddingAndHandlingFromTheOutside(t *testing.T) {
 		equal(t, next(t, steps), want)
 	}
 	job := next(t, handled)
-	equal(t, job, Handling{name, "workers", 7, "x", job.EntryID, 1, map[string]string{"by": "ab"}, "ab"})
+	equal(t, job, Handling{name, "workers", 7, "x", job.EntryID, 1, map[string]string{"by": "ab"}, "ab", ""})
 }
 
 func TestJobsKeepTheirOrderThroughMiddleware(t *testing.T) {

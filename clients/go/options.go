@@ -13,11 +13,12 @@ const furtherFieldsMax = 64
 
 // A node refuses greater values. Those of a row of the outbox are checked beforehand, since nobody waits for its answer.
 const (
-	durationMsMax = 3153600000000
-	partitionsMax = 64
+	durationMsMax  = 3153600000000
+	partitionsMax  = 64
+	tenantBytesMax = 64
 )
 
-var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace", "id-request"}
+var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace", "@tenant", "@from", "@first", "id-request"}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
 type AddOptions struct {
@@ -41,6 +42,8 @@ type AddOptions struct {
 	Unique string
 	// Replaces the delayed job with this ID, or else adds a new one. The ID is then the default Order.
 	Replace bool
+	// Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders.
+	Tenant string
 }
 
 func (o *AddOptions) checkFields() error {
@@ -79,6 +82,9 @@ func (o *AddOptions) appendFields(args []any) []any {
 	if o.Replace {
 		args = append(args, "id-replace", 1)
 	}
+	if o.Tenant != "" {
+		args = append(args, "@tenant", o.Tenant)
+	}
 	return args
 }
 
@@ -91,6 +97,7 @@ func (o *AddOptions) wireFields() *pb.NewJob {
 		KeepResult: o.KeepResult,
 		Unique:     o.Unique,
 		Replace:    o.Replace,
+		Tenant:     o.Tenant,
 	}
 }
 
@@ -109,6 +116,9 @@ func (o *AddOptions) outboxOptions() map[string]any {
 	if o.Replace {
 		options["replace"] = true
 	}
+	if o.Tenant != "" {
+		options["tenant"] = o.Tenant
+	}
 	return options
 }
 
@@ -119,6 +129,9 @@ func (o *AddOptions) newest() (name string, version int64) {
 	}
 	if o.Replace {
 		return "Replace", 16
+	}
+	if o.Tenant != "" {
+		return "Tenant", 16
 	}
 	return "", 0
 }

@@ -46,7 +46,9 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 // pointer or nil. Otherwise Wait ends with [ErrJobDead], [ErrJobUnknown], [ErrResultDropped] or the context's error.
 //
 // Without a deadline it waits for any time, but gives up when no node has answered for some 10 seconds.
-func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error { return q.wait(ctx, "", id, result) }
+func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
+	return q.wait(ctx, "", id, result)
+}
 
 func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any) error {
 	if err := cmp.Or(q.err, checkResult(result)); err != nil {

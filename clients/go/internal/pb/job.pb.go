@@ -96,7 +96,7 @@ type Job struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The `id` that it was added with, if any.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Its entry: an ID, after `later:` or `dead:` if it is in such a stream. It changes when the job moves.
+	// Its entry: an ID, after `later:`, `dead:` or `tenant:NAME:` if it is in such a stream. It changes when the job moves.
 	// In a partitioned queue it ends with `@` and the partition's number.
 	Entry string `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
 	// Its state. A schedule is delayed.
@@ -133,7 +133,9 @@ type Job struct {
 	// Its latest failed attempts, at most 8, oldest first. A job that is done has none.
 	Attempts []*JobAttempt `protobuf:"bytes,18,rep,name=attempts,proto3" json:"attempts,omitempty"`
 	// The group whose view this is.
-	Group         string `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`
+	Group string `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`
+	// The tenant that it was added with, if any.
+	Tenant        string `protobuf:"bytes,20,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -297,6 +299,13 @@ func (x *Job) GetAttempts() []*JobAttempt {
 func (x *Job) GetGroup() string {
 	if x != nil {
 		return x.Group
+	}
+	return ""
+}
+
+func (x *Job) GetTenant() string {
+	if x != nil {
+		return x.Tenant
 	}
 	return ""
 }
@@ -530,7 +539,9 @@ type JobSelector struct {
 	//	*JobSelector_Id
 	//	*JobSelector_Entry
 	//	*JobSelector_Schedule
-	By            isJobSelector_By `protobuf_oneof:"by"`
+	By isJobSelector_By `protobuf_oneof:"by"`
+	// The tenant to which the `id` belongs. It needs cluster version 16.
+	Tenant        *string `protobuf:"bytes,4,opt,name=tenant,proto3,oneof" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -599,6 +610,13 @@ func (x *JobSelector) GetSchedule() string {
 	return ""
 }
 
+func (x *JobSelector) GetTenant() string {
+	if x != nil && x.Tenant != nil {
+		return *x.Tenant
+	}
+	return ""
+}
+
 type isJobSelector_By interface {
 	isJobSelector_By()
 }
@@ -624,6 +642,70 @@ func (*JobSelector_Id) isJobSelector_By() {}
 func (*JobSelector_Entry) isJobSelector_By() {}
 
 func (*JobSelector_Schedule) isJobSelector_By() {}
+
+// Chooses jobs. A job must fit all parts that are set. It needs cluster version 16.
+type JobFilter struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's tenant. The empty name stands for the jobs without one.
+	Tenant *string `protobuf:"bytes,1,opt,name=tenant,proto3,oneof" json:"tenant,omitempty"`
+	// The job's `id` begins with this.
+	IdPrefix string `protobuf:"bytes,2,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`
+	// The reason of the job's last failure contains this.
+	ErrorContains string `protobuf:"bytes,3,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobFilter) Reset() {
+	*x = JobFilter{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobFilter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobFilter) ProtoMessage() {}
+
+func (x *JobFilter) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
+func (*JobFilter) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *JobFilter) GetTenant() string {
+	if x != nil && x.Tenant != nil {
+		return *x.Tenant
+	}
+	return ""
+}
+
+func (x *JobFilter) GetIdPrefix() string {
+	if x != nil {
+		return x.IdPrefix
+	}
+	return ""
+}
+
+func (x *JobFilter) GetErrorContains() string {
+	if x != nil {
+		return x.ErrorContains
+	}
+	return ""
+}
 
 // A job to add.
 //
@@ -656,14 +738,16 @@ type NewJob struct {
 	// With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.
 	Unique string `protobuf:"bytes,11,opt,name=unique,proto3" json:"unique,omitempty"` // Entry field: id-unique. Since: 16. Needs: id.
 	// Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`.
-	Replace       bool `protobuf:"varint,12,opt,name=replace,proto3" json:"replace,omitempty"` // Entry field: id-replace. Since: 16. Needs: id.
+	Replace bool `protobuf:"varint,12,opt,name=replace,proto3" json:"replace,omitempty"` // Entry field: id-replace. Since: 16. Needs: id.
+	// Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders.
+	Tenant        string `protobuf:"bytes,13,opt,name=tenant,proto3" json:"tenant,omitempty"` // Entry field: @tenant. Since: 16.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NewJob) Reset() {
 	*x = NewJob{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -675,7 +759,7 @@ func (x *NewJob) String() string {
 func (*NewJob) ProtoMessage() {}
 
 func (x *NewJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -688,7 +772,7 @@ func (x *NewJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewJob.ProtoReflect.Descriptor instead.
 func (*NewJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *NewJob) GetData() []byte {
@@ -788,6 +872,13 @@ func (x *NewJob) GetReplace() bool {
 	return false
 }
 
+func (x *NewJob) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
 type isNewJob_When interface {
 	isNewJob_When()
 }
@@ -836,14 +927,19 @@ type QueueSettings struct {
 	Retention *durationpb.Duration `protobuf:"bytes,8,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Groups beside `workers`, each of which gets every job. Only Configure sets it: missing groups are created at the
 	// oldest entry, and others stay.
-	Groups        []string `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
+	Groups []string `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
+	// How many jobs all workers of `workers` together run at once; 0: no limit, which is the default. Only Configure sets
+	// it. It needs cluster version 16, and a queue without partitions.
+	MaxRunning *uint32 `protobuf:"varint,10,opt,name=max_running,json=maxRunning,proto3,oneof" json:"max_running,omitempty"`
+	// The limits of each tenant that has none of its own. Only Configure sets them. They need cluster version 16.
+	Tenants       *TenantSettings `protobuf:"bytes,11,opt,name=tenants,proto3" json:"tenants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[6]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -855,7 +951,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[6]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -868,7 +964,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *QueueSettings) GetLease() *durationpb.Duration {
@@ -934,6 +1030,202 @@ func (x *QueueSettings) GetGroups() []string {
 	return nil
 }
 
+func (x *QueueSettings) GetMaxRunning() uint32 {
+	if x != nil && x.MaxRunning != nil {
+		return *x.MaxRunning
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetTenants() *TenantSettings {
+	if x != nil {
+		return x.Tenants
+	}
+	return nil
+}
+
+// The limits of a tenant. In a request, those that are unset stay as they are.
+type TenantSettings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many of its jobs run at once; 0: no limit, which is the default.
+	Concurrency *uint32 `protobuf:"varint,1,opt,name=concurrency,proto3,oneof" json:"concurrency,omitempty"`
+	// How many of its jobs begin, including retries; empty: no limit, which is the default.
+	Rate *Rate `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	// Its share of the workers beside other busy tenants, from 1 to 1,000. Default: 1.
+	Weight *uint32 `protobuf:"varint,3,opt,name=weight,proto3,oneof" json:"weight,omitempty"`
+	// Whether workers get none of its jobs.
+	Paused *bool `protobuf:"varint,4,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	// Pauses it for this time. Only ConfigureTenant takes it. In a response, it is the rest of such a pause.
+	PausedFor *durationpb.Duration `protobuf:"bytes,5,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`
+	// Forgets all earlier settings first, so that a tenant has the queue's defaults again.
+	Reset_        bool `protobuf:"varint,6,opt,name=reset,proto3" json:"reset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantSettings) Reset() {
+	*x = TenantSettings{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantSettings) ProtoMessage() {}
+
+func (x *TenantSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantSettings.ProtoReflect.Descriptor instead.
+func (*TenantSettings) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *TenantSettings) GetConcurrency() uint32 {
+	if x != nil && x.Concurrency != nil {
+		return *x.Concurrency
+	}
+	return 0
+}
+
+func (x *TenantSettings) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *TenantSettings) GetWeight() uint32 {
+	if x != nil && x.Weight != nil {
+		return *x.Weight
+	}
+	return 0
+}
+
+func (x *TenantSettings) GetPaused() bool {
+	if x != nil && x.Paused != nil {
+		return *x.Paused
+	}
+	return false
+}
+
+func (x *TenantSettings) GetPausedFor() *durationpb.Duration {
+	if x != nil {
+		return x.PausedFor
+	}
+	return nil
+}
+
+func (x *TenantSettings) GetReset_() bool {
+	if x != nil {
+		return x.Reset_
+	}
+	return false
+}
+
+// How one tenant of a queue stands.
+type TenantStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty for the jobs without a tenant.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Its jobs that wait for their turn, for their order or for a retry, including its backlog.
+	Waiting uint64 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// Its jobs that workers have.
+	Running uint64 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	// Its dead jobs.
+	Dead uint64 `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`
+	// How long ago its oldest waiting job was added or became due. Unset if none waits.
+	OldestWait *durationpb.Duration `protobuf:"bytes,5,opt,name=oldest_wait,json=oldestWait,proto3" json:"oldest_wait,omitempty"`
+	// The limits that apply to it.
+	Settings      *TenantSettings `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantStatus) Reset() {
+	*x = TenantStatus{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantStatus) ProtoMessage() {}
+
+func (x *TenantStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantStatus.ProtoReflect.Descriptor instead.
+func (*TenantStatus) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *TenantStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TenantStatus) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *TenantStatus) GetRunning() uint64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *TenantStatus) GetDead() uint64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *TenantStatus) GetOldestWait() *durationpb.Duration {
+	if x != nil {
+		return x.OldestWait
+	}
+	return nil
+}
+
+func (x *TenantStatus) GetSettings() *TenantSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // The numbers of a queue's jobs.
 type JobCounts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -955,7 +1247,7 @@ type JobCounts struct {
 
 func (x *JobCounts) Reset() {
 	*x = JobCounts{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[7]
+	mi := &file_slotcast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1259,7 @@ func (x *JobCounts) String() string {
 func (*JobCounts) ProtoMessage() {}
 
 func (x *JobCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[7]
+	mi := &file_slotcast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1272,7 @@ func (x *JobCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounts.ProtoReflect.Descriptor instead.
 func (*JobCounts) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobCounts) GetDelayed() uint64 {
@@ -1042,7 +1334,7 @@ type JobIds struct {
 
 func (x *JobIds) Reset() {
 	*x = JobIds{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	mi := &file_slotcast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1054,7 +1346,7 @@ func (x *JobIds) String() string {
 func (*JobIds) ProtoMessage() {}
 
 func (x *JobIds) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	mi := &file_slotcast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1067,7 +1359,7 @@ func (x *JobIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobIds.ProtoReflect.Descriptor instead.
 func (*JobIds) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JobIds) GetCount() uint64 {
@@ -1102,7 +1394,7 @@ var File_slotcast_v1_job_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xa0\x05\n" +
+	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xb8\x05\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05entry\x18\x02 \x01(\tR\x05entry\x12+\n" +
@@ -1126,7 +1418,8 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\x04rule\x18\x10 \x01(\tR\x04rule\x121\n" +
 	"\afailure\x18\x11 \x01(\v2\x17.slotcast.v1.JobFailureR\afailure\x123\n" +
 	"\battempts\x18\x12 \x03(\v2\x17.slotcast.v1.JobAttemptR\battempts\x12\x14\n" +
-	"\x05group\x18\x13 \x01(\tR\x05groupB\a\n" +
+	"\x05group\x18\x13 \x01(\tR\x05group\x12\x16\n" +
+	"\x06tenant\x18\x14 \x01(\tR\x06tenantB\a\n" +
 	"\x05_data\"\xa4\x01\n" +
 	"\n" +
 	"JobFailure\x12\x12\n" +
@@ -1145,12 +1438,19 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
 	"\bend_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"[\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x83\x01\n" +
 	"\vJobSelector\x12\x10\n" +
 	"\x02id\x18\x01 \x01(\tH\x00R\x02id\x12\x16\n" +
 	"\x05entry\x18\x02 \x01(\tH\x00R\x05entry\x12\x1c\n" +
-	"\bschedule\x18\x03 \x01(\tH\x00R\bscheduleB\x04\n" +
-	"\x02by\"\xb8\x03\n" +
+	"\bschedule\x18\x03 \x01(\tH\x00R\bschedule\x12\x1b\n" +
+	"\x06tenant\x18\x04 \x01(\tH\x01R\x06tenant\x88\x01\x01B\x04\n" +
+	"\x02byB\t\n" +
+	"\a_tenant\"w\n" +
+	"\tJobFilter\x12\x1b\n" +
+	"\x06tenant\x18\x01 \x01(\tH\x00R\x06tenant\x88\x01\x01\x12\x1b\n" +
+	"\tid_prefix\x18\x02 \x01(\tR\bidPrefix\x12%\n" +
+	"\x0eerror_contains\x18\x03 \x01(\tR\rerrorContainsB\t\n" +
+	"\a_tenant\"\xd0\x03\n" +
 	"\x06NewJob\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -1165,8 +1465,9 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\x06fields\x18\n" +
 	" \x03(\v2\x12.slotcast.v1.FieldR\x06fields\x12\x16\n" +
 	"\x06unique\x18\v \x01(\tR\x06unique\x12\x18\n" +
-	"\areplace\x18\f \x01(\bR\areplaceB\x06\n" +
-	"\x04when\"\xc0\x03\n" +
+	"\areplace\x18\f \x01(\bR\areplace\x12\x16\n" +
+	"\x06tenant\x18\r \x01(\tR\x06tenantB\x06\n" +
+	"\x04when\"\xad\x04\n" +
 	"\rQueueSettings\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12*\n" +
 	"\x0emax_deliveries\x18\x02 \x01(\rH\x00R\rmaxDeliveries\x88\x01\x01\x12.\n" +
@@ -1176,10 +1477,34 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\atimeout\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x1b\n" +
 	"\x06paused\x18\a \x01(\bH\x02R\x06paused\x88\x01\x01\x127\n" +
 	"\tretention\x18\b \x01(\v2\x19.google.protobuf.DurationR\tretention\x12\x16\n" +
-	"\x06groups\x18\t \x03(\tR\x06groupsB\x11\n" +
+	"\x06groups\x18\t \x03(\tR\x06groups\x12$\n" +
+	"\vmax_running\x18\n" +
+	" \x01(\rH\x03R\n" +
+	"maxRunning\x88\x01\x01\x125\n" +
+	"\atenants\x18\v \x01(\v2\x1b.slotcast.v1.TenantSettingsR\atenantsB\x11\n" +
 	"\x0f_max_deliveriesB\x10\n" +
 	"\x0e_keep_finishedB\t\n" +
-	"\a_paused\"\x9f\x01\n" +
+	"\a_pausedB\x0e\n" +
+	"\f_max_running\"\x8e\x02\n" +
+	"\x0eTenantSettings\x12%\n" +
+	"\vconcurrency\x18\x01 \x01(\rH\x00R\vconcurrency\x88\x01\x01\x12%\n" +
+	"\x04rate\x18\x02 \x01(\v2\x11.slotcast.v1.RateR\x04rate\x12\x1b\n" +
+	"\x06weight\x18\x03 \x01(\rH\x01R\x06weight\x88\x01\x01\x12\x1b\n" +
+	"\x06paused\x18\x04 \x01(\bH\x02R\x06paused\x88\x01\x01\x128\n" +
+	"\n" +
+	"paused_for\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tpausedFor\x12\x14\n" +
+	"\x05reset\x18\x06 \x01(\bR\x05resetB\x0e\n" +
+	"\f_concurrencyB\t\n" +
+	"\a_weightB\t\n" +
+	"\a_paused\"\xdf\x01\n" +
+	"\fTenantStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\x04R\arunning\x12\x12\n" +
+	"\x04dead\x18\x04 \x01(\x04R\x04dead\x12:\n" +
+	"\voldest_wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"oldestWait\x127\n" +
+	"\bsettings\x18\x06 \x01(\v2\x1b.slotcast.v1.TenantSettingsR\bsettings\"\x9f\x01\n" +
 	"\tJobCounts\x12\x18\n" +
 	"\adelayed\x18\x01 \x01(\x04R\adelayed\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12\x18\n" +
@@ -1214,7 +1539,7 @@ func file_slotcast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_slotcast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_slotcast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: slotcast.v1.JobState
 	(*Job)(nil),                   // 1: slotcast.v1.Job
@@ -1222,43 +1547,51 @@ var file_slotcast_v1_job_proto_goTypes = []any{
 	(*JobFailureCause)(nil),       // 3: slotcast.v1.JobFailureCause
 	(*JobAttempt)(nil),            // 4: slotcast.v1.JobAttempt
 	(*JobSelector)(nil),           // 5: slotcast.v1.JobSelector
-	(*NewJob)(nil),                // 6: slotcast.v1.NewJob
-	(*QueueSettings)(nil),         // 7: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),             // 8: slotcast.v1.JobCounts
-	(*JobIds)(nil),                // 9: slotcast.v1.JobIds
-	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
-	(*Recurrence)(nil),            // 12: slotcast.v1.Recurrence
-	(*Field)(nil),                 // 13: slotcast.v1.Field
-	(*Backoff)(nil),               // 14: slotcast.v1.Backoff
-	(*Rate)(nil),                  // 15: slotcast.v1.Rate
+	(*JobFilter)(nil),             // 6: slotcast.v1.JobFilter
+	(*NewJob)(nil),                // 7: slotcast.v1.NewJob
+	(*QueueSettings)(nil),         // 8: slotcast.v1.QueueSettings
+	(*TenantSettings)(nil),        // 9: slotcast.v1.TenantSettings
+	(*TenantStatus)(nil),          // 10: slotcast.v1.TenantStatus
+	(*JobCounts)(nil),             // 11: slotcast.v1.JobCounts
+	(*JobIds)(nil),                // 12: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
+	(*Recurrence)(nil),            // 15: slotcast.v1.Recurrence
+	(*Field)(nil),                 // 16: slotcast.v1.Field
+	(*Backoff)(nil),               // 17: slotcast.v1.Backoff
+	(*Rate)(nil),                  // 18: slotcast.v1.Rate
 }
 var file_slotcast_v1_job_proto_depIdxs = []int32{
 	0,  // 0: slotcast.v1.Job.state:type_name -> slotcast.v1.JobState
-	10, // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
-	10, // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
-	10, // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	10, // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
+	13, // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
+	13, // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
+	13, // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	13, // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
 	2,  // 5: slotcast.v1.Job.failure:type_name -> slotcast.v1.JobFailure
 	4,  // 6: slotcast.v1.Job.attempts:type_name -> slotcast.v1.JobAttempt
 	3,  // 7: slotcast.v1.JobFailure.causes:type_name -> slotcast.v1.JobFailureCause
-	10, // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
-	10, // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
-	11, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
-	10, // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
-	12, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
-	11, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
-	13, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
-	11, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
-	14, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
-	15, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
-	11, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
-	11, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	13, // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
+	13, // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
+	14, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
+	13, // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
+	15, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
+	14, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
+	16, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
+	14, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
+	17, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
+	18, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
+	14, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
+	14, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
+	9,  // 20: slotcast.v1.QueueSettings.tenants:type_name -> slotcast.v1.TenantSettings
+	18, // 21: slotcast.v1.TenantSettings.rate:type_name -> slotcast.v1.Rate
+	14, // 22: slotcast.v1.TenantSettings.paused_for:type_name -> google.protobuf.Duration
+	14, // 23: slotcast.v1.TenantStatus.oldest_wait:type_name -> google.protobuf.Duration
+	9,  // 24: slotcast.v1.TenantStatus.settings:type_name -> slotcast.v1.TenantSettings
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_proto_init() }
@@ -1274,12 +1607,14 @@ func file_slotcast_v1_job_proto_init() {
 		(*JobSelector_Entry)(nil),
 		(*JobSelector_Schedule)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[5].OneofWrappers = []any{
+	file_slotcast_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[6].OneofWrappers = []any{
 		(*NewJob_Delay)(nil),
 		(*NewJob_At)(nil),
 		(*NewJob_Every)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[6].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: new(protoregistry.Types),
@@ -1288,7 +1623,7 @@ func file_slotcast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_proto_rawDesc), len(file_slotcast_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   9,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

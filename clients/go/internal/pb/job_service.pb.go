@@ -367,7 +367,9 @@ type JobServiceWaitRequest struct {
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// After this time the job is returned in whichever state it has. If unset, there is no limit. Behind a proxy, set
 	// less than its read timeout, and call again while the job is neither done nor dead.
-	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// The tenant to which the `id` belongs. It needs cluster version 16.
+	Tenant        *string `protobuf:"bytes,4,opt,name=tenant,proto3,oneof" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -421,6 +423,13 @@ func (x *JobServiceWaitRequest) GetTimeout() *durationpb.Duration {
 		return x.Timeout
 	}
 	return nil
+}
+
+func (x *JobServiceWaitRequest) GetTenant() string {
+	if x != nil && x.Tenant != nil {
+		return *x.Tenant
+	}
+	return ""
 }
 
 // Response message for JobService.Wait.
@@ -490,7 +499,9 @@ type JobServiceListRequest struct {
 	// The group whose jobs are listed; `workers` if empty. Another one needs cluster version 15, and has no done jobs.
 	Group *string `protobuf:"bytes,7,opt,name=group,proto3,oneof" json:"group,omitempty"`
 	// Dead or done jobs come in the reverse order of their end, across all partitions. It needs cluster version 15.
-	NewestFirst   *bool `protobuf:"varint,8,opt,name=newest_first,json=newestFirst,proto3,oneof" json:"newest_first,omitempty"`
+	NewestFirst *bool `protobuf:"varint,8,opt,name=newest_first,json=newestFirst,proto3,oneof" json:"newest_first,omitempty"`
+	// Only the jobs that fit it. A page looks at a bounded number of jobs, so it may be empty.
+	Filter        *JobFilter `protobuf:"bytes,9,opt,name=filter,proto3" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -590,6 +601,13 @@ func (x *JobServiceListRequest) GetNewestFirst() bool {
 		return *x.NewestFirst
 	}
 	return false
+}
+
+func (x *JobServiceListRequest) GetFilter() *JobFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
 }
 
 type isJobServiceListRequest_Which interface {
@@ -1060,6 +1078,518 @@ func (*JobServiceConfigureResponse) Descriptor() ([]byte, []int) {
 	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{15}
 }
 
+// Request message for JobService.ConfigureTenant.
+type JobServiceConfigureTenantRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The empty name stands for the jobs without a tenant.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Unset ones stay as they are.
+	Settings *TenantSettings `protobuf:"bytes,3,opt,name=settings,proto3" json:"settings,omitempty"`
+	// As in Configure.
+	Partitions    *uint32 `protobuf:"varint,4,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceConfigureTenantRequest) Reset() {
+	*x = JobServiceConfigureTenantRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceConfigureTenantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceConfigureTenantRequest) ProtoMessage() {}
+
+func (x *JobServiceConfigureTenantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceConfigureTenantRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceConfigureTenantRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *JobServiceConfigureTenantRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceConfigureTenantRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *JobServiceConfigureTenantRequest) GetSettings() *TenantSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *JobServiceConfigureTenantRequest) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
+}
+
+// Response message for JobService.ConfigureTenant.
+type JobServiceConfigureTenantResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceConfigureTenantResponse) Reset() {
+	*x = JobServiceConfigureTenantResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceConfigureTenantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceConfigureTenantResponse) ProtoMessage() {}
+
+func (x *JobServiceConfigureTenantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceConfigureTenantResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceConfigureTenantResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
+}
+
+// Request message for JobService.ListTenants.
+type JobServiceListTenantsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// At most 1,000; 100 if unset.
+	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// From the page before.
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// The group whose jobs are counted; `workers` if empty.
+	Group         string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceListTenantsRequest) Reset() {
+	*x = JobServiceListTenantsRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceListTenantsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceListTenantsRequest) ProtoMessage() {}
+
+func (x *JobServiceListTenantsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceListTenantsRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceListTenantsRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *JobServiceListTenantsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceListTenantsRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *JobServiceListTenantsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *JobServiceListTenantsRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// Response message for JobService.ListTenants.
+type JobServiceListTenantsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the byte order of their names.
+	Tenants []*TenantStatus `protobuf:"bytes,1,rep,name=tenants,proto3" json:"tenants,omitempty"`
+	// Empty after the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceListTenantsResponse) Reset() {
+	*x = JobServiceListTenantsResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceListTenantsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceListTenantsResponse) ProtoMessage() {}
+
+func (x *JobServiceListTenantsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceListTenantsResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceListTenantsResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *JobServiceListTenantsResponse) GetTenants() []*TenantStatus {
+	if x != nil {
+		return x.Tenants
+	}
+	return nil
+}
+
+func (x *JobServiceListTenantsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// Request message for JobService.RetryMatching.
+type JobServiceRetryMatchingRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Dead or delayed; required.
+	State JobState `protobuf:"varint,2,opt,name=state,proto3,enum=slotcast.v1.JobState" json:"state,omitempty"`
+	// Required. An empty one fits all jobs.
+	Filter *JobFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// The group whose view of the jobs counts; `workers` if empty.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone.
+	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRetryMatchingRequest) Reset() {
+	*x = JobServiceRetryMatchingRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRetryMatchingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRetryMatchingRequest) ProtoMessage() {}
+
+func (x *JobServiceRetryMatchingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRetryMatchingRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceRetryMatchingRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *JobServiceRetryMatchingRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceRetryMatchingRequest) GetState() JobState {
+	if x != nil {
+		return x.State
+	}
+	return JobState_JOB_STATE_UNSPECIFIED
+}
+
+func (x *JobServiceRetryMatchingRequest) GetFilter() *JobFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *JobServiceRetryMatchingRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *JobServiceRetryMatchingRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// Response message for JobService.RetryMatching.
+type JobServiceRetryMatchingResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many jobs this page has retried. It may be 0 although more pages follow.
+	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// Empty after the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRetryMatchingResponse) Reset() {
+	*x = JobServiceRetryMatchingResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRetryMatchingResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRetryMatchingResponse) ProtoMessage() {}
+
+func (x *JobServiceRetryMatchingResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRetryMatchingResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceRetryMatchingResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *JobServiceRetryMatchingResponse) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobServiceRetryMatchingResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// Request message for JobService.RemoveMatching.
+type JobServiceRemoveMatchingRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Any state; required.
+	State JobState `protobuf:"varint,2,opt,name=state,proto3,enum=slotcast.v1.JobState" json:"state,omitempty"`
+	// Required. An empty one fits all jobs.
+	Filter *JobFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// The group whose view of the jobs counts; `workers` if empty.
+	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
+	// Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone.
+	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRemoveMatchingRequest) Reset() {
+	*x = JobServiceRemoveMatchingRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRemoveMatchingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRemoveMatchingRequest) ProtoMessage() {}
+
+func (x *JobServiceRemoveMatchingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRemoveMatchingRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceRemoveMatchingRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *JobServiceRemoveMatchingRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceRemoveMatchingRequest) GetState() JobState {
+	if x != nil {
+		return x.State
+	}
+	return JobState_JOB_STATE_UNSPECIFIED
+}
+
+func (x *JobServiceRemoveMatchingRequest) GetFilter() *JobFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *JobServiceRemoveMatchingRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *JobServiceRemoveMatchingRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// Response message for JobService.RemoveMatching.
+type JobServiceRemoveMatchingResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many jobs this page has removed. It may be 0 although more pages follow.
+	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// Empty after the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceRemoveMatchingResponse) Reset() {
+	*x = JobServiceRemoveMatchingResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceRemoveMatchingResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceRemoveMatchingResponse) ProtoMessage() {}
+
+func (x *JobServiceRemoveMatchingResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceRemoveMatchingResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceRemoveMatchingResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *JobServiceRemoveMatchingResponse) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobServiceRemoveMatchingResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 // Request message for JobService.Describe.
 type JobServiceDescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1073,7 +1603,7 @@ type JobServiceDescribeRequest struct {
 
 func (x *JobServiceDescribeRequest) Reset() {
 	*x = JobServiceDescribeRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1615,7 @@ func (x *JobServiceDescribeRequest) String() string {
 func (*JobServiceDescribeRequest) ProtoMessage() {}
 
 func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1628,7 @@ func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *JobServiceDescribeRequest) GetQueue() string {
@@ -1134,7 +1664,7 @@ type JobServiceDescribeResponse struct {
 
 func (x *JobServiceDescribeResponse) Reset() {
 	*x = JobServiceDescribeResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1676,7 @@ func (x *JobServiceDescribeResponse) String() string {
 func (*JobServiceDescribeResponse) ProtoMessage() {}
 
 func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1689,7 @@ func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JobServiceDescribeResponse) GetSettings() *QueueSettings {
@@ -1212,7 +1742,7 @@ type QueuePartition struct {
 
 func (x *QueuePartition) Reset() {
 	*x = QueuePartition{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1754,7 @@ func (x *QueuePartition) String() string {
 func (*QueuePartition) ProtoMessage() {}
 
 func (x *QueuePartition) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1767,7 @@ func (x *QueuePartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuePartition.ProtoReflect.Descriptor instead.
 func (*QueuePartition) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *QueuePartition) GetKey() string {
@@ -1277,7 +1807,7 @@ type JobServiceLocateRequest struct {
 
 func (x *JobServiceLocateRequest) Reset() {
 	*x = JobServiceLocateRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1819,7 @@ func (x *JobServiceLocateRequest) String() string {
 func (*JobServiceLocateRequest) ProtoMessage() {}
 
 func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1832,7 @@ func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobServiceLocateRequest) GetQueue() string {
@@ -1337,7 +1867,7 @@ type JobServiceLocateResponse struct {
 
 func (x *JobServiceLocateResponse) Reset() {
 	*x = JobServiceLocateResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1879,7 @@ func (x *JobServiceLocateResponse) String() string {
 func (*JobServiceLocateResponse) ProtoMessage() {}
 
 func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1892,7 @@ func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JobServiceLocateResponse) GetKeys() []string {
@@ -1390,7 +1920,7 @@ type JobServiceRedriveRequest struct {
 
 func (x *JobServiceRedriveRequest) Reset() {
 	*x = JobServiceRedriveRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1932,7 @@ func (x *JobServiceRedriveRequest) String() string {
 func (*JobServiceRedriveRequest) ProtoMessage() {}
 
 func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1945,7 @@ func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JobServiceRedriveRequest) GetQueue() string {
@@ -1459,7 +1989,7 @@ type JobServiceRedriveResponse struct {
 
 func (x *JobServiceRedriveResponse) Reset() {
 	*x = JobServiceRedriveResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +2001,7 @@ func (x *JobServiceRedriveResponse) String() string {
 func (*JobServiceRedriveResponse) ProtoMessage() {}
 
 func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +2014,7 @@ func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *JobServiceRedriveResponse) GetCount() uint32 {
@@ -1516,7 +2046,7 @@ type JobServiceSeekRequest struct {
 
 func (x *JobServiceSeekRequest) Reset() {
 	*x = JobServiceSeekRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1528,7 +2058,7 @@ func (x *JobServiceSeekRequest) String() string {
 func (*JobServiceSeekRequest) ProtoMessage() {}
 
 func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1541,7 +2071,7 @@ func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *JobServiceSeekRequest) GetQueue() string {
@@ -1574,7 +2104,7 @@ type JobServiceSeekResponse struct {
 
 func (x *JobServiceSeekResponse) Reset() {
 	*x = JobServiceSeekResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +2116,7 @@ func (x *JobServiceSeekResponse) String() string {
 func (*JobServiceSeekResponse) ProtoMessage() {}
 
 func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +2129,7 @@ func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{32}
 }
 
 // Request message for JobService.Shorten.
@@ -1615,7 +2145,7 @@ type JobServiceShortenRequest struct {
 
 func (x *JobServiceShortenRequest) Reset() {
 	*x = JobServiceShortenRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1627,7 +2157,7 @@ func (x *JobServiceShortenRequest) String() string {
 func (*JobServiceShortenRequest) ProtoMessage() {}
 
 func (x *JobServiceShortenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1640,7 +2170,7 @@ func (x *JobServiceShortenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceShortenRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceShortenRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JobServiceShortenRequest) GetQueue() string {
@@ -1666,7 +2196,7 @@ type JobServiceShortenResponse struct {
 
 func (x *JobServiceShortenResponse) Reset() {
 	*x = JobServiceShortenResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +2208,7 @@ func (x *JobServiceShortenResponse) String() string {
 func (*JobServiceShortenResponse) ProtoMessage() {}
 
 func (x *JobServiceShortenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +2221,7 @@ func (x *JobServiceShortenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceShortenResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceShortenResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{34}
 }
 
 // Request message for JobService.Delete.
@@ -1709,7 +2239,7 @@ type JobServiceDeleteRequest struct {
 
 func (x *JobServiceDeleteRequest) Reset() {
 	*x = JobServiceDeleteRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +2251,7 @@ func (x *JobServiceDeleteRequest) String() string {
 func (*JobServiceDeleteRequest) ProtoMessage() {}
 
 func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +2264,7 @@ func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{27}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JobServiceDeleteRequest) GetQueue() string {
@@ -1769,7 +2299,7 @@ type JobServiceDeleteResponse struct {
 
 func (x *JobServiceDeleteResponse) Reset() {
 	*x = JobServiceDeleteResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +2311,7 @@ func (x *JobServiceDeleteResponse) String() string {
 func (*JobServiceDeleteResponse) ProtoMessage() {}
 
 func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +2324,7 @@ func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{28}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *JobServiceDeleteResponse) GetDeleted() bool {
@@ -1833,13 +2363,15 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05group\x18\x03 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
 	"\x06_group\";\n" +
 	"\x15JobServiceGetResponse\x12\"\n" +
-	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"r\n" +
+	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\x9a\x01\n" +
 	"\x15JobServiceWaitRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x123\n" +
-	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"<\n" +
+	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x1b\n" +
+	"\x06tenant\x18\x04 \x01(\tH\x00R\x06tenant\x88\x01\x01B\t\n" +
+	"\a_tenant\"<\n" +
 	"\x16JobServiceWaitResponse\x12\"\n" +
-	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\xdb\x02\n" +
+	"\x03job\x18\x01 \x01(\v2\x10.slotcast.v1.JobR\x03job\"\x8b\x03\n" +
 	"\x15JobServiceListRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12-\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateH\x00R\x05state\x12\x1e\n" +
@@ -1849,7 +2381,8 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"page_token\x18\x05 \x01(\tR\tpageToken\x12(\n" +
 	"\rallow_partial\x18\x06 \x01(\bH\x01R\fallowPartial\x88\x01\x01\x12\x19\n" +
 	"\x05group\x18\a \x01(\tH\x02R\x05group\x88\x01\x01\x12&\n" +
-	"\fnewest_first\x18\b \x01(\bH\x03R\vnewestFirst\x88\x01\x01B\a\n" +
+	"\fnewest_first\x18\b \x01(\bH\x03R\vnewestFirst\x88\x01\x01\x12.\n" +
+	"\x06filter\x18\t \x01(\v2\x16.slotcast.v1.JobFilterR\x06filterB\a\n" +
 	"\x05whichB\x10\n" +
 	"\x0e_allow_partialB\b\n" +
 	"\x06_groupB\x0f\n" +
@@ -1883,7 +2416,45 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"partitions\x18\x03 \x01(\rH\x00R\n" +
 	"partitions\x88\x01\x01B\r\n" +
 	"\v_partitions\"\x1d\n" +
-	"\x1bJobServiceConfigureResponse\"V\n" +
+	"\x1bJobServiceConfigureResponse\"\xbd\x01\n" +
+	" JobServiceConfigureTenantRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x127\n" +
+	"\bsettings\x18\x03 \x01(\v2\x1b.slotcast.v1.TenantSettingsR\bsettings\x12#\n" +
+	"\n" +
+	"partitions\x18\x04 \x01(\rH\x00R\n" +
+	"partitions\x88\x01\x01B\r\n" +
+	"\v_partitions\"#\n" +
+	"!JobServiceConfigureTenantResponse\"\x86\x01\n" +
+	"\x1cJobServiceListTenantsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\"|\n" +
+	"\x1dJobServiceListTenantsResponse\x123\n" +
+	"\atenants\x18\x01 \x03(\v2\x19.slotcast.v1.TenantStatusR\atenants\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc8\x01\n" +
+	"\x1eJobServiceRetryMatchingRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateR\x05state\x12.\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.slotcast.v1.JobFilterR\x06filter\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\"_\n" +
+	"\x1fJobServiceRetryMatchingResponse\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc9\x01\n" +
+	"\x1fJobServiceRemoveMatchingRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateR\x05state\x12.\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.slotcast.v1.JobFilterR\x06filter\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\"`\n" +
+	" JobServiceRemoveMatchingResponse\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"V\n" +
 	"\x19JobServiceDescribeRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12#\n" +
 	"\rallow_partial\x18\x02 \x01(\bR\fallowPartial\"\x8a\x03\n" +
@@ -1939,8 +2510,7 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06_groupB\r\n" +
 	"\v_partitions\"4\n" +
 	"\x18JobServiceDeleteResponse\x12\x18\n" +
-	"\adeleted\x18\x01 \x01(\bR\adeleted2\x8d\n" +
-	"\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted2\xc0\r\n" +
 	"\n" +
 	"JobService\x12L\n" +
 	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12Q\n" +
@@ -1951,7 +2521,11 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x04List\x12\".slotcast.v1.JobServiceListRequest\x1a#.slotcast.v1.JobServiceListResponse\x12R\n" +
 	"\x05Retry\x12#.slotcast.v1.JobServiceRetryRequest\x1a$.slotcast.v1.JobServiceRetryResponse\x12U\n" +
 	"\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12^\n" +
-	"\tConfigure\x12'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12[\n" +
+	"\tConfigure\x12'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12p\n" +
+	"\x0fConfigureTenant\x12-.slotcast.v1.JobServiceConfigureTenantRequest\x1a..slotcast.v1.JobServiceConfigureTenantResponse\x12d\n" +
+	"\vListTenants\x12).slotcast.v1.JobServiceListTenantsRequest\x1a*.slotcast.v1.JobServiceListTenantsResponse\x12j\n" +
+	"\rRetryMatching\x12+.slotcast.v1.JobServiceRetryMatchingRequest\x1a,.slotcast.v1.JobServiceRetryMatchingResponse\x12m\n" +
+	"\x0eRemoveMatching\x12,.slotcast.v1.JobServiceRemoveMatchingRequest\x1a-.slotcast.v1.JobServiceRemoveMatchingResponse\x12[\n" +
 	"\bDescribe\x12&.slotcast.v1.JobServiceDescribeRequest\x1a'.slotcast.v1.JobServiceDescribeResponse\x12U\n" +
 	"\x06Locate\x12$.slotcast.v1.JobServiceLocateRequest\x1a%.slotcast.v1.JobServiceLocateResponse\x12X\n" +
 	"\aRedrive\x12%.slotcast.v1.JobServiceRedriveRequest\x1a&.slotcast.v1.JobServiceRedriveResponse\x12O\n" +
@@ -1971,111 +2545,137 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
-	(*JobServiceAddRequest)(nil),        // 0: slotcast.v1.JobServiceAddRequest
-	(*JobServiceAddResponse)(nil),       // 1: slotcast.v1.JobServiceAddResponse
-	(*AddedJob)(nil),                    // 2: slotcast.v1.AddedJob
-	(*JobServiceGetRequest)(nil),        // 3: slotcast.v1.JobServiceGetRequest
-	(*JobServiceGetResponse)(nil),       // 4: slotcast.v1.JobServiceGetResponse
-	(*JobServiceWaitRequest)(nil),       // 5: slotcast.v1.JobServiceWaitRequest
-	(*JobServiceWaitResponse)(nil),      // 6: slotcast.v1.JobServiceWaitResponse
-	(*JobServiceListRequest)(nil),       // 7: slotcast.v1.JobServiceListRequest
-	(*JobServiceListResponse)(nil),      // 8: slotcast.v1.JobServiceListResponse
-	(*MissingPartition)(nil),            // 9: slotcast.v1.MissingPartition
-	(*JobServiceRetryRequest)(nil),      // 10: slotcast.v1.JobServiceRetryRequest
-	(*JobServiceRetryResponse)(nil),     // 11: slotcast.v1.JobServiceRetryResponse
-	(*JobServiceRemoveRequest)(nil),     // 12: slotcast.v1.JobServiceRemoveRequest
-	(*JobServiceRemoveResponse)(nil),    // 13: slotcast.v1.JobServiceRemoveResponse
-	(*JobServiceConfigureRequest)(nil),  // 14: slotcast.v1.JobServiceConfigureRequest
-	(*JobServiceConfigureResponse)(nil), // 15: slotcast.v1.JobServiceConfigureResponse
-	(*JobServiceDescribeRequest)(nil),   // 16: slotcast.v1.JobServiceDescribeRequest
-	(*JobServiceDescribeResponse)(nil),  // 17: slotcast.v1.JobServiceDescribeResponse
-	(*QueuePartition)(nil),              // 18: slotcast.v1.QueuePartition
-	(*JobServiceLocateRequest)(nil),     // 19: slotcast.v1.JobServiceLocateRequest
-	(*JobServiceLocateResponse)(nil),    // 20: slotcast.v1.JobServiceLocateResponse
-	(*JobServiceRedriveRequest)(nil),    // 21: slotcast.v1.JobServiceRedriveRequest
-	(*JobServiceRedriveResponse)(nil),   // 22: slotcast.v1.JobServiceRedriveResponse
-	(*JobServiceSeekRequest)(nil),       // 23: slotcast.v1.JobServiceSeekRequest
-	(*JobServiceSeekResponse)(nil),      // 24: slotcast.v1.JobServiceSeekResponse
-	(*JobServiceShortenRequest)(nil),    // 25: slotcast.v1.JobServiceShortenRequest
-	(*JobServiceShortenResponse)(nil),   // 26: slotcast.v1.JobServiceShortenResponse
-	(*JobServiceDeleteRequest)(nil),     // 27: slotcast.v1.JobServiceDeleteRequest
-	(*JobServiceDeleteResponse)(nil),    // 28: slotcast.v1.JobServiceDeleteResponse
-	nil,                                 // 29: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	(*NewJob)(nil),                      // 30: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),         // 31: google.protobuf.Duration
-	(*Producer)(nil),                    // 32: slotcast.v1.Producer
-	(*Error)(nil),                       // 33: slotcast.v1.Error
-	(*JobSelector)(nil),                 // 34: slotcast.v1.JobSelector
-	(*Job)(nil),                         // 35: slotcast.v1.Job
-	(JobState)(0),                       // 36: slotcast.v1.JobState
-	(*QueueSettings)(nil),               // 37: slotcast.v1.QueueSettings
-	(*JobCounts)(nil),                   // 38: slotcast.v1.JobCounts
-	(*JobIds)(nil),                      // 39: slotcast.v1.JobIds
-	(*timestamppb.Timestamp)(nil),       // 40: google.protobuf.Timestamp
-	(*JobServiceWorkRequest)(nil),       // 41: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),      // 42: slotcast.v1.JobServiceWorkResponse
+	(*JobServiceAddRequest)(nil),              // 0: slotcast.v1.JobServiceAddRequest
+	(*JobServiceAddResponse)(nil),             // 1: slotcast.v1.JobServiceAddResponse
+	(*AddedJob)(nil),                          // 2: slotcast.v1.AddedJob
+	(*JobServiceGetRequest)(nil),              // 3: slotcast.v1.JobServiceGetRequest
+	(*JobServiceGetResponse)(nil),             // 4: slotcast.v1.JobServiceGetResponse
+	(*JobServiceWaitRequest)(nil),             // 5: slotcast.v1.JobServiceWaitRequest
+	(*JobServiceWaitResponse)(nil),            // 6: slotcast.v1.JobServiceWaitResponse
+	(*JobServiceListRequest)(nil),             // 7: slotcast.v1.JobServiceListRequest
+	(*JobServiceListResponse)(nil),            // 8: slotcast.v1.JobServiceListResponse
+	(*MissingPartition)(nil),                  // 9: slotcast.v1.MissingPartition
+	(*JobServiceRetryRequest)(nil),            // 10: slotcast.v1.JobServiceRetryRequest
+	(*JobServiceRetryResponse)(nil),           // 11: slotcast.v1.JobServiceRetryResponse
+	(*JobServiceRemoveRequest)(nil),           // 12: slotcast.v1.JobServiceRemoveRequest
+	(*JobServiceRemoveResponse)(nil),          // 13: slotcast.v1.JobServiceRemoveResponse
+	(*JobServiceConfigureRequest)(nil),        // 14: slotcast.v1.JobServiceConfigureRequest
+	(*JobServiceConfigureResponse)(nil),       // 15: slotcast.v1.JobServiceConfigureResponse
+	(*JobServiceConfigureTenantRequest)(nil),  // 16: slotcast.v1.JobServiceConfigureTenantRequest
+	(*JobServiceConfigureTenantResponse)(nil), // 17: slotcast.v1.JobServiceConfigureTenantResponse
+	(*JobServiceListTenantsRequest)(nil),      // 18: slotcast.v1.JobServiceListTenantsRequest
+	(*JobServiceListTenantsResponse)(nil),     // 19: slotcast.v1.JobServiceListTenantsResponse
+	(*JobServiceRetryMatchingRequest)(nil),    // 20: slotcast.v1.JobServiceRetryMatchingRequest
+	(*JobServiceRetryMatchingResponse)(nil),   // 21: slotcast.v1.JobServiceRetryMatchingResponse
+	(*JobServiceRemoveMatchingRequest)(nil),   // 22: slotcast.v1.JobServiceRemoveMatchingRequest
+	(*JobServiceRemoveMatchingResponse)(nil),  // 23: slotcast.v1.JobServiceRemoveMatchingResponse
+	(*JobServiceDescribeRequest)(nil),         // 24: slotcast.v1.JobServiceDescribeRequest
+	(*JobServiceDescribeResponse)(nil),        // 25: slotcast.v1.JobServiceDescribeResponse
+	(*QueuePartition)(nil),                    // 26: slotcast.v1.QueuePartition
+	(*JobServiceLocateRequest)(nil),           // 27: slotcast.v1.JobServiceLocateRequest
+	(*JobServiceLocateResponse)(nil),          // 28: slotcast.v1.JobServiceLocateResponse
+	(*JobServiceRedriveRequest)(nil),          // 29: slotcast.v1.JobServiceRedriveRequest
+	(*JobServiceRedriveResponse)(nil),         // 30: slotcast.v1.JobServiceRedriveResponse
+	(*JobServiceSeekRequest)(nil),             // 31: slotcast.v1.JobServiceSeekRequest
+	(*JobServiceSeekResponse)(nil),            // 32: slotcast.v1.JobServiceSeekResponse
+	(*JobServiceShortenRequest)(nil),          // 33: slotcast.v1.JobServiceShortenRequest
+	(*JobServiceShortenResponse)(nil),         // 34: slotcast.v1.JobServiceShortenResponse
+	(*JobServiceDeleteRequest)(nil),           // 35: slotcast.v1.JobServiceDeleteRequest
+	(*JobServiceDeleteResponse)(nil),          // 36: slotcast.v1.JobServiceDeleteResponse
+	nil,                                       // 37: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	(*NewJob)(nil),                            // 38: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),               // 39: google.protobuf.Duration
+	(*Producer)(nil),                          // 40: slotcast.v1.Producer
+	(*Error)(nil),                             // 41: slotcast.v1.Error
+	(*JobSelector)(nil),                       // 42: slotcast.v1.JobSelector
+	(*Job)(nil),                               // 43: slotcast.v1.Job
+	(JobState)(0),                             // 44: slotcast.v1.JobState
+	(*JobFilter)(nil),                         // 45: slotcast.v1.JobFilter
+	(*QueueSettings)(nil),                     // 46: slotcast.v1.QueueSettings
+	(*TenantSettings)(nil),                    // 47: slotcast.v1.TenantSettings
+	(*TenantStatus)(nil),                      // 48: slotcast.v1.TenantStatus
+	(*JobCounts)(nil),                         // 49: slotcast.v1.JobCounts
+	(*JobIds)(nil),                            // 50: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil),             // 51: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),             // 52: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),            // 53: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	30, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	31, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	32, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	38, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	39, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	40, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	33, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	34, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	35, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	31, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	35, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	36, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	35, // 10: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
-	9,  // 11: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
-	34, // 12: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	34, // 13: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	37, // 14: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	37, // 15: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	38, // 16: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	18, // 17: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	29, // 18: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	39, // 19: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
-	38, // 20: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	40, // 21: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	31, // 22: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
-	0,  // 23: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 24: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	41, // 25: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 26: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 27: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 28: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 29: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 30: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 31: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	16, // 32: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	19, // 33: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	21, // 34: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	23, // 35: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	25, // 36: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
-	27, // 37: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 38: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 39: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	42, // 40: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 41: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 42: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 43: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 44: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 45: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 46: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	17, // 47: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	20, // 48: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	22, // 49: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	24, // 50: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	26, // 51: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
-	28, // 52: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	38, // [38:53] is the sub-list for method output_type
-	23, // [23:38] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	41, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	42, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	43, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	39, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	43, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	44, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	45, // 10: slotcast.v1.JobServiceListRequest.filter:type_name -> slotcast.v1.JobFilter
+	43, // 11: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	9,  // 12: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
+	42, // 13: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	42, // 14: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	46, // 15: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	47, // 16: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
+	48, // 17: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
+	44, // 18: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
+	45, // 19: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	44, // 20: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
+	45, // 21: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	46, // 22: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	49, // 23: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	26, // 24: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	37, // 25: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	50, // 26: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
+	49, // 27: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	51, // 28: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	39, // 29: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
+	0,  // 30: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 31: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	52, // 32: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 33: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 34: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 35: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 36: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 37: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 38: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	16, // 39: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
+	18, // 40: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
+	20, // 41: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
+	22, // 42: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
+	24, // 43: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	27, // 44: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	29, // 45: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	31, // 46: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	33, // 47: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
+	35, // 48: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 49: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 50: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	53, // 51: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 52: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 53: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 54: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 55: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 56: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 57: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	17, // 58: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
+	19, // 59: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
+	21, // 60: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
+	23, // 61: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
+	25, // 62: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	28, // 63: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	30, // 64: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	32, // 65: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	34, // 66: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
+	36, // 67: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	49, // [49:68] is the sub-list for method output_type
+	30, // [30:49] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -2089,6 +2689,7 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_work_proto_init()
 	file_slotcast_v1_job_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[3].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[7].OneofWrappers = []any{
 		(*JobServiceListRequest_State)(nil),
 		(*JobServiceListRequest_Schedules)(nil),
@@ -2096,9 +2697,10 @@ func file_slotcast_v1_job_service_proto_init() {
 	file_slotcast_v1_job_service_proto_msgTypes[10].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[19].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[21].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[29].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: new(protoregistry.Types),
@@ -2107,7 +2709,7 @@ func file_slotcast_v1_job_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

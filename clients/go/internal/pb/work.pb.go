@@ -755,7 +755,9 @@ type LeasedJob struct {
 	// within that time before its start was reported needs no `started`, and can go into `done`.
 	Series *PackedFields `protobuf:"bytes,10,opt,name=series,proto3" json:"series,omitempty"`
 	// See `series`.
-	First         uint32 `protobuf:"varint,11,opt,name=first,proto3" json:"first,omitempty"`
+	First uint32 `protobuf:"varint,11,opt,name=first,proto3" json:"first,omitempty"`
+	// The tenant that it was added with, if any. Such a job is never in a series.
+	Tenant        string `protobuf:"bytes,12,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -865,6 +867,13 @@ func (x *LeasedJob) GetFirst() uint32 {
 		return x.First
 	}
 	return 0
+}
+
+func (x *LeasedJob) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
 }
 
 // Tells the worker to stop a handler.
@@ -984,7 +993,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\a \x03(\rR\n" +
 	"partitions\x12C\n" +
-	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\"\xd8\x02\n" +
+	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\"\xf0\x02\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -998,7 +1007,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\atimeout\x18\t \x01(\v2\x19.google.protobuf.DurationR\atimeout\x121\n" +
 	"\x06series\x18\n" +
 	" \x01(\v2\x19.slotcast.v1.PackedFieldsR\x06series\x12\x14\n" +
-	"\x05first\x18\v \x01(\rR\x05first\"?\n" +
+	"\x05first\x18\v \x01(\rR\x05first\x12\x16\n" +
+	"\x06tenant\x18\f \x01(\tR\x06tenant\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reasonb\x06proto3"

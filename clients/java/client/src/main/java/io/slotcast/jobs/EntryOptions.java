@@ -14,6 +14,7 @@ public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = 64;
   static final long DURATION_MS_MAX = 3153600000000L;
   static final int PARTITIONS_MAX = 64;
+  static final int TENANT_BYTES_MAX = 64;
   static final Set<String> OWN_FIELDS = Set.of(
       "data",
       "id",
