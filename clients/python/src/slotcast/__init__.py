@@ -15,16 +15,17 @@ from ._errors import (
 )
 from ._failure import Cause, FailedAttempt, Failure
 from ._job import DeadLetter, Propagator
-from ._job_info import IdsInfo, JobInfo, JobState, PartitionInfo, QueueInfo
+from ._job_info import IdsInfo, JobInfo, JobState, PartitionInfo, QueueInfo, TenantInfo
 from ._middleware import Adding, Handling, Middleware
 from ._new_job import NewJob
 from ._router import Added
-from ._settings import Every, QueueSettings, Rate
+from ._settings import Every, QueueSettings, Rate, Tenants
 from ._subscription import Message
 from ._sync.client import Client, connect
 from ._sync.jobs import Job, Queue, Worker
 from ._sync.readers import Consumer, Delivery, Subscription
 from ._target import Tls
+from ._tenants import JobFilter
 
 __all__ = [
     "AddManyError",
@@ -46,6 +47,7 @@ __all__ = [
     "InDoubtError",
     "Job",
     "JobError",
+    "JobFilter",
     "JobInfo",
     "JobState",
     "Message",
@@ -62,6 +64,8 @@ __all__ = [
     "RetryLater",
     "SlotcastError",
     "Subscription",
+    "TenantInfo",
+    "Tenants",
     "Tls",
     "UnrecoverableError",
     "Worker",

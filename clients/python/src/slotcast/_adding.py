@@ -21,6 +21,7 @@ from ._process import notice_fork
 from ._router import Added, Addition, Caller
 from ._schedules import message_of
 from ._settings import arrival
+from ._tenants import tenant_name
 
 # Jobs wait in another stream, whose IDs may equal those of the queue.
 LATER = "later:"
@@ -314,6 +315,9 @@ class Adder:
         if job.unique not in (None, "unfinished"):
             raise ValueError("unique must be 'unfinished'")
         write_options(job, fields)
+        if job.tenant is not None:
+            tenant_name(job.tenant)
+            options.append(b"TENANTS")  # the name is a field, so the jobs of all tenants can share a batch
         # Other fields would replace a schedule, which adding it again must not do.
         if job.every is None:
             fields += self._format.write_fields(further_fields)
@@ -328,10 +332,16 @@ class Adder:
             addition.order = addition.order or addition.id
         addition.has_id = addition.id is not None
         addition.prefix, addition.spread_by = prefix, addition.order or addition.id
+        if addition.has_id:
+            addition.load = 2
         if job.every:
             addition.spread_by = addition.order or options[1]
             addition.as_schedule = message_of(job, fields[1], *options[1:3])
-        if (needs := version_needed(job)) and needs[0] > (self._link.cluster.version or 0):
+        if job.tenant:
+            addition.tenant = addition.spread_by = tenant = encode(job.tenant)
+            addition.order = addition.order and _of_tenant(tenant, addition.order)
+            addition.load = 2 + (len(tenant) + 12) // 32  # the reply may repeat the name
+        if (needs := version_needed(job)) and not self._link.has_version(needs[0]):
             addition.needs = needs
         return addition
 
@@ -339,8 +349,14 @@ class Adder:
 def _orders_of(jobs: Sequence[NewJob]) -> set[bytes]:
     """Leaves out a bad order, whose job fails when it is read."""
     orders = set()
-    given = (job.order or (job.id if job.replace is True else None) for job in jobs if isinstance(job, NewJob))
-    for order in {order for order in given if isinstance(order, str | bytes)}:
+    valid = (job for job in jobs if isinstance(job, NewJob) and isinstance(job.tenant, str | bytes | None))
+    given = ((job.tenant, job.order or (job.id if job.replace is True else None)) for job in valid)
+    for tenant, order in {(tenant, order) for tenant, order in given if isinstance(order, str | bytes)}:
         with contextlib.suppress(ValueError):
-            orders.add(encode(order))
+            orders.add(_of_tenant(encode(tenant), encode(order)) if tenant else encode(order))
     return orders
+
+
+def _of_tenant(tenant: bytes, order: bytes) -> bytes:
+    """An order belongs to its tenant, whose name is UTF-8 and so never has the byte 0xff."""
+    return tenant + b"\xff" + order

@@ -45,6 +45,7 @@ class Lease:
     def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
         self.call = call
         self.queue = call.names[job.queue]
+        self.tenant = job.tenant or None
         self.delivery = job.delivery
         self.keep_result = job.keep_result
         self.timeout = job.timeout.ToMilliseconds() / 1000 if job.HasField("timeout") else None
@@ -81,7 +82,8 @@ class Attempt:
         self.task: asyncio.Task[None] | None = None
 
     def __str__(self) -> str:
-        return f"job {self.id!r} of {self.lease.queue!r}"
+        whose = f" of the tenant {self.lease.tenant!r}" if self.lease.tenant else ""
+        return f"job {self.id!r}{whose} of {self.lease.queue!r}"
 
     @property
     def cancellation(self) -> str:

@@ -27,6 +27,8 @@ class Entry:
     order: bytes | None = None
     has_id = False
     """It is a job with an `id`, so its head has JOB."""
+    load = 1
+    """The room that its reply takes in the memory of a shard, in units of 32 bytes."""
     is_patient = False
     """Its deadline starts again whenever its lane makes progress."""
 
@@ -69,8 +71,8 @@ class Batch:
         if entries[0].has_id and version >= TABLE_VERSION:
             at = head.index(b"JOB") + 2
             self._head = (*head[:at], b"TABLE", *head[at:])
-        # The reply for a job with an id takes more room. A KiB counts as an entry, to bound the bytes in flight.
-        load = max(len(entries) * (2 if entries[0].has_id else 1), size // 1024)
+        # A KiB counts as an entry, to bound the bytes in flight.
+        load = max(sum([entry.load for entry in entries]), size // 1024)
         self.mark = progress.mark = producer.take(min(load, WRITE_LOAD_MAX))
 
     @property

@@ -42,6 +42,8 @@ class BaseJob(Generic[Data]):
     """What the client's propagator extracted, or None."""
     queue: str = field(default="", kw_only=True)
     """The name of its queue."""
+    tenant: str | None = field(default=None, kw_only=True)
+    """The `tenant` of `add`."""
     _attempt: ClassVar[Attempt | None] = None  # set on the job, but no field, so that `asdict` leaves it out
 
     @property
@@ -90,6 +92,7 @@ class DeadLetter:
     """The error of the last attempt, if the broker has it."""
     attempts: list[FailedAttempt] = field(default_factory=list, kw_only=True)
     """The last failed attempts, the oldest first."""
+    tenant: str | None = field(default=None, kw_only=True)
 
 
 class Format(Generic[Data]):
@@ -139,6 +142,7 @@ class Format(Generic[Data]):
             delivery=attempt.lease.delivery,
             context=self._read_context(attempt, self._propagator) if self._propagator else None,
             queue=attempt.lease.queue,
+            tenant=attempt.lease.tenant,
             lost=attempt.lost,
             _attempt=attempt,
         )
@@ -191,4 +195,5 @@ def read_dead_letter(letter_id: str, words: list[str], suffix: str) -> tuple[dic
         history=notes.get("@history", "").splitlines(),
         failure=failure_in(notes),
         attempts=attempts_in(notes),
+        tenant=decode(fields.get("@tenant", b"")) or None,
     )

@@ -11,9 +11,9 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from . import _json
 from ._errors import JobError
 from ._failure import FailedAttempt, Failure, read_failure
-from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobIds
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobIds, TenantSettings, TenantStatus
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
-from ._settings import GROUP, QueueSettings, Rate
+from ._settings import GROUP, QueueSettings, Rate, Tenants
 
 JobState = Literal["delayed", "waiting", "running", "done", "dead"]
 STATES: tuple[JobState, ...] = get_args(JobState)
@@ -50,6 +50,25 @@ class JobInfo:
     """Its last failed attempts, the oldest first."""
     group: str = GROUP
     """The group whose view this is."""
+    tenant: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class TenantInfo:
+    """How one tenant of a queue stands."""
+
+    name: str
+    """Empty for the jobs without a tenant."""
+    waiting: int
+    """Its jobs that wait for their turn, for their `order` or for a retry."""
+    running: int
+    dead: int
+    oldest_wait: float | None
+    """Seconds since its oldest waiting job was added or became due. None if none waits."""
+    settings: Tenants
+    """The limits that apply to it."""
+    paused_for: float | None
+    """The seconds that are left of such a pause."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -87,6 +106,10 @@ class QueueInfo:
     """How many dead jobs each of `groups` has."""
     ids: IdsInfo | None = field(default=None, compare=False)
     """None below cluster version 16. Comparisons leave it out."""
+    max_running: int = 0
+    """0 if the running jobs have no limit."""
+    tenants: Tenants = field(default_factory=lambda: _limits(TenantSettings()))
+    """The limits of each tenant that has none of its own."""
 
 
 def read_job(job: Job) -> JobInfo:
@@ -115,6 +138,19 @@ def read_job(job: Job) -> JobInfo:
             for each in job.attempts
         ],
         group=job.group or GROUP,
+        tenant=job.tenant or None,
+    )
+
+
+def read_tenant(status: TenantStatus) -> TenantInfo:
+    return TenantInfo(
+        name=status.name,
+        waiting=status.waiting,
+        running=status.running,
+        dead=status.dead,
+        oldest_wait=_seconds(status.oldest_wait) if status.HasField("oldest_wait") else None,
+        settings=_limits(status.settings),
+        paused_for=_seconds(status.settings.paused_for) or None,
     )
 
 
@@ -151,7 +187,14 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         partitions=[PartitionInfo(key=each.key, counts=_counts(each.counts)) for each in queue.partitions],
         dead_of_groups=dict(queue.dead_of_groups),
         ids=_ids(queue.ids) if queue.HasField("ids") else None,
+        max_running=stored.max_running,
+        tenants=_limits(stored.tenants),
     )
+
+
+def _limits(stored: TenantSettings) -> Tenants:
+    rate = Rate(stored.rate.count, _seconds(stored.rate.period)) if stored.rate.count else None
+    return Tenants(concurrency=stored.concurrency, rate=rate, weight=stored.weight or 1, paused=stored.paused)
 
 
 def _ids(ids: JobIds) -> IdsInfo:

@@ -10,6 +10,7 @@ from ._job_info import JobInfo
 from ._partitions import split_entry
 from ._router import Added
 from ._settings import GROUP
+from ._tenants import tenant_name
 
 JobName = str | Added | JobInfo
 
@@ -24,19 +25,29 @@ def group_of(job: JobName, group: str | None) -> str:
     return group
 
 
-async def selector_of(job: JobName, get: Callable[[JobSelector], Awaitable[JobInfo | None]]) -> JobSelector:
+def tenant_of(job: JobName, tenant: str | None) -> str | None:
+    """An object brings its tenant along."""
+    own = job.tenant if isinstance(job, Added | JobInfo) else None
+    if tenant is not None and (tenant := tenant_name(tenant)) != (own or tenant):
+        raise ValueError(f"the job belongs to the tenant {own!r}, not to {tenant!r}")
+    return own or tenant or None
+
+
+async def selector_of(
+    job: JobName, tenant: str | None, get: Callable[[JobSelector], Awaitable[JobInfo | None]]
+) -> JobSelector:
     """The broker takes a text as an `id`, or else as an entry.
 
     An object's entry changes when its job moves, and its `id` may since have been given to another job. So the `id`
     counts only if the job that has it now can be the same one.
     """
     if not isinstance(job, Added | JobInfo):
-        return JobSelector(id=text_name(job, "id"))
+        return JobSelector(id=text_name(job, "id"), tenant=tenant)
     if isinstance(job, JobInfo) and job.schedule:
         return JobSelector(schedule=job.schedule)
     if job.id:
         try:
-            holder = await get(by_id := JobSelector(id=text_name(job.id, "id")))
+            holder = await get(by_id := JobSelector(id=text_name(job.id, "id"), tenant=tenant))
         except ValueError:  # an id that is not UTF-8 fits no selector
             holder = None
         except ReplyError as error:
@@ -56,5 +67,5 @@ def _can_be_same(job: Added | JobInfo, holder: JobInfo) -> bool:
         return True
     if isinstance(job, JobInfo) and job.added_at:
         return holder.added_at <= job.added_at
-    entry_ms = re.search(r"\d+", job.entry_id)
-    return entry_ms is not None and round(holder.added_at.timestamp() * 1000) <= int(entry_ms[0])
+    entry_ms = re.search(r"(\d+)-\d+(@\d+)?$", job.entry_id)
+    return entry_ms is not None and round(holder.added_at.timestamp() * 1000) <= int(entry_ms[1])

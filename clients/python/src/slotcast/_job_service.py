@@ -15,6 +15,7 @@ from ._retry import ELSEWHERE, Backoff, Retry, Silence, details_of, failure_of_s
 from ._slots import slot_of
 
 _PROBE_AFTER = 0.75
+_REPEATABLE_WRITES = ("Add", "Configure", "ConfigureTenant", "Seek", "Delete")
 _TOO_OLD = "upgrade the nodes before the libraries"
 
 
@@ -75,7 +76,7 @@ async def ask(
     With `ends_doubt`, a write is safe to repeat, but only some answers make up for one that was lost.
     """
     # By a second time the job may have died again, or a new one may have its id.
-    is_once = method in ("Retry", "Remove", "Redrive") and not ends_doubt
+    is_once = method in ("Retry", "Remove", "Redrive", "RetryMatching", "RemoveMatching") and not ends_doubt
     serves_adds = method in ("Locate", "Add")
     cluster, backoff, patience = route.cluster, Backoff(), PATIENCE
     retry, in_doubt, is_sent = Retry("no answer came"), False, False
@@ -114,7 +115,7 @@ async def ask(
         end = DeadlineError(f"the deadline passed: {retry}")
     except ClosedError as closed:
         end = closed
-    if (in_doubt or is_sent) and (is_once or ends_doubt or method in ("Add", "Configure", "Seek", "Delete")):
+    if (in_doubt or is_sent) and (is_once or ends_doubt or method in _REPEATABLE_WRITES):
         raise InDoubtError(f"the write may or may not have happened: {end}")
     raise end
 

@@ -17,7 +17,7 @@ from ._dispatcher import Dispatcher, needs_own_session, patience_for
 from ._errors import ClosedError
 from ._generated.command_service_pb2 import CallResult
 from ._generated.reply_pb2 import Reply
-from ._producer import WINDOW
+from ._producer import WINDOW, WRITE_LOAD_MAX
 from ._progress import Cause, Progress, in_doubt
 from ._retry import Backoff, Retry
 from ._session import Session
@@ -237,8 +237,10 @@ class Lane:
     def _cut(self, waiting: deque[Entry], most: int) -> tuple[list[Entry], int]:
         """Takes the first waiting entry, and those that can share its batch. Returns their size too."""
         entries = [first := waiting.popleft()]
-        head, size = first.head, first.size
+        head, size, room = first.head, first.size, WRITE_LOAD_MAX - first.load
         while waiting and len(entries) < most and (entry := waiting[0]).head == head and size + entry.size <= LARGE:
+            if (room := room - entry.load) < 0:
+                break
             waiting.popleft()
             if entry.is_withdrawn():
                 entry.on_withdrawn()

@@ -53,6 +53,8 @@ class Link:
         self.routers = Routers(self.lanes)
         self.readers: set[Closable] = set()
         self.pacer = Pacer()
+        self._version_checks = 0
+        self._first_check: asyncio.Event | None = None
         self.waits = asyncio.Semaphore(_WAITS_MAX)
 
     async def ask(self, *words: Word, outlasts_close: bool = False) -> Any:
@@ -60,8 +62,30 @@ class Link:
         reply = self.dispatcher.execute(Command(words), self.deadline, small_reply=True, outlasts_close=outlasts_close)
         return value_of(await reply, False)
 
+    def has_version(self, version: int) -> bool:
+        """Whether a call can skip `require_version`. It must not overtake the calls that are still in there."""
+        return (self.cluster.version or 0) >= version and not self._version_checks
+
     async def require_version(self, version: int, what: str) -> None:
-        """Older nodes ignore the fields of a request that they do not know, and would do something else."""
+        """Older nodes ignore the fields of a request that they do not know, and would do something else.
+
+        Concurrent calls wait for the answer to the first one, and then go on in their order.
+        """
+        self._version_checks += 1
+        try:
+            if self._version_checks > 1:
+                await (self._first_check.wait() if self._first_check else asyncio.sleep(0))
+                return await self._check_version(version, what)
+            self._first_check = first = asyncio.Event()
+            try:
+                await self._check_version(version, what)
+            finally:
+                self._first_check = None
+                first.set()
+        finally:
+            self._version_checks -= 1
+
+    async def _check_version(self, version: int, what: str) -> None:
         if (self.cluster.version or 0) >= version:
             return
         try:

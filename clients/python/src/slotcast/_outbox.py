@@ -97,7 +97,7 @@ class Insertion:
             around.leave(error)
             raise
         adding.added = Added(self._id, False)
-        adding.added.id = self._id
+        adding.added.id, adding.added.tenant = self._id, self._job.tenant
         around.leave(None)
 
     def _row(self, of_middleware: dict[str, str]) -> Row:

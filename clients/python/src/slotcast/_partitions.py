@@ -140,5 +140,5 @@ class Locator:
 
 def split_entry(entry_id: str) -> tuple[str, int | None]:
     """Its ID within the partition, and the partition's number."""
-    found = re.fullmatch(r"(.+)@([0-9]{1,9})", entry_id)
+    found = re.fullmatch(r"(.+)@([0-9]{1,9})", entry_id, re.DOTALL)
     return (found[1], int(found[2])) if found else (entry_id, None)

@@ -10,7 +10,7 @@ import re
 import uuid
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, MutableSequence
 from datetime import datetime
-from typing import Any, Generic, Never, Unpack
+from typing import Any, Generic, Literal, Never, Unpack
 
 from google.protobuf.message import Message
 
@@ -25,16 +25,17 @@ from ._generated import job_service_pb2 as wire
 from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._job import Data, DeadLetter, Format, Job
-from ._job_info import STATES, JobInfo, JobState, QueueInfo, read_job, read_queue, read_result
-from ._job_name import JobName, group_of, selector_of
+from ._job_info import STATES, JobInfo, JobState, QueueInfo, TenantInfo, read_job, read_queue, read_result, read_tenant
+from ._job_name import JobName, group_of, selector_of, tenant_of
 from ._link import Link
 from ._new_job import AddKeywords, NewJob, check_keywords, showing_keywords
 from ._outbox import TABLE, Insertion, Transaction
 from ._partitions import Locator, split_entry
 from ._router import Added
-from ._settings import GROUP, QueueSettings, unix_ms, write_settings
+from ._settings import GROUP, QueueSettings, Tenants, unix_ms, write_limits, write_settings
 from ._slots import HASH_TAG, companion
 from ._tasks import Tasks
+from ._tenants import TENANTS_VERSION, JobFilter, tenant_name, write_filter
 from ._worker import Worker
 
 # Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
@@ -67,7 +68,7 @@ class Queue(Generic[Data]):
         A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
         `later:`. An attempt fails after `timeout`. `keep_result` stores what the handler returns, for `get` and `wait`.
         With `unique="unfinished"`, the `id` is free again once its job has ended. With `replace`, the job takes the
-        place of a delayed one with its `id`.
+        place of a delayed one with its `id`. Each `tenant` gets its turns, and has its own ids and orders.
         """
         try:
             check_keywords("add", AddKeywords, misplaced, options)
@@ -126,22 +127,24 @@ class Queue(Generic[Data]):
         except Exception as error:
             return raising(error)
 
-    async def get(self, job: JobName, *, group: str | None = None) -> JobInfo | None:
+    async def get(self, job: JobName, *, group: str | None = None, tenant: str | None = None) -> JobInfo | None:
         """Takes an `id`, or what `add`, `add_many` or `list` has returned. None if the job's state is unknown.
 
-        Here and in `retry` and `remove`, `group` defaults to that of a listed job, or else to `workers`.
+        Here and in `retry` and `remove`, `group` defaults to that of a listed job, or else to `workers`. An `id`
+        needs the `tenant` that it was added with.
         """
-        return await self._get(*await self._select(job, group))
+        return await self._get(*await self._select(job, group, tenant))
 
-    async def wait(self, id: JobName, timeout: Duration | None = None) -> Any:
+    async def wait(self, id: JobName, timeout: Duration | None = None, *, tenant: str | None = None) -> Any:
         """Waits until the job is done, and returns its result if that is kept. Raises `JobError` at any other end."""
         limit = math.inf if timeout is None else seconds(timeout, "timeout")
         if (group := group_of(id, None)) != GROUP:
             raise ValueError(f"only the group {GROUP!r} has results to wait for, and this job is one of {group!r}")
-        if (selector := await selector_of(id, self._get)).schedule:
+        selector, _ = await self._select(id, None, tenant)
+        if selector.schedule:
             raise ValueError("a schedule has no end to wait for")
         id = selector.id or selector.entry
-        request = wire.JobServiceWaitRequest(queue=self._text, id=id)
+        request = wire.JobServiceWaitRequest(queue=self._text, id=id, tenant=selector.tenant or None)
         end, last = _clock.now() + limit, "no answer came"
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None if limit == math.inf else limit + PATIENCE):
@@ -162,12 +165,15 @@ class Queue(Generic[Data]):
                         break
         raise JobError(id, "timeout", f"has not ended within {limit} s: {last}")
 
-    def list(self, state: JobState, *, group: str = GROUP, newest_first: bool = False) -> AsyncIterator[JobInfo]:
+    def list(
+        self, state: JobState, *, group: str = GROUP, newest_first: bool = False, **filter: Unpack[JobFilter]
+    ) -> AsyncIterator[JobInfo]:
         """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known.
 
-        With `newest_first`, dead or done jobs come in the reverse order of their end.
+        With `newest_first`, dead or done jobs come in the reverse order of their end. `tenant`, `id_prefix` and
+        `error_contains` leave out the jobs that do not fit.
         """
-        pages = self._pages_of(state, group, newest_first)
+        pages = self._pages_of(state, group, newest_first, filter)
         return (job async for page in pages for job in page)
 
     async def schedules(self) -> builtins.list[JobInfo]:
@@ -175,18 +181,30 @@ class Queue(Generic[Data]):
         request = wire.JobServiceListRequest(queue=self._text, schedules=True)
         return [job async for page in self._pages(request) for job in page]
 
-    async def retry(self, job: JobName, *, group: str | None = None) -> bool:
+    async def retry(self, job: JobName, *, group: str | None = None, tenant: str | None = None) -> bool:
         """Lets a dead or delayed job run now. Returns whether there was one."""
-        selector, group = await self._select(job, group)
+        selector, group = await self._select(job, group, tenant)
         request = wire.JobServiceRetryRequest(queue=self._text, job=selector, group=group)
         return (await self._ask("Retry", request, wire.JobServiceRetryResponse)).retried
 
-    async def remove(self, job: JobName, *, group: str | None = None) -> bool:
+    async def remove(self, job: JobName, *, group: str | None = None, tenant: str | None = None) -> bool:
         """Deletes a job and frees its `id`. A running handler gets `lost`. Returns whether there was such a job.
 
         In a group other than `workers`, it deletes only that group's dead job.
         """
-        return await self._remove(*await self._select(job, group))
+        return await self._remove(*await self._select(job, group, tenant))
+
+    async def retry_all(
+        self, state: Literal["dead", "delayed"], *, group: str = GROUP, **filter: Unpack[JobFilter]
+    ) -> int:
+        """Lets the dead or delayed jobs run now that fit `tenant`, `id_prefix` and `error_contains`. Returns how many."""
+        request = wire.JobServiceRetryMatchingRequest(filter=write_filter("retry_all", filter))
+        return await self._change_all("RetryMatching", request, wire.JobServiceRetryMatchingResponse, state, group)
+
+    async def remove_all(self, state: JobState, *, group: str = GROUP, **filter: Unpack[JobFilter]) -> int:
+        """Deletes the jobs with this state that fit `tenant`, `id_prefix` and `error_contains`. Returns how many."""
+        request = wire.JobServiceRemoveMatchingRequest(filter=write_filter("remove_all", filter))
+        return await self._change_all("RemoveMatching", request, wire.JobServiceRemoveMatchingResponse, state, group)
 
     async def remove_schedule(self, name: str) -> bool:
         """Ends a recurring job. Returns whether there was one."""
@@ -198,12 +216,15 @@ class Queue(Generic[Data]):
         paused: bool | None = None,
         retention: Duration | None = None,
         groups: Iterable[str] = (),
+        max_running: int | None = None,
+        tenants: Tenants | None = None,
         **settings: Unpack[QueueSettings],
     ) -> None:
         """Stores these settings, which the defaults of workers then leave alone.
 
         `retention` keeps finished jobs until they are that old, for `seek`; 0 ends that. Missing `groups` are created
-        at the oldest job, and others stay.
+        at the oldest job, and others stay. `max_running` limits the running jobs of all workers together; 0 ends that.
+        `tenants` has the limits of each tenant that has none of its own.
         """
         stored = write_settings("configure", settings)
         if paused is not None:
@@ -211,9 +232,38 @@ class Queue(Generic[Data]):
         if retention is not None:
             stored.retention.FromMilliseconds(milliseconds(retention, "retention", 0.001 if retention else 0))
         stored.groups.extend(text_name(group, "a group") for group in names_of(groups, "a group"))
+        if max_running is not None:
+            stored.max_running = whole(max_running, "max_running", bits=32)
+        if tenants is not None:
+            stored.tenants.CopyFrom(write_limits("Tenants", tenants))
+        for name in filter(stored.HasField, ("max_running", "tenants")):
+            await self._link.require_version(TENANTS_VERSION, name)
         request = wire.JobServiceConfigureRequest(queue=self._text, settings=stored, partitions=self._locator.declared)
         await self._locator.ask("Configure", request, wire.JobServiceConfigureResponse)
         self._locator.is_unchecked = False
+
+    async def configure_tenant(
+        self, name: str, *, paused_for: Duration | None = None, reset: bool = False, **limits: Unpack[Tenants]
+    ) -> None:
+        """Gives one tenant limits in place of the queue's. The empty name stands for the jobs without a tenant.
+
+        `paused_for` pauses it for that time. `reset` forgets its earlier settings first.
+        """
+        settings = write_limits("configure_tenant", limits)
+        settings.reset = flag(reset, "reset")
+        if paused_for is not None:
+            settings.paused_for.FromMilliseconds(milliseconds(paused_for, "paused_for", 0.001))
+        request = wire.JobServiceConfigureTenantRequest(
+            queue=self._text, tenant=tenant_name(name), settings=settings, partitions=self._locator.declared
+        )
+        await self._link.require_version(TENANTS_VERSION, "configure_tenant")
+        await self._locator.ask("ConfigureTenant", request, wire.JobServiceConfigureTenantResponse)
+        self._locator.is_unchecked = False
+
+    def tenants(self, *, group: str = GROUP) -> AsyncIterator[TenantInfo]:
+        """Iterates over the tenants that have jobs or settings, in the order of their names."""
+        pages = self._pages_of_tenants(text_name(group, "group"))
+        return (tenant async for page in pages for tenant in page)
 
     async def seek(self, group: str, time: datetime | float) -> None:
         """Lets a group go on with the kept jobs that have arrived since `time`. A missing group is created."""
@@ -244,7 +294,7 @@ class Queue(Generic[Data]):
 
         For a job that has arrived or is running, use `remove`.
         """
-        if not re.fullmatch(rb"(later:)?\d+-\d+(@\d{1,9})?", name_of(entry_id, "entry_id")):
+        if not re.fullmatch(rb"(?s)(later:|tenant:.+:)?\d+-\d+(@\d{1,9})?", name_of(entry_id, "entry_id")):
             raise ValueError("cancel takes the ID that add has returned: use remove for an id, or remove_schedule")
         await self._locator.declare()
         is_later = entry_id.startswith(LATER)
@@ -312,7 +362,7 @@ class Queue(Generic[Data]):
 
     async def _run(self, adder: Adder, job: NewJob, number: int, wait: Duration) -> Any:
         await adder.add_one(job, number)
-        return await self.wait(str(job.id), wait)
+        return await self.wait(str(job.id), wait, tenant=job.tenant)
 
     async def _cancel(self, entry_id: str) -> bool:
         # XDEL needs fewer rights, takes any name, and finds nothing where the call refuses the ID of an earlier queue.
@@ -343,10 +393,11 @@ class Queue(Generic[Data]):
             request.timeout.FromMilliseconds(math.ceil(blocks * 1000))
             return await self._ask("Wait", request, wire.JobServiceWaitResponse, blocks=blocks)
 
-    def _pages_of(self, state: JobState, group: str, newest_first: bool) -> AsyncIterator[builtins.list[JobInfo]]:
-        if state not in STATES:
-            raise ValueError(f"state must be one of {', '.join(STATES)}, not {state!r}")
-        request = wire.JobServiceListRequest(queue=self._text, state=f"JOB_STATE_{state.upper()}")
+    def _pages_of(
+        self, state: JobState, group: str, newest_first: bool, filter: JobFilter
+    ) -> AsyncIterator[builtins.list[JobInfo]]:
+        fitting = write_filter("list", filter) if filter else None
+        request = wire.JobServiceListRequest(queue=self._text, state=_state_name(state), filter=fitting)
         if (group := text_name(group, "group")) != GROUP:
             request.group = group
         if flag(newest_first, "newest_first"):
@@ -354,22 +405,42 @@ class Queue(Generic[Data]):
         return self._pages(request)
 
     async def _pages(self, request: wire.JobServiceListRequest) -> AsyncIterator[builtins.list[JobInfo]]:
+        if request.HasField("filter"):
+            await self._link.require_version(TENANTS_VERSION, "a filter")
         if request.group or request.newest_first:
             what = f"the group {request.group!r}" if request.group else "newest_first"
             await self._link.require_version(_GROUPS_VERSION, what)
-        while True:
-            page = await self._ask("List", request, wire.JobServiceListResponse)
+        async for page in self._answers("List", request, wire.JobServiceListResponse):
             yield [read_job(job) for job in page.jobs]
+
+    async def _pages_of_tenants(self, group: str) -> AsyncIterator[builtins.list[TenantInfo]]:
+        request = wire.JobServiceListTenantsRequest(queue=self._text, group=group)
+        await self._link.require_version(TENANTS_VERSION, "tenants")
+        async for page in self._answers("ListTenants", request, wire.JobServiceListTenantsResponse):
+            yield [read_tenant(status) for status in page.tenants]
+
+    async def _change_all(self, method: str, request: Any, response: type[Message], state: JobState, group: str) -> int:
+        request.MergeFrom(type(request)(queue=self._text, state=_state_name(state), group=text_name(group, "group")))
+        await self._link.require_version(TENANTS_VERSION, "a filter")
+        return sum([page.count async for page in self._answers(method, request, response)])
+
+    async def _answers(self, method: str, request: Any, response: type[Message]) -> AsyncIterator[Any]:
+        """Asks for one page after the other."""
+        while True:
+            page: Any = await self._ask(method, request, response)
+            yield page
             if not page.next_page_token:
                 return
             request.page_token = page.next_page_token
 
-    async def _select(self, job: JobName, group: str | None) -> tuple[JobSelector, str | None]:
+    async def _select(self, job: JobName, group: str | None, tenant: str | None) -> tuple[JobSelector, str | None]:
         """Returns the group too, or None for `workers`."""
+        if tenant := tenant_of(job, tenant):
+            await self._link.require_version(TENANTS_VERSION, "tenant")
         if (group := group_of(job, group)) == GROUP:
-            return await selector_of(job, self._get), None
+            return await selector_of(job, tenant, self._get), None
         await self._link.require_version(_GROUPS_VERSION, f"the group {group!r}")
-        return await selector_of(job, functools.partial(self._get, group=group)), group
+        return await selector_of(job, tenant, functools.partial(self._get, group=group)), group
 
     async def _get(self, job: JobSelector, group: str | None = None) -> JobInfo | None:
         request = wire.JobServiceGetRequest(queue=self._text, job=job, group=group)
@@ -379,6 +450,12 @@ class Queue(Generic[Data]):
     async def _remove(self, job: JobSelector, group: str | None = None) -> bool:
         request = wire.JobServiceRemoveRequest(queue=self._text, job=job, group=group)
         return (await self._ask("Remove", request, wire.JobServiceRemoveResponse)).removed
+
+
+def _state_name(state: JobState) -> str:
+    if state not in STATES:
+        raise ValueError(f"state must be one of {', '.join(STATES)}, not {state!r}")
+    return f"JOB_STATE_{state.upper()}"
 
 
 def _refuse_random_id(options: dict[str, Any]) -> None:

@@ -40,6 +40,8 @@ class Added(_Pair):
 
     id: str | None = None
     """The `id` that it was given. It is no item of the tuple, which programs unpack as a pair."""
+    tenant: str | None = None
+    """The `tenant` that it was given, which is no item of the tuple."""
     replaced: bool = False
     """With `replace`: it has taken the place of a delayed job with its `id`. It is no item of the tuple either."""
 
@@ -69,6 +71,7 @@ class Addition(Entry):
     number: int
     prefix: str
     id: bytes | None
+    tenant: bytes | None = None
     spread_by: bytes | None
     siblings: _Order | None = None
     turn: int | None = None
@@ -111,6 +114,8 @@ class Addition(Entry):
         added = Added(entry_id + self.suffix, found == _DUPLICATE)
         if self.id is not None:
             added.id = decode(self.id)
+        if self.tenant:
+            added.tenant = self.tenant.decode()
         if found == _REPLACED:
             added.replaced = True
         if self.siblings and not added.duplicate:

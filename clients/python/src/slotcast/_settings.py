@@ -1,11 +1,11 @@
 """The options of `add`, `work` and `configure`, as nodes expect them."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import NamedTuple, TypedDict
 
-from ._arguments import Duration, milliseconds, name_of, whole
+from ._arguments import Duration, flag, milliseconds, name_of, whole
 from ._generated import job_pb2
 
 GROUP = "workers"
@@ -18,9 +18,10 @@ _INSTEAD = {
     ("job_id", "task_id"): "give id to add()",
     ("countdown", "delay_ms"): "give delay to add(), in seconds",
     ("partitions",): "give it to client.queue()",
-    ("retention", "groups"): "give it to configure()",
+    ("retention", "groups", "max_running", "tenants"): "give it to configure()",
     ("name", "job_name"): "jobs have no name, so use a queue for each kind of job, or put the kind into the data",
     ("middleware",): "give it to connect()",
+    ("paused_for", "reset"): "give it to configure_tenant()",
     ("eta",): "give at to add()",
     ("repeat", "cron"): "give every to add()",
     ("time_limit", "job_timeout", "timeout_ms"): "use timeout, in seconds",
@@ -58,6 +59,19 @@ class QueueSettings(TypedDict, total=False):
     """The time limit of jobs that have none of their own. None is no limit. A worker's applies to its group."""
 
 
+class Tenants(TypedDict, total=False):
+    """The limits of each tenant, or of one. Those that are left out stay as they are."""
+
+    concurrency: int
+    """How many of the tenant's jobs run at once. 0 is no limit, which is the default."""
+    rate: tuple[int, Duration] | None
+    """A `Rate` for its jobs, including retries. None is no limit, which is the default."""
+    weight: int
+    """Its share of the workers beside other busy tenants, from 1 to 1,000. 1 by default."""
+    paused: bool
+    """Workers get none of its jobs."""
+
+
 def refuse_options(function: str, names: Iterable[str]) -> None:
     for name in names:
         hint = next((f": {advice}" for others, advice in _INSTEAD.items() if name in others), "")
@@ -80,11 +94,7 @@ def write_settings(function: str, given: QueueSettings) -> job_pb2.QueueSettings
         settings.backoff.min.FromMilliseconds(first)
         settings.backoff.max.FromMilliseconds(longest)
     if "rate" in given:
-        settings.rate.SetInParent()
-    if (rate := given.get("rate")) is not None:
-        _check_pair(rate, "rate", "a number of jobs and a time")
-        settings.rate.count = whole(rate[0], "the jobs of rate", 1, bits=32)
-        settings.rate.period.FromMilliseconds(milliseconds(rate[1], "the time of rate", 0.001))
+        _write_rate(settings, given["rate"])
     if "keep_finished" in given:
         keep = given["keep_finished"]
         settings.keep_finished = -1 if keep == math.inf else whole(keep, "keep_finished")  # type: ignore[arg-type]
@@ -92,6 +102,30 @@ def write_settings(function: str, given: QueueSettings) -> job_pb2.QueueSettings
         limit = given["timeout"]
         settings.timeout.FromMilliseconds(0 if limit is None else milliseconds(limit, "timeout", 0.001))
     return settings
+
+
+def write_limits(function: str, given: Tenants) -> job_pb2.TenantSettings:
+    if not isinstance(given, Mapping):
+        raise TypeError(f"tenants must be a slotcast.Tenants, not {type(given).__name__}")
+    refuse_options(function, given.keys() - Tenants.__optional_keys__)
+    limits = job_pb2.TenantSettings()
+    if "concurrency" in given:
+        limits.concurrency = whole(given["concurrency"], "concurrency", bits=32)
+    if "rate" in given:
+        _write_rate(limits, given["rate"])
+    if "weight" in given:
+        limits.weight = whole(given["weight"], "weight", 1, bits=32)
+    if "paused" in given:
+        limits.paused = flag(given["paused"], "paused")
+    return limits
+
+
+def _write_rate(settings: job_pb2.QueueSettings | job_pb2.TenantSettings, rate: tuple[int, Duration] | None) -> None:
+    settings.rate.SetInParent()
+    if rate is not None:
+        _check_pair(rate, "rate", "a number of jobs and a time")
+        settings.rate.count = whole(rate[0], "the jobs of rate", 1, bits=32)
+        settings.rate.period.FromMilliseconds(milliseconds(rate[1], "the time of rate", 0.001))
 
 
 def arrival(

@@ -5,7 +5,7 @@ from typing import TypedDict
 
 from .._arguments import Duration, flag, milliseconds, name_of
 
-OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace","id-request"])
+OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","id-request"])
 FURTHER_FIELDS_MAX = 64
 # For each field: the key and the type of its option in JSON.
 OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
@@ -15,6 +15,7 @@ OPTION_OF_FIELD: dict[str, tuple[str, type]] = {
     'keep-result': ('keepResult', bool),
     'id-unique': ('unique', str),
     'id-replace': ('replace', bool),
+    '@tenant': ('tenant', str),
 }
 
 
@@ -32,6 +33,8 @@ class EntryOptions:
     'With the value `unfinished`, the `id` is taken only while its job is delayed, waiting or running.'
     replace: bool = False
     'Replaces the delayed job with this `id`, or else adds a new one. The `id` is then the default `order`.'
+    tenant: str | None = None
+    'Whose job it is, in at most 64 bytes. Tenants take turns, and each has its own ids and orders.'
 
 
 class RunKeywords(TypedDict, total=False):
@@ -40,6 +43,7 @@ class RunKeywords(TypedDict, total=False):
     timeout: Duration | None
     unique: str | None
     replace: bool
+    tenant: str | None
 
 
 class EntryKeywords(RunKeywords, total=False):
@@ -65,6 +69,8 @@ def write_options(job: EntryOptions, fields: list[bytes]) -> None:
         if not job.id:
             raise ValueError('replace needs an id')
         fields += b'id-replace', b"1"
+    if job.tenant is not None:
+        fields += b'@tenant', name_of(job.tenant, "tenant")
 
 
 def version_needed(job: EntryOptions) -> tuple[int, str] | None:
@@ -72,4 +78,6 @@ def version_needed(job: EntryOptions) -> tuple[int, str] | None:
         return 16, 'unique'
     if job.replace:
         return 16, 'replace'
+    if job.tenant:
+        return 16, 'tenant'
     return None

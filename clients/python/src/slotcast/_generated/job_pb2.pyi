@@ -26,7 +26,7 @@ JOB_STATE_DONE: JobState
 JOB_STATE_DEAD: JobState
 
 class Job(_message.Message):
-    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule", "failure", "attempts", "group")
+    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule", "failure", "attempts", "group", "tenant")
     ID_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -46,6 +46,7 @@ class Job(_message.Message):
     FAILURE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
     id: str
     entry: str
     state: JobState
@@ -65,7 +66,8 @@ class Job(_message.Message):
     failure: JobFailure
     attempts: _containers.RepeatedCompositeFieldContainer[JobAttempt]
     group: str
-    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ...) -> None: ...
+    tenant: str
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobFailure(_message.Message):
     __slots__ = ("type", "message", "stack", "causes", "truncated")
@@ -104,17 +106,29 @@ class JobAttempt(_message.Message):
     def __init__(self, worker: _Optional[str] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class JobSelector(_message.Message):
-    __slots__ = ("id", "entry", "schedule")
+    __slots__ = ("id", "entry", "schedule", "tenant")
     ID_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     SCHEDULE_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
     id: str
     entry: str
     schedule: str
-    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., schedule: _Optional[str] = ...) -> None: ...
+    tenant: str
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., schedule: _Optional[str] = ..., tenant: _Optional[str] = ...) -> None: ...
+
+class JobFilter(_message.Message):
+    __slots__ = ("tenant", "id_prefix", "error_contains")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    ID_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    ERROR_CONTAINS_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    id_prefix: str
+    error_contains: str
+    def __init__(self, tenant: _Optional[str] = ..., id_prefix: _Optional[str] = ..., error_contains: _Optional[str] = ...) -> None: ...
 
 class NewJob(_message.Message):
-    __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields", "unique", "replace")
+    __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields", "unique", "replace", "tenant")
     DATA_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     ORDER_FIELD_NUMBER: _ClassVar[int]
@@ -127,6 +141,7 @@ class NewJob(_message.Message):
     FIELDS_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_FIELD_NUMBER: _ClassVar[int]
     REPLACE_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     id: str
     order: str
@@ -139,10 +154,11 @@ class NewJob(_message.Message):
     fields: _containers.RepeatedCompositeFieldContainer[_stream_pb2.Field]
     unique: str
     replace: bool
-    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., unique: _Optional[str] = ..., replace: bool = ...) -> None: ...
+    tenant: str
+    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., unique: _Optional[str] = ..., replace: bool = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
-    __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused", "retention", "groups")
+    __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused", "retention", "groups", "max_running", "tenants")
     LEASE_FIELD_NUMBER: _ClassVar[int]
     MAX_DELIVERIES_FIELD_NUMBER: _ClassVar[int]
     BACKOFF_FIELD_NUMBER: _ClassVar[int]
@@ -152,6 +168,8 @@ class QueueSettings(_message.Message):
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     RETENTION_FIELD_NUMBER: _ClassVar[int]
     GROUPS_FIELD_NUMBER: _ClassVar[int]
+    MAX_RUNNING_FIELD_NUMBER: _ClassVar[int]
+    TENANTS_FIELD_NUMBER: _ClassVar[int]
     lease: _duration_pb2.Duration
     max_deliveries: int
     backoff: _delivery_pb2.Backoff
@@ -161,7 +179,41 @@ class QueueSettings(_message.Message):
     paused: bool
     retention: _duration_pb2.Duration
     groups: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ..., retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., groups: _Optional[_Iterable[str]] = ...) -> None: ...
+    max_running: int
+    tenants: TenantSettings
+    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ..., retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., groups: _Optional[_Iterable[str]] = ..., max_running: _Optional[int] = ..., tenants: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
+
+class TenantSettings(_message.Message):
+    __slots__ = ("concurrency", "rate", "weight", "paused", "paused_for", "reset")
+    CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
+    RATE_FIELD_NUMBER: _ClassVar[int]
+    WEIGHT_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FOR_FIELD_NUMBER: _ClassVar[int]
+    RESET_FIELD_NUMBER: _ClassVar[int]
+    concurrency: int
+    rate: _delivery_pb2.Rate
+    weight: int
+    paused: bool
+    paused_for: _duration_pb2.Duration
+    reset: bool
+    def __init__(self, concurrency: _Optional[int] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., weight: _Optional[int] = ..., paused: bool = ..., paused_for: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reset: bool = ...) -> None: ...
+
+class TenantStatus(_message.Message):
+    __slots__ = ("name", "waiting", "running", "dead", "oldest_wait", "settings")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    OLDEST_WAIT_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    waiting: int
+    running: int
+    dead: int
+    oldest_wait: _duration_pb2.Duration
+    settings: TenantSettings
+    def __init__(self, name: _Optional[str] = ..., waiting: _Optional[int] = ..., running: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
 
 class JobCounts(_message.Message):
     __slots__ = ("delayed", "waiting", "running", "done", "dead", "schedules")

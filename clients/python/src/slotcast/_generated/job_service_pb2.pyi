@@ -64,14 +64,16 @@ class JobServiceGetResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[_job_pb2.Job, _Mapping]] = ...) -> None: ...
 
 class JobServiceWaitRequest(_message.Message):
-    __slots__ = ("queue", "id", "timeout")
+    __slots__ = ("queue", "id", "timeout", "tenant")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
     queue: str
     id: str
     timeout: _duration_pb2.Duration
-    def __init__(self, queue: _Optional[str] = ..., id: _Optional[str] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    tenant: str
+    def __init__(self, queue: _Optional[str] = ..., id: _Optional[str] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobServiceWaitResponse(_message.Message):
     __slots__ = ("job",)
@@ -80,7 +82,7 @@ class JobServiceWaitResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[_job_pb2.Job, _Mapping]] = ...) -> None: ...
 
 class JobServiceListRequest(_message.Message):
-    __slots__ = ("queue", "state", "schedules", "page_size", "page_token", "allow_partial", "group", "newest_first")
+    __slots__ = ("queue", "state", "schedules", "page_size", "page_token", "allow_partial", "group", "newest_first", "filter")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
@@ -89,6 +91,7 @@ class JobServiceListRequest(_message.Message):
     ALLOW_PARTIAL_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     NEWEST_FIRST_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: _job_pb2.JobState
     schedules: bool
@@ -97,7 +100,8 @@ class JobServiceListRequest(_message.Message):
     allow_partial: bool
     group: str
     newest_first: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: bool = ..., group: _Optional[str] = ..., newest_first: bool = ...) -> None: ...
+    filter: _job_pb2.JobFilter
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: bool = ..., group: _Optional[str] = ..., newest_first: bool = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ...) -> None: ...
 
 class JobServiceListResponse(_message.Message):
     __slots__ = ("jobs", "next_page_token", "missing")
@@ -164,6 +168,86 @@ class JobServiceConfigureRequest(_message.Message):
 class JobServiceConfigureResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
+
+class JobServiceConfigureTenantRequest(_message.Message):
+    __slots__ = ("queue", "tenant", "settings", "partitions")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    tenant: str
+    settings: _job_pb2.TenantSettings
+    partitions: int
+    def __init__(self, queue: _Optional[str] = ..., tenant: _Optional[str] = ..., settings: _Optional[_Union[_job_pb2.TenantSettings, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
+
+class JobServiceConfigureTenantResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class JobServiceListTenantsRequest(_message.Message):
+    __slots__ = ("queue", "page_size", "page_token", "group")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    page_size: int
+    page_token: str
+    group: str
+    def __init__(self, queue: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
+
+class JobServiceListTenantsResponse(_message.Message):
+    __slots__ = ("tenants", "next_page_token")
+    TENANTS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    tenants: _containers.RepeatedCompositeFieldContainer[_job_pb2.TenantStatus]
+    next_page_token: str
+    def __init__(self, tenants: _Optional[_Iterable[_Union[_job_pb2.TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceRetryMatchingRequest(_message.Message):
+    __slots__ = ("queue", "state", "filter", "group", "page_token")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    state: _job_pb2.JobState
+    filter: _job_pb2.JobFilter
+    group: str
+    page_token: str
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ..., group: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceRetryMatchingResponse(_message.Message):
+    __slots__ = ("count", "next_page_token")
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    next_page_token: str
+    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceRemoveMatchingRequest(_message.Message):
+    __slots__ = ("queue", "state", "filter", "group", "page_token")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    state: _job_pb2.JobState
+    filter: _job_pb2.JobFilter
+    group: str
+    page_token: str
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ..., group: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class JobServiceRemoveMatchingResponse(_message.Message):
+    __slots__ = ("count", "next_page_token")
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    next_page_token: str
+    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
 
 class JobServiceDescribeRequest(_message.Message):
     __slots__ = ("queue", "allow_partial")

@@ -121,7 +121,7 @@ class JobServiceWorkResponse(_message.Message):
     def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
-    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first")
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
@@ -133,6 +133,7 @@ class LeasedJob(_message.Message):
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     SERIES_FIELD_NUMBER: _ClassVar[int]
     FIRST_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
     token: str
     queue: str
     entry: str
@@ -144,7 +145,8 @@ class LeasedJob(_message.Message):
     timeout: _duration_pb2.Duration
     series: _stream_pb2.PackedFields
     first: int
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ...) -> None: ...
+    tenant: str
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")

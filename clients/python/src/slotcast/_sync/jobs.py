@@ -9,19 +9,20 @@ from dataclasses import dataclass
 from typing import Any, Unpack
 
 from .. import _queue, _worker
-from .._arguments import Duration, check_callable
+from .._arguments import Duration, check_callable, text_name
 from .._attempt import Attempt, released
 from .._errors import UnrecoverableError, is_retry_later, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
-from .._job_info import JobInfo, JobState
+from .._job_info import JobInfo, JobState, TenantInfo
 from .._new_job import AddKeywords, NewJob, check_keywords
 from .._outbox import TABLE, Transaction
 from .._process import end_if_child
 from .._router import Added
 from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
+from .._tenants import JobFilter
 from .loop import Closing, Face, Rooted, background_loop, blocking, call, like
 from .threads import Threads
 
@@ -59,8 +60,11 @@ class Queue(Face[_queue.Queue[Data]]):
     schedules = blocking(_queue.Queue[Any].schedules)
     retry = blocking(_queue.Queue[Any].retry)
     remove = blocking(_queue.Queue[Any].remove)
+    retry_all = blocking(_queue.Queue[Any].retry_all)
+    remove_all = blocking(_queue.Queue[Any].remove_all)
     remove_schedule = blocking(_queue.Queue[Any].remove_schedule)
     configure = blocking(_queue.Queue[Any].configure)
+    configure_tenant = blocking(_queue.Queue[Any].configure_tenant)
     seek = blocking(_queue.Queue[Any].seek)
     delete = blocking(_queue.Queue[Any].delete)
     delete_group = blocking(_queue.Queue[Any].delete_group)
@@ -96,7 +100,7 @@ class Queue(Face[_queue.Queue[Data]]):
         job, adder = self._core._begin_run(data, misplaced, wait, options)
         with adder:
             call(adder.store, adder.prepare(job))
-        return call(self._core.wait, job.id, wait)
+        return call(self._core.wait, job.id, wait, tenant=job.tenant)
 
     def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
@@ -112,13 +116,21 @@ class Queue(Face[_queue.Queue[Data]]):
             call(adder.flush)
         return adder.added
 
-    def list(self, state: JobState, *, group: str = GROUP, newest_first: bool = False) -> Iterator[JobInfo]:
+    def list(
+        self, state: JobState, *, group: str = GROUP, newest_first: bool = False, **filter: Unpack[JobFilter]
+    ) -> Iterator[JobInfo]:
         """Iterates over the jobs with this state. Of those that are done, only jobs with an `id` are known.
 
-        With `newest_first`, dead or done jobs come in the reverse order of their end.
+        With `newest_first`, dead or done jobs come in the reverse order of their end. `tenant`, `id_prefix` and
+        `error_contains` leave out the jobs that do not fit.
         """
-        pages = self._core._pages_of(state, group, newest_first)
+        pages = self._core._pages_of(state, group, newest_first, filter)
         return (job for page in iter(lambda: call(anext, pages, None), None) for job in page)
+
+    def tenants(self, *, group: str = GROUP) -> Iterator[TenantInfo]:
+        """Iterates over the tenants that have jobs or settings, in the order of their names."""
+        pages = self._core._pages_of_tenants(text_name(group, "group"))
+        return (tenant for page in iter(lambda: call(anext, pages, None), None) for tenant in page)
 
     def work(
         self,

@@ -62,22 +62,36 @@ class AioTestJob(_job.Job[Data], _Recording[Data]):
 
 
 def job(
-    data: Data, *, id: str = _ENTRY_ID, queue: str = "test", delivery: int = 1, context: object = None
+    data: Data,
+    *,
+    id: str = _ENTRY_ID,
+    queue: str = "test",
+    delivery: int = 1,
+    context: object = None,
+    tenant: str | None = None,
 ) -> TestJob[Data]:
     """A job for a handler that runs in a thread. It gets `data` as it is, so pass what the validator would return."""
-    _check(id, queue, delivery)
-    return TestJob(data, id, _ENTRY_ID, delivery, context, threading.Event(), queue=queue)
+    _check(id, queue, delivery, tenant)
+    return TestJob(data, id, _ENTRY_ID, delivery, context, threading.Event(), queue=queue, tenant=tenant)
 
 
 def aio_job(
-    data: Data, *, id: str = _ENTRY_ID, queue: str = "test", delivery: int = 1, context: object = None
+    data: Data,
+    *,
+    id: str = _ENTRY_ID,
+    queue: str = "test",
+    delivery: int = 1,
+    context: object = None,
+    tenant: str | None = None,
 ) -> AioTestJob[Data]:
     """Like `job`, for a handler of `slotcast.aio`."""
-    _check(id, queue, delivery)
-    return AioTestJob(data, id, _ENTRY_ID, delivery, context, asyncio.Event(), queue=queue)
+    _check(id, queue, delivery, tenant)
+    return AioTestJob(data, id, _ENTRY_ID, delivery, context, asyncio.Event(), queue=queue, tenant=tenant)
 
 
-def _check(id: str, queue: str, delivery: int) -> None:
+def _check(id: str, queue: str, delivery: int, tenant: str | None) -> None:
+    if tenant is not None:
+        text_name(tenant, "tenant")
     text_name(id, "id")
     text_name(queue, "queue")
     whole(delivery, "delivery", 1)

@@ -1,0 +1,40 @@
+"""The names of tenants, and the filters that choose jobs."""
+
+from typing import TypedDict
+
+from ._arguments import text_name
+from ._generated import job_pb2
+from ._settings import refuse_options
+
+TENANTS_VERSION = 16
+_BYTES_MAX = 64
+
+
+class JobFilter(TypedDict, total=False):
+    """A job must fit all parts that are given."""
+
+    tenant: str
+    """The empty name stands for the jobs without a tenant."""
+    id_prefix: str
+    error_contains: str
+    """A part of the reason of the job's last failure."""
+
+
+def tenant_name(name: str) -> str:
+    """The cluster checks a name too, but the row of a transaction only after its commit."""
+    if name != "" and len((name := text_name(name, "tenant")).encode()) > _BYTES_MAX:
+        raise ValueError(f"the name of a tenant has at most {_BYTES_MAX} bytes")
+    return name
+
+
+def write_filter(function: str, given: JobFilter) -> job_pb2.JobFilter:
+    """It refuses None, since a part that is None by mistake would choose the jobs of all tenants."""
+    refuse_options(function, given.keys() - JobFilter.__optional_keys__)
+    message = job_pb2.JobFilter()
+    if "tenant" in given:
+        message.tenant = tenant_name(given["tenant"])
+    if "id_prefix" in given:
+        message.id_prefix = text_name(given["id_prefix"], "id_prefix")
+    if "error_contains" in given:
+        message.error_contains = text_name(given["error_contains"], "error_contains")
+    return message
