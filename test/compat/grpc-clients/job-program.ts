@@ -1,13 +1,15 @@
 // A program that adds jobs and runs workers with one of the clients. It reads orders `{do, queue, ...}` and prints
 // events `{event, ...}`, as lines of JSON. Times are in milliseconds, and an option that is left out is not passed on.
 //
-//   JOB      data, id, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
+//   JOB      data, id, tenant, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
 //   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs.
 //            A rate of null and a timeoutMs of 0 are passed on as "no limit", and a keepFinished of 0 is passed on too
 //   STORED   SETTINGS, paused, retentionMs (0: none), groups (a list)
+//   LIMITS   concurrency (0: none), rate {count, perMs} or null, weight, paused
+//   FILTER   tenant, idPrefix, errorContains. A tenant of '' is passed on
 //   COUNTS   delayed, waiting, running, done, dead, schedules
-//   STATUS   id, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt, endedAt as
-//            Unix times. What a job lacks is left out, null, '' or 0
+//   STATUS   id, tenant, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt,
+//            endedAt as Unix times. What a job lacks is left out, null, '' or 0
 //
 // Each order makes a new handle of its queue, with `partitions` and `rememberIdsMs` if it has those.
 //
@@ -23,14 +25,24 @@
 //   run             data, waitMs          the result
 //   wait            id, waitMs            the result, or null
 //   get             id                    STATUS, or null
-//   list            state                 [STATUS], of all pages
+//   list            state, FILTER         [STATUS], of all pages
+//   retryAll,       state, FILTER         how many
+//   removeAll
 //   retry, remove   id                    true or false
 //   retry, remove   state                 the same, for the first job of that list
 //   get, wait,      added                 the same, for the object at this index of what the last `addMany` of `queue`
 //   retry, remove                         has returned. A library that takes only texts gets the job's id or entry
+//   run, wait, get, tenant                the same, for a job of that tenant. With `added`, the job has its own tenant
+//   retry, remove
 //   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
 //   removeSchedule  name                  true or false
 //   configure       STORED                anything
+//   configure       maxRunning,           anything
+//                   tenants: LIMITS
+//   configureTenant name, LIMITS,         anything
+//                   pausedForMs, reset
+//   limits                                {maxRunning (0: none), tenants: LIMITS}, from `describe`
+//   tenants                               [{name, waiting, running, dead, oldestWaitMs, settings: LIMITS}], of all pages
 //   describe                              {counts: COUNTS, settings: STORED or null, partitions: [{key, counts}]}
 //   deadLetters                           [{data, reason}]
 //   deadIds         count, after          the IDs of those dead letters
@@ -41,8 +53,8 @@
 //   deleteGroup     group                 true or false
 //   close           timeoutMs             anything, once the last worker of `queue` has closed
 //
-// The handler tells `started {queue, id, entryId, delivery, data, traceparent}`, with the job's own queue. Then it follows
-// these fields of the job's data, in this order:
+// The handler tells `started {queue, id, tenant, entryId, delivery, data, traceparent}`, with the job's own queue. Then it
+// follows these fields of the job's data, in this order:
 //
 //   progress      reports it
 //   blockMs       keeps its thread or event loop busy

@@ -63,7 +63,11 @@ def answering(order: Order) -> Iterator[Callable[[object], None]]:
         with telling_failure(tag=tag):
             yield lambda entry_id: tell("added", tag=tag, entryId=entry_id)
         return
-    show: Callable[[Any], object] = (lambda dead: [each.id for each in dead]) if order["do"] == "deadIds" else plain
+    views: dict[str, Callable[[Any], object]] = {
+        "deadIds": lambda dead: [each.id for each in dead],
+        "limits": lambda info: {"maxRunning": info.max_running, "tenants": plain_limits(info.tenants)},
+    }
+    show = views.get(order["do"], plain)
 
     def answer(value: Any) -> None:
         if order["do"] == "addMany":
@@ -95,10 +99,18 @@ def plain(value: object) -> object:
         case slotcast.JobInfo():
             rule = round(value.rule * 1000) if isinstance(value.rule, float) else value.rule
             return {"name": value.schedule, "rule": rule, "data": value.data, "dueAt": plain(value.due_at)}
+        case slotcast.TenantInfo():
+            counts = {name: getattr(value, name) for name in ("name", "waiting", "running", "dead")}
+            waited = value.oldest_wait and value.oldest_wait * 1000
+            return {**counts, "oldestWaitMs": waited, "settings": plain_limits(value.settings)}
         case slotcast.QueueInfo():
             settings = value.settings and plain_settings(value.settings, value)
             return {"counts": value.counts, "settings": settings, "partitions": list(map(vars, value.partitions))}
     return value
+
+
+def plain_limits(limits: Any) -> object:
+    return {**limits, "rate": (rate := limits["rate"]) and {"count": rate.jobs, "perMs": rate.per * 1000}}
 
 
 def plain_settings(settings: Any, info: slotcast.QueueInfo) -> object:
@@ -141,10 +153,16 @@ def options_of(order: Order) -> dict[str, Any]:
     names = {name: name for name in ("id", "order", "concurrency", "paused", "group", "groups", "count", "after")}
     names |= {"skipIfWaiting": "skip_if_waiting", "keepResult": "keep_result"}
     names |= {"maxDeliveries": "max_deliveries", "keepFinished": "keep_finished"}
+    names |= {"tenant": "tenant", "weight": "weight", "reset": "reset", "maxRunning": "max_running"}
+    names |= {"idPrefix": "id_prefix", "errorContains": "error_contains"}
     options = {ours: order[theirs] for theirs, ours in names.items() if theirs in order}
     for name in ("delay", "timeout", "lease", "wait", "retention"):
         if f"{name}Ms" in order:
             options[name] = order[f"{name}Ms"] / 1000
+    if "pausedForMs" in order:
+        options["paused_for"] = order["pausedForMs"] / 1000
+    if "tenants" in order:
+        options["tenants"] = options_of(order["tenants"])
     if every := order.get("every"):
         rule = every["rule"]
         options["every"] = slotcast.Every(every["name"], rule if isinstance(rule, str) else rule / 1000)
@@ -164,7 +182,7 @@ def handle_options(order: Order) -> dict[str, Any]:
 
 def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, listed: list[slotcast.JobInfo]) -> Any:
     """With asyncio, the result is to be awaited."""
-    options = options_of(order)
+    options, tenant = options_of(order), order.get("tenant")
 
     def chosen() -> Any:
         return last_added[jobs.name][order["added"]] if "added" in order else order.get("id") or listed[0]
@@ -173,10 +191,14 @@ def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, list
         "add": lambda: jobs.add(order["data"], **options),
         "addMany": lambda: jobs.add_many(slotcast.NewJob(job["data"], **options_of(job)) for job in order["jobs"]),
         "run": lambda: jobs.run(order["data"], **options),
-        "wait": lambda: jobs.wait(chosen(), options.get("wait")),
-        "get": lambda: jobs.get(chosen()),
-        "retry": lambda: jobs.retry(chosen()),
-        "remove": lambda: jobs.remove(chosen()),
+        "wait": lambda: jobs.wait(chosen(), options.get("wait"), tenant=tenant),
+        "get": lambda: jobs.get(chosen(), tenant=tenant),
+        "retry": lambda: jobs.retry(chosen(), tenant=tenant),
+        "remove": lambda: jobs.remove(chosen(), tenant=tenant),
+        "retryAll": lambda: jobs.retry_all(order["state"], **options),
+        "removeAll": lambda: jobs.remove_all(order["state"], **options),
+        "configureTenant": lambda: jobs.configure_tenant(order["name"], **options),
+        "limits": jobs.describe,
         "schedules": jobs.schedules,
         "removeSchedule": lambda: jobs.remove_schedule(order["name"]),
         "configure": lambda: jobs.configure(**options),
@@ -193,6 +215,15 @@ def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, list
     return calls[order["do"]]()
 
 
+def listing(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order) -> Any:
+    """The iterator that the order needs, if any."""
+    if order["do"] == "tenants":
+        return jobs.tenants()
+    if "state" in order and not order["do"].endswith("All"):
+        return jobs.list(order["state"], **options_of(order))
+    return None
+
+
 def start(client: slotcast.Client | slotcast.aio.Client, order: Order, handle: Callable[[Any], Any]) -> Any:
     name, options = order["queue"], options_of(order)
     if "queues" in order:
@@ -204,7 +235,7 @@ def start(client: slotcast.Client | slotcast.aio.Client, order: Order, handle: C
 
 def begin(job: AnyJob) -> Order:
     """Returns what the handler is to do."""
-    about = {"queue": job.queue, "id": job.id, "entryId": job.entry_id}
+    about = {"queue": job.queue, "id": job.id, "tenant": job.tenant, "entryId": job.entry_id}
     tell("started", **about, delivery=job.delivery, data=job.data, traceparent=job.context)
     return job.data if isinstance(job.data, dict) else {}
 
@@ -235,8 +266,8 @@ def with_threads(addresses: str) -> None:
     def serve(order: Order) -> None:
         with answering(order) as answer:
             jobs = client.queue(order["queue"], **handle_options(order))
-            listed = list(jobs.list(order["state"])) if "state" in order else []
-            answer(listed if order["do"] == "list" else call(jobs, order, listed))
+            listed = list(listing(jobs, order) or ())
+            answer(listed if order["do"] in ("list", "tenants") else call(jobs, order, listed))
 
     def handle(job: slotcast.Job[Any]) -> object:
         plan = begin(job)
@@ -262,8 +293,8 @@ async def with_asyncio(addresses: str) -> None:
     async def serve(order: Order) -> None:
         with answering(order) as answer:
             jobs = client.queue(order["queue"], **handle_options(order))
-            listed = [job async for job in jobs.list(order["state"])] if "state" in order else []
-            answer(listed if order["do"] == "list" else await call(jobs, order, listed))
+            listed = [each async for each in found] if (found := listing(jobs, order)) else []
+            answer(listed if order["do"] in ("list", "tenants") else await call(jobs, order, listed))
 
     async def handle(job: slotcast.aio.Job[Any]) -> object:
         plan = begin(job)

@@ -29,8 +29,8 @@ function add({ tag, queue, partitions, rememberIdsMs, data, traceparent, ...opti
 }
 
 async function handle(job) {
-  const { queue, id, entryId, delivery, data, context, signal } = job
-  tell('started', { queue, id, entryId, delivery, data, traceparent: context })
+  const { queue, id, tenant, entryId, delivery, data, context, signal } = job
+  tell('started', { queue, id, tenant, entryId, delivery, data, traceparent: context })
   if (data?.progress) await job.progress(data.progress)
   if (data?.blockMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blockMs)
   if (data?.hangMs) await sleep(data.hangMs)
@@ -58,6 +58,10 @@ function work({ queue, queues, partitions, ...options }) {
 const flat = status => status && { ...status, ...status.times }
 const chosen = async (queue, { id, added, state }) =>
   id ?? lastAdded.get(queue.name)?.[added] ?? (await queue.list(state).next()).value
+const onJob =
+  verb =>
+  async (queue, { tenant, ...which }) =>
+    queue[verb](await chosen(queue, which), tenant === undefined ? {} : { tenant })
 
 const CALLS = {
   addMany: async (queue, { jobs }) => {
@@ -68,14 +72,26 @@ const CALLS = {
   run: (queue, { data, ...options }) => queue.run(data, options),
   wait: async (queue, { id, added, ...options }) =>
     queue.wait(await chosen(queue, { id, added }), options),
-  get: async (queue, which) => flat(await queue.get(await chosen(queue, which))),
-  list: (queue, { state }) => Array.fromAsync(queue.list(state), flat),
-  retry: async (queue, which) => queue.retry(await chosen(queue, which)),
-  remove: async (queue, which) => queue.remove(await chosen(queue, which)),
+  get: async (queue, which) => flat(await onJob('get')(queue, which)),
+  list: (queue, { state, ...filter }) => Array.fromAsync(queue.list(state, filter), flat),
+  retryAll: (queue, { state, ...filter }) => queue.retryAll(state, filter),
+  removeAll: (queue, { state, ...filter }) => queue.removeAll(state, filter),
+  retry: onJob('retry'),
+  remove: onJob('remove'),
   schedules: queue => queue.schedules(),
   removeSchedule: (queue, { name }) => queue.removeSchedule(name),
   configure: (queue, settings) => queue.configure(settings),
-  describe: async queue => ({ ...(await queue.describe()), deadOfGroups: undefined }),
+  configureTenant: (queue, { name, ...settings }) => queue.configureTenant(name, settings),
+  limits: async queue => {
+    const { maxRunning, tenants } = (await queue.describe()).settings
+    return { maxRunning, tenants }
+  },
+  tenants: queue => Array.fromAsync(queue.tenants()),
+  describe: async queue => {
+    const { settings, ...rest } = await queue.describe()
+    const stored = settings && { ...settings, maxRunning: undefined, tenants: undefined }
+    return { ...rest, settings: stored, deadOfGroups: undefined }
+  },
   deadLetters: async queue =>
     (await queue.deadLetters()).map(({ data, reason }) => ({ data, reason })),
   deadIds: async (queue, options) => (await queue.deadLetters(options)).map(({ id }) => id),
