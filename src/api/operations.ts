@@ -92,6 +92,7 @@ export const OPERATIONS = {
 
   getJobQueue: { params: key, query: jobs.QueueQuery, response: jobs.JobQueue },
   configureJobQueue: { params: key, body: jobs.QueueChange, response: Empty },
+  configureTenant: { params: key, body: jobs.TenantChange, response: Empty },
   deleteJobQueue: { params: key, response: Deleted },
   retryDeadJobs: {
     params: key,

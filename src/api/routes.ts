@@ -50,6 +50,7 @@ export const ROUTES = {
 
   getJobQueue: route('GET', `${STREAM}/queue`, 'Returns the counts of jobs by state, and the settings of their queue'),
   configureJobQueue: route('PATCH', `${STREAM}/queue`, 'Creates a queue, and stores settings that the defaults of workers leave alone'),
+  configureTenant: route('PATCH', `${STREAM}/queue/tenants`, 'Gives one tenant limits of its own, from cluster version 16 on'),
   deleteJobQueue: route('DELETE', `${STREAM}/queue`, 'Deletes a queue with its partitions, jobs, dead letters and ids'),
   retryDeadJobs: route('POST', `${STREAM}/queue/retry`, 'Retries dead jobs in steps, each job at most once, from cluster version 15 on'),
   shortenJobIds: route('POST', `${STREAM}/queue/shorten`, 'Shortens the time of the ids and results that a queue has now, from cluster version 16 on'),

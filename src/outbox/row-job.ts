@@ -71,7 +71,7 @@ export function jobOf(
   const { columns } = row
   if (typeof columns === 'string') throw new UsageError(columns)
   const { queue, json, id, order } = columns
-  const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, ...others } =
+  const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, tenant, ...others } =
     optionsOf(columns)
   for (const count of [partitions, hadPartitions])
     if (count !== undefined) checkPartitions(queue, count)
@@ -82,6 +82,7 @@ export function jobOf(
     ...(others.every === undefined && { id }),
     // Many frameworks write an empty text where they mean none.
     ...(order && { order }),
+    ...(tenant !== undefined && tenant !== '' && { tenant }),
     ...(at !== null && { at }),
   }
   const job = prepare(

@@ -35,6 +35,22 @@ test('at version 15 an id is a string, and a request with a new option adds noth
   assert.deepEqual(site.redis('KEYS {q}:id:*'), ['{q}:id:a'])
 })
 
+test('at version 15 every call with a tenant or its limits is refused, and changes nothing', () => {
+  const site = siteBeforeTheTable('tenants at version 15')
+  const job = { by: 'id', name: 'a', id: 'a', tenant: 't' }
+  const outcomes = [
+    ...[false, true].map(isBatch => site.put([{}, { tenant: 't' }], { producer, isBatch })),
+    ...['get', 'wait', 'retry', 'remove', 'cancel'].map(method => site.call(method, job)),
+    ...[{ maxRunning: 0 }, { tenants: {} }].flatMap(settings =>
+      [undefined, 4].map(partitions => site.call('configure', { settings, partitions })),
+    ),
+    ...['t', ''].map(tenant => site.call('configureTenant', { tenant, settings: { weight: 2 } })),
+  ]
+  assert.deepEqual(new Set(outcomes.map(reasonOf)), new Set(['NOT_UPGRADED']))
+  assert.equal(site.redis('DBSIZE'), 0)
+  assert.equal(site.on('get', 'tenant:t:1-0'), null)
+})
+
 function upgrade(site: Site): void {
   const { cluster } = site
   for (const node of cluster.nodes) {

@@ -44,6 +44,15 @@ export class Site extends Scenario {
     return worker.jobs[count - 1]
   }
 
+  get leaders() {
+    const replicas = this.cluster.machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
+    return replicas.filter(({ isLeader, shard }) => isLeader && shard > 0)
+  }
+
+  get entryCount() {
+    return this.leaders.reduce((sum, { applied }) => sum + applied, 0)
+  }
+
   redis(line) {
     return new RedisClient(this, this.leader()).ask(line)
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { done } from './job-callers.ts'
+import { done, SimWorker } from './job-callers.ts'
 import { Site } from './job-site.ts'
 
 const SETTINGS = { leaseMs: 400, maxDeliveries: 2, backoffMs: [0, 0] }
@@ -79,3 +79,51 @@ test('a worker reads a queue again once another has taken its last attempt', () 
   site.nth(worker, 2)
   assert.deepEqual([running(), waits()], [['long', 'behind'], []])
 })
+
+/** The job `poison` of the tenant `x` awaits its last attempt in `bulk`, where `y` and `z` have many jobs too. */
+function amongTenants(name, limits = {}) {
+  const site = new Site(name)
+  const queues = ['bulk', 'other']
+  for (const queue of queues) site.call('configure', { queue, settings: SETTINGS })
+  const configure = (tenant, settings) =>
+    site.call('configureTenant', { queue: 'bulk', tenant, settings })
+  const crashed = site.worker({ queues })
+  site.put([{ tenant: 'x', data: 'poison' }], { queue: 'bulk' })
+  site.nth(crashed, 1)
+  configure('x', limits)
+  for (const tenant of ['y', 'z']) {
+    configure(tenant, { concurrency: 2 })
+    site.put(Array(400).fill({ tenant }), { queue: 'bulk' })
+  }
+  site.put(Array(400).fill({}), { queue: 'other' })
+  const worker = new SimWorker(site.cluster, { queues, concurrency: 10 }, () => site.at)
+  worker.onJob = job => {
+    const ms = job.queue === 'bulk' ? 200 + (worker.jobs.length % 7) * 10 : 1_500
+    site.scheduler.after(ms * 1_000, 0, 'job', () => worker.finish(job, done()))
+  }
+  site.pass(100)
+  crashed.die()
+  const hasRun = () => worker.jobs.some(({ tenant }) => tenant === 'x')
+  return { site, worker, configure, hasRun }
+}
+
+for (const [name, limits] of Object.entries({ no: {}, a: { rate: [1, 60_000] } }))
+  test(`the turns of other tenants do not starve a last attempt with ${name} rate`, () => {
+    const { site, hasRun } = amongTenants('turns', limits)
+    site.until('the last attempt', hasRun, 12_000)
+  })
+
+for (const isAwaited of [false, true])
+  test(`a paused tenant's last attempt holds up no job, ${isAwaited ? 'after' : 'before'} it went back`, () => {
+    const { site, worker, configure, hasRun } = amongTenants('paused')
+    const waits = () => [...site.cluster.front(site.at).broker.jobs.lastAttemptWaits()]
+    if (isAwaited) site.until('the attempt goes back', () => waits().length > 0)
+    configure('x', { paused: true })
+    site.pass(3_000)
+    for (let i = 0; i < 10; i += 1) {
+      site.pass(333)
+      assert.deepEqual([worker.running.size >= 8, waits(), hasRun()], [true, [], false])
+    }
+    configure('x', { paused: false })
+    site.until('the last attempt', hasRun, 12_000)
+  })

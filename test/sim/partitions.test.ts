@@ -29,15 +29,6 @@ class Parted extends Site {
     return worker
   }
 
-  get leaders() {
-    const replicas = this.cluster.machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
-    return replicas.filter(({ isLeader, shard }) => isLeader && shard > 0)
-  }
-
-  get entryCount() {
-    return this.leaders.reduce((sum, { applied }) => sum + applied, 0)
-  }
-
   get keyCount() {
     return this.leaders.reduce((sum, { machine }) => sum + machine.keyspace.size, 0)
   }

@@ -33,13 +33,19 @@ const Group = z
   .optional()
   .describe('`workers` by default. A further group needs cluster version 15.')
 
+const Tenant = z
+  .string()
+  .optional()
+  .describe('The tenant to which the `id` belongs. It needs cluster version 16.')
+
 export const Job = z
   .object({
     id: z.string().nullable(),
+    tenant: z.string().nullable(),
     entry: z
       .string()
       .describe(
-        'An ID, perhaps after `later:` or `dead:`, and before `@` and its partition. It changes when the job moves.',
+        'An ID, perhaps after `later:`, `dead:` or `tenant:NAME:`, and before `@` and its partition. It changes when the job moves.',
       ),
     state: JobState,
     data: Bytes.nullable().describe('JSON text. Null once its entry is deleted, and after a wait.'),
@@ -69,21 +75,46 @@ export const Job = z
   .meta({ id: 'Job' })
 export type Job = z.infer<typeof Job>
 
+const Rate = z.strictObject({ count: Count, perMs: Count }).nullable()
+
+const TenantLimits = z.strictObject({
+  concurrency: Count.describe('How many of its jobs run at once; 0: no limit.'),
+  rate: Rate.describe('How many of its jobs begin, including retries; null: no limit.'),
+  weight: Count.describe('Its share of the workers beside other busy tenants, from 1 to 1,000.'),
+  paused: z.boolean(),
+})
+
+const DefaultsChange = TenantLimits.extend({
+  reset: z.boolean().describe('Forgets all earlier settings first.'),
+}).partial()
+
 const QueueSettings = z.strictObject({
   leaseMs: Count,
   maxDeliveries: Count.describe('0: no limit.'),
   backoff: z.strictObject({ minMs: Count, maxMs: Count }),
-  rate: z.strictObject({ count: Count, perMs: Count }).nullable(),
+  rate: Rate,
   keepFinished: z.int().min(-1).describe('-1 keeps all finished entries.'),
   timeoutMs: Count.describe('The time limit of an attempt; 0: none.'),
   paused: z.boolean(),
   retentionMs: Count.describe('Finished entries are kept until they are this old; 0: not by age.'),
   groups: z.array(z.string()).describe('Those beside `workers`. A change only adds groups.'),
+  maxRunning: Count.describe(
+    'How many jobs run at once; 0: no limit. A change needs cluster version 16, and a queue without partitions.',
+  ),
+  tenants: TenantLimits.describe('The limits of each tenant that has none of its own.'),
 })
 
 export const QueueChange = QueueSettings.extend({
   partitions: z.int().min(1).describe('Creates the queue with so many. The count cannot change.'),
+  tenants: DefaultsChange.describe(
+    'The limits of each tenant that has none of its own. They need cluster version 16.',
+  ),
 }).partial()
+
+export const TenantChange = DefaultsChange.extend({
+  tenant: z.string().describe('The empty name stands for the jobs without a tenant.'),
+  pausedForMs: Count.optional().describe('Pauses it for this time.'),
+})
 
 export const QueueQuery = z.object({
   allowPartial: AllowPartial,
@@ -146,6 +177,7 @@ export const JobPage = z.object({
 
 export const JobQuery = z.object({
   by: z.enum(['id', 'entry', 'schedule']).default('id').describe('What the path names.'),
+  tenant: Tenant,
   group: Group,
 })
 
@@ -160,7 +192,7 @@ export const RetriedDead = z.object({
   next: z.string().nullable().describe('The value of `after` for the next step.'),
 })
 
-export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000) })
+export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000), tenant: Tenant })
 
 const AS_TEXT = 'expected JSON in a string, such as "{\\"n\\": 1}"'
 

@@ -5,6 +5,7 @@ import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { JOB_STATES, type JobState } from '../../machine/stream/jobs/format.ts'
 import type { QueueSettings } from '../../machine/stream/jobs/queue-settings.ts'
+import type { TenantSettings } from '../../machine/stream/tenants/limits.ts'
 import type { Done, JobCommands } from './commands.ts'
 import { failureAmong, inEach } from './fan-out.ts'
 import type { Layout } from './layout.ts'
@@ -12,6 +13,8 @@ import type { Outage } from './outage.ts'
 import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 
 type Figures = ReadonlyMap<string, Reply>
+type Whole<T> = { readonly [Name in keyof T]-?: NonNullable<T[Name]> }
+type Defaults = Whole<Omit<TenantSettings, 'pausedForMs' | 'reset'>>
 export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
 
 export type QueueDescription = {
@@ -21,9 +24,7 @@ export type QueueDescription = {
   /** How many dead jobs each further group has. */
   readonly deadOfGroups: ReadonlyMap<string, number>
   /** Null: nobody has set the queue up. */
-  readonly settings:
-    | { readonly [Name in keyof QueueSettings]-?: NonNullable<QueueSettings[Name]> }
-    | null
+  readonly settings: (Whole<Omit<QueueSettings, 'tenants'>> & { readonly tenants: Defaults }) | null
   /** `error` is empty if the partition has answered. */
   readonly partitions: readonly { key: string; counts: JobCounts; error: string }[]
 }

@@ -58,6 +58,44 @@ test('a job is added, dies, is retried, awaited and removed', async () => {
   )
 })
 
+test('a tenant has its own ids and limits, whatever its name is', async () => {
+  const api = await stage.apiBesides('sms')
+  const [params, tenant] = [{ key: 'sms' }, '../<b>é&=?\n@1']
+  const job = { params: { ...params, job: 'a' }, query: { tenant } }
+  const take = async () => idsIn(await redis('XREADGROUP GROUP workers w STREAMS sms >')).length
+  const tenants = { concurrency: 1, rate: { count: 100, perMs: 1_000 } }
+  await api.ask('configureTenant', { params, body: { tenant, paused: true } })
+  await api.ask('configureJobQueue', { params, body: { tenants, maxRunning: 7 } })
+  assert.partialDeepStrictEqual((await api.ask('getJobQueue', { params })).settings, {
+    maxRunning: 7,
+    tenants: { ...tenants, weight: 1, paused: false },
+  })
+  const jobs = [
+    { id: 'a', tenant, data: '1' },
+    { id: 'a', tenant: 'other', data: '2' },
+    { id: 'b', tenant: 'other', data: '3' },
+    { id: 'c', tenant, data: '4', delayMs: 3_600_000 },
+  ]
+  await api.ask('addJobs', { params, body: { jobs } })
+  assert.equal(await take(), 1)
+  assert.partialDeepStrictEqual(await api.ask('getJob', job), { tenant, data: '1' })
+  const waited = await api.ask('waitForJob', { ...job, query: { tenant, timeoutMs: 1 } })
+  assert.equal(waited.state, 'waiting')
+  assert.match(await api.refusal('getJob', { params: job.params }), /^404 /)
+  const later = { ...job, params: { ...params, job: 'c' } }
+  assert.deepEqual(await api.ask('retryJob', later), { retried: true })
+  assert.deepEqual(await api.ask('removeJob', job), { removed: true })
+  await api.ask('configureTenant', { params, body: { tenant, reset: true } })
+  assert.equal(await take(), 1)
+  for (const [body, why] of [
+    [{ tenant }, /^400 .*no setting/],
+    [{ tenant, weight: 0 }, /^400 .*weight of a tenant .* from 1 to 1000/],
+    [{ tenant: 'é'.repeat(33), weight: 2 }, /^400 .*at most 64 bytes/],
+    [{ tenant: '\ud800', weight: 2 }, /^400 .*UTF-8/],
+  ] as const)
+    assert.match(await api.refusal('configureTenant', { params, body }), why)
+})
+
 test("an operator's settings outlast the defaults of a worker, until a reset", async () => {
   const api = await stage.apiBesides('pdf')
   const params = { key: 'pdf', group: 'workers' }

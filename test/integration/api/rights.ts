@@ -40,6 +40,7 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
     listJobs: { ...stream, query: { state: 'waiting' } },
     addJobs: { ...stream, body: { jobs: [{ data: '1' }] } },
     configureJobQueue: { params: { key: `${key}:queue` }, body: { paused: false } },
+    configureTenant: { params: { key: `${key}:queue` }, body: { tenant: 't', weight: 2 } },
     getList: { params: { key: `${key}:list` } },
     appendEntry: { ...stream, query, body: { a: 1 } },
     getEntry: { params: { key, id: '1-0' } },

@@ -52,7 +52,8 @@ test('no job is sent after an earlier one has failed for now', () =>
     assert.equal(calls.length, 1)
   }))
 
-test('a row with replace waits while the cluster is too old for it, and so does the next row', () =>
+for (const [option, value] of Object.entries({ replace: true, tenant: 'acme' }))
+test(`a row with ${option} waits while the cluster is too old for it, and so does the next row`, () =>
   PlayedCluster.run(1, async cluster => {
     const sender = new JobSender(() => cluster.client({ silenceMs: 60_000 }), null)
     await sender.connect()
@@ -64,8 +65,8 @@ test('a row with replace waits while the cluster is too old for it, and so does 
       stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
     }
     const rows = ['1', '2'].map(rowOf)
-    rows[0].columns.options = '{"replace": true}'
+    rows[0].columns.options = JSON.stringify({ [option]: value })
     const { verdicts, stop } = await sender.ship(rows.map(row => sender.jobOf(row))).sent
     assert.deepEqual([verdicts, stop.job.row.position, commands], [[], '1', ['PING']])
-    assert.match(stop.cause.message, /replace needs cluster version 16/)
+    assert.match(stop.cause.message, new RegExp(`${option} needs cluster version 16`))
   }))

@@ -72,8 +72,12 @@ export class HeldJobs {
     return this.#lastAttempt?.isLeased === true
   }
 
-  #streamOf({ location }: Attempt): WorkedStream {
-    return (this.#queues[location.queue] as WorkedQueue).streamAt(location)
+  #queueOf({ location }: Attempt): WorkedQueue {
+    return this.#queues[location.queue] as WorkedQueue
+  }
+
+  #streamOf(attempt: Attempt): WorkedStream {
+    return this.#queueOf(attempt).streamAt(attempt.location)
   }
 
   /** Takes over the attempts of earlier calls. */
@@ -121,6 +125,8 @@ export class HeldJobs {
     attempt.renewedAt = clock.monotonic()
     this.#hold(attempt, timeoutMs)
     const { token, entry } = attempt
+    const tenant = tenantIn(known.tenant)
+    if (tenant !== '') this.#queueOf(attempt).hasTenants = true
     const id = known.id?.toString() ?? ''
     if (known.id !== undefined && id.includes('\ufffd'))
       fields.push({ name: Buffer.from(JOB_FIELDS.id), value: known.id })
@@ -130,7 +136,7 @@ export class HeldJobs {
       queue: link.name,
       entry: entryIn(link.partition, entry),
       id,
-      tenant: tenantIn(known.tenant),
+      tenant,
       data,
       delivery,
       keepResult,
@@ -200,7 +206,7 @@ export class HeldJobs {
     if (series.countFrom(seq, 1) === 0) return
     const attempt = this.#take(series, seq, 1)
     this.#streamOf(attempt).link.attempts.set(attempt.entry, attempt)
-    this.byToken.set(attempt.token, attempt)
+    this.#keep(attempt)
     const endsAt = series.endsAt[seq - series.seq]
     if (endsAt !== undefined) this.#limit(attempt, endsAt - this.#commands.ports.clock.monotonic())
   }
@@ -231,9 +237,14 @@ export class HeldJobs {
     attempts.set(attempt.entry, attempt)
   }
 
+  #keep(attempt: Attempt): void {
+    this.byToken.set(attempt.token, attempt)
+    this.#streamOf(attempt).heldCount += 1
+  }
+
   /** @param leftMs the time until its deadline */
   #hold(attempt: Attempt, leftMs: Ms): void {
-    this.byToken.set(attempt.token, attempt)
+    this.#keep(attempt)
     if (attempt.runsAlone) this.#lastAttempt = attempt
     const awaitsStart = this.#reportsStarts && attempt.limitMs > 0
     if (attempt.deadline > 0 && !awaitsStart) this.#limit(attempt, leftMs)
@@ -327,6 +338,7 @@ export class HeldJobs {
     // Work that was done counts even after its lease, unless the job runs again (delivery/fence.ts).
     const counts = attempt.isLeased || (reason === 'lost' && isAck(given))
     this.byToken.delete(token)
+    this.#streamOf(attempt).heldCount -= 1
     if (attempt.isAdopted) this.adoptedCount -= 1
     attempt.stopTimer?.()
     attempt.isLeased = false

@@ -96,6 +96,7 @@ export interface ReaderHost {
   readonly backlogs: Backlogs | null
   /** The capacity of the worker that reads in flight have taken. It is never below zero. */
   reserved: number
+  readonly hasTenants: boolean
   /** A read from `shard` is overdue, so reads of the shard's other partitions would be too. */
   markOverdue(shard: ShardId): void
   /** @returns false: the queue cannot have any, or has them already */
@@ -113,6 +114,7 @@ export class JobReader implements BacklogReader {
   /** The last entry that the current resume has read. */
   #resumedTo = '0'
   #emptyReads = 0
+  #reserved = 0
   #wasUnworked = false
 
   constructor(
@@ -154,6 +156,16 @@ export class JobReader implements BacklogReader {
     return this.mayRead ? (this.#backlog?.estimate ?? READ_JOBS_MAX) : 0
   }
 
+  /** The capacity that its read has taken. It is 0 once that read is overdue. */
+  get reserved(): number {
+    return this.#reserved
+  }
+
+  /** About how many jobs wait behind those that are being read. */
+  get estimate(): number {
+    return this.#backlog?.estimate ?? 0
+  }
+
   /** Takes the next step that needs no capacity of the worker. The reader must not be busy. */
   prepare(): void {
     if (this.phase === 'resume') this.#resume()
@@ -169,11 +181,14 @@ export class JobReader implements BacklogReader {
     this.#link.hasRead = true
     const count = Math.min(capacity, READ_JOBS_MAX)
     const options = [...boundsOf(count), ...(isUpgraded ? ['WITHLEASE'] : ['CLAIM', CLAIM_NOTHING])]
+    const isPromised = this.estimate > 0 || !this.#queue.hasTenants
     const take = this.#begin((reply, release) => {
       const entries = isUpgraded ? this.#jobsIn(reply) : this.#entriesIn(reply, false)
       // Without a count, only an empty read tells that nothing is left.
       release?.(entries.at(-1)?.left ?? countOf(entries))
-      this.#emptyReads = backlog !== null && entries.length === 0 ? this.#emptyReads + 1 : 0
+      // A reply that has the key but no job tells that the read has lined jobs up for their turns.
+      const isFutile = backlog !== null && entries.length === 0 && itemsOf(reply).length === 0
+      this.#emptyReads = isFutile ? this.#emptyReads + Number(isPromised) : 0
       const excess = this.#emptyReads - EMPTY_READS_MAX
       if (excess > 0) this.#rest(Math.min(RETRY_MS, 2 ** excess))
       this.#checkSetUp(entries.at(-1))
@@ -203,10 +218,12 @@ export class JobReader implements BacklogReader {
       host.proceed()
     })
     queue.reserved += count
+    this.#reserved = count
     backlog.beginRead(this, count)
     return left => {
       stop()
       queue.reserved -= count
+      this.#reserved = 0
       assert(queue.reserved >= 0, 'a reservation is released once')
       backlog.endRead(count, left)
     }

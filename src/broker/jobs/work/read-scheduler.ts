@@ -1,8 +1,10 @@
-// Decides which streams a worker reads next: earlier queues first, and the partitions of a queue in turn.
+// Decides which streams a worker reads next: earlier queues first, and the partitions of a queue in turn. With
+// tenants, free places go to the partitions of which the worker holds the fewest jobs, or slow jobs would take them all.
 //
 // Each read reserves capacity of the worker, so it never leases more than its concurrency.
 
 import { assert } from '../../../base/assert.ts'
+import { type Claim, fairShares } from './fair-shares.ts'
 import type { HeldJobs } from './held-jobs.ts'
 import type { ReadEntry, ReadJobs } from './job-reader.ts'
 import { LastAttempts } from './last-attempts.ts'
@@ -43,7 +45,8 @@ export class ReadScheduler {
     for (const queue of this.#queues) {
       const isLast = queue === this.#queues.at(-1)
       // Later queues get the capacity that a read has left, so it takes all, and no other read overlaps it.
-      if (isLast || queue.reserved === 0) this.#readInTurn(queue, isLast ? SHARE_MIN : 1)
+      if ((isLast || queue.reserved === 0) && !this.#readFairly(queue))
+        this.#readInTurn(queue, isLast ? SHARE_MIN : 1)
       if (isLast || queue.reserved > 0 || queue.isPreparing) return
     }
   }
@@ -66,16 +69,53 @@ export class ReadScheduler {
     this.lastAttempts.noteRead(stream, awaited)
   }
 
+  #isHeldUp(stream: WorkedStream): boolean {
+    const { link, sender } = stream
+    return (
+      sender.count > (link.isFailing ? 0 : this.#concurrency) ||
+      this.lastAttempts.awaited.has(stream)
+    )
+  }
+
+  /** @returns false: the queue has no tenants, or its partitions do not compete for the free places */
+  #readFairly(queue: WorkedQueue): boolean {
+    const { streams, turn } = queue
+    if (!queue.hasTenants || streams.length <= 1) return false
+    const capacity = this.#capacity
+    const indexes = streams.map((_, i) => (turn + 1 + i) % streams.length)
+    const claims = indexes.map(index => this.#claimOf(streams[index] as WorkedStream))
+    const isWanted = streams.some(({ reader }) => reader.estimate > 0)
+    const shares = isWanted ? fairShares(claims, capacity) : null
+    for (const [i, index] of indexes.entries()) {
+      const [{ reader }, share] = [streams[index] as WorkedStream, shares?.[i] ?? 0]
+      // The share of a partition that is being read stays free for its next read.
+      if (share === 0 || !reader.mayRead) continue
+      queue.turn = index
+      reader.read(share)
+    }
+    return shares !== null
+  }
+
+  #claimOf(stream: WorkedStream): Claim {
+    const { reader, sender, link, heldCount } = stream
+    const mayClaim = (reader.mayRead || reader.reserved > 0) && !this.#isHeldUp(stream)
+    // An outcome may free its tenant's next job. A PEEK would tell only after the place has gone to another partition.
+    const freed = link.isFailing ? 0 : sender.count - reader.reserved
+    return {
+      has: heldCount + reader.reserved,
+      wants: mayClaim ? Math.max(reader.estimate, freed) : 0,
+    }
+  }
+
   #readInTurn(queue: WorkedQueue, share: number): void {
     const { streams } = queue
     let capacity = this.#capacity
     for (let left = streams.length; left > 0 && capacity > 0; left -= 1) {
       queue.turn = (queue.turn + 1) % streams.length
       const stream = streams[queue.turn] as WorkedStream
-      const { reader, link, sender } = stream
+      const { reader } = stream
       const { available } = reader
-      if (available === 0 || sender.count > (link.isFailing ? 0 : this.#concurrency)) continue
-      if (this.lastAttempts.awaited.has(stream)) continue
+      if (available === 0 || this.#isHeldUp(stream)) continue
       reader.read(Math.min(capacity, Math.max(available, Math.ceil(capacity * share))))
       capacity = this.#capacity
     }

@@ -31,6 +31,8 @@ export type WorkedStream = {
   readonly sender: OutcomeSender
   readonly renewals: Renewals
   reader: JobReader
+  /** How many of its jobs the worker holds. Those of a series do not count, since a queue with tenants has none. */
+  heldCount: number
 }
 
 export interface QueueHost extends LinkHost {
@@ -52,6 +54,8 @@ export class WorkedQueue implements ReaderHost {
   /** The stream that was read last. */
   turn = 0
   reserved = 0
+  /** Whether it has brought the job of a tenant. */
+  hasTenants = false
   readonly membership: Membership
   readonly #host: QueueHost
   readonly #number: number
@@ -115,6 +119,7 @@ export class WorkedQueue implements ReaderHost {
       sender: new OutcomeSender(link),
       renewals: new Renewals(link, (attempt, reason) => host.cancel(attempt, reason)),
       reader: new JobReader(link, this, 'ended', () => {}),
+      heldCount: 0,
     }
     this.#byLocation.set(id, stream)
     host.streams.push(stream)

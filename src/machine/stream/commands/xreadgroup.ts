@@ -146,11 +146,15 @@ function read(
     return array(entries)
   }
   if (step !== null) {
+    const { lastId } = group
     const managed = new ManagedRead(step, reading, args)
     managed.run()
     source.isCut = managed.isCut
     if (managed.isAlone) budget.entriesLeft = 0
-    return managed.entries.length === 0 ? null : replyOfParts(managed.entries)
+    if (managed.entries.length > 0) return replyOfParts(managed.entries)
+    // The node of a worker backs off after empty reads, but must not after those that have lined entries up.
+    const hasLinedUp = group.turns !== null && !equalIds(lastId, group.lastId)
+    return hasLinedUp && args.withLease && args.timeout === null ? array([]) : null
   }
   const { minIdle } = args
   const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)

@@ -34,7 +34,7 @@ export function utf8(name: Bytes): string {
 }
 
 function namedJob({ params, query }: Pick<ApiCall<'getJob'>, 'params' | 'query'>): OfJob {
-  return { queue: utf8(params.key), by: query.by, group: query.group, name: utf8(params.job) }
+  return { queue: utf8(params.key), ...query, name: utf8(params.job) }
 }
 
 function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
@@ -43,6 +43,7 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
     value?.length ? bytesOf(cut(value, bytesMax)) : null
   return {
     id: job.id || null,
+    tenant: job.tenant || null,
     entry: job.entry,
     state: job.state,
     data: json(job.data),
@@ -71,14 +72,25 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
   }
 }
 
+type Rate = { count: number; perMs: Ms } | null
+
+function rateIn([count, perMs]: readonly [number, Ms]): Rate {
+  return count === 0 ? null : { count, perMs }
+}
+
+function pairOf(rate: Rate | undefined): QueueSettings['rate'] {
+  return rate === null ? [0, 0] : rate && [rate.count, rate.perMs]
+}
+
 function settingsIn({ settings }: QueueDescription): JobQueue['settings'] {
   if (settings === null) return null
-  const { backoffMs, rate, ...same } = settings
+  const { backoffMs, rate, tenants, ...same } = settings
   return {
     ...same,
     groups: [...same.groups],
     backoff: { minMs: backoffMs[0], maxMs: backoffMs[1] },
-    rate: rate[0] === 0 ? null : { count: rate[0], perMs: rate[1] },
+    rate: rateIn(rate),
+    tenants: { ...tenants, rate: rateIn(tenants.rate) },
   }
 }
 
@@ -87,11 +99,12 @@ export async function configureQueue(
   key: Bytes,
   change: ApiCall<'configureJobQueue'>['body'],
 ): Promise<void> {
-  const { backoff, rate, partitions, ...same } = change
+  const { backoff, rate, partitions, tenants, ...same } = change
   const settings: QueueSettings = {
     ...same,
     backoffMs: backoff && [backoff.minMs, backoff.maxMs],
-    rate: rate === null ? [0, 0] : rate && [rate.count, rate.perMs],
+    rate: pairOf(rate),
+    tenants: tenants && { ...tenants, rate: pairOf(tenants.rate) },
   }
   const request = { queue: utf8(key), settings, partitions }
   await commands.changeJobs<null>((jobs, caller, done) => jobs.configure(caller, request, done))
@@ -137,6 +150,16 @@ export const jobHandlers = {
   async configureJobQueue({ commands, params, body }) {
     if (Object.keys(body).length === 0) throw new HttpFault(400, 'the body names no setting')
     await configureQueue(commands, params.key, body)
+    return {}
+  },
+
+  async configureTenant({ commands, params, body: { tenant, ...change } }) {
+    if (Object.keys(change).length === 0) throw new HttpFault(400, 'the body names no setting')
+    const settings = { ...change, rate: pairOf(change.rate) }
+    const request = { queue: utf8(params.key), tenant, settings }
+    await commands.changeJobs<null>((jobs, caller, done) =>
+      jobs.configureTenant(caller, request, done),
+    )
     return {}
   },
 
@@ -199,8 +222,8 @@ export const jobHandlers = {
       .readJobs<JobInfo | null>((jobs, caller, done) => jobs.get(caller, namedJob(call), done))
       .then(jobOf),
 
-  async waitForJob({ commands, params, query: { timeoutMs } }) {
-    const request = { queue: utf8(params.key), id: utf8(params.job), timeoutMs }
+  async waitForJob({ commands, params, query: { timeoutMs, tenant } }) {
+    const request = { queue: utf8(params.key), id: utf8(params.job), tenant, timeoutMs }
     return commands
       .readJobs<JobInfo | null>((jobs, caller, done) => jobs.wait(caller, request, done), timeoutMs)
       .then(jobOf)

@@ -28,6 +28,7 @@ const OVERVIEW = any('SLOTCAST FINDINGS', 'SLOTCAST OVERVIEW', 'SLOTCAST HEALTH'
 const JOB_NEEDS = {
   getJobQueue: all('XJOB DESCRIBE KEY'),
   configureJobQueue: all('XJOB DESCRIBE KEY', 'XGROUP CREATE KEY g 0', CFGSET, 'XCFGSET KEY PIN'),
+  configureTenant: all('XJOB TENANT KEY t {}'),
   deleteJobQueue: all('XJOB PARTITIONS KEY', 'XJOB KEYS KEY 0', 'XJOB DROP KEY END', 'UNLINK KEY'),
   retryDeadJobs: all('XGROUP REDRIVE KEY g'),
   shortenJobIds: all(
@@ -146,6 +147,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   if (id in JOB_NEEDS && !commands.hasJobs) return false
   if (id === 'deleteJobQueue' && !commands.hasPartitions) return false
   if (id === 'retryDeadJobs' && !commands.sharesQueues) return false
+  if (id === 'configureTenant' && !commands.hasTables) return false
   if (id === 'shortenJobIds' && !commands.hasTables) return false
   return lacking(commands, id, key) === null
 }
