@@ -52,13 +52,20 @@ type request struct {
 		Rule any // milliseconds, or a cron rule
 	}
 
-	Concurrency                                     int
+	Concurrency                                     *int
 	LeaseMs, TimeoutMs, MaxDeliveries, KeepFinished *int
 	BackoffMs                                       *[2]int
 	Rate                                            json.RawMessage // null asks for no limit
 	Paused                                          *bool
 	RetentionMs                                     *int
 	Groups                                          []string
+
+	Tenant                  *string
+	IDPrefix, ErrorContains string
+	MaxRunning, Weight      *int
+	Tenants                 *request
+	PausedForMs             int
+	Reset                   bool
 }
 
 type event map[string]any
@@ -106,7 +113,7 @@ func (r request) open(client *slotcast.Client, name string) *queue {
 
 func (r request) addOptions() *slotcast.AddOptions {
 	options := &slotcast.AddOptions{
-		ID: r.ID, Order: r.Order, Delay: ms(r.DelayMs),
+		ID: r.ID, Order: r.Order, Tenant: orZero(r.Tenant), Delay: ms(r.DelayMs),
 		SkipIfWaiting: r.SkipIfWaiting, Timeout: ms(orZero(r.TimeoutMs)), KeepResult: r.KeepResult,
 	}
 	options.Every.Name = r.Every.Name
@@ -120,7 +127,10 @@ func (r request) addOptions() *slotcast.AddOptions {
 }
 
 func (r request) settings() slotcast.QueueSettings {
-	s := slotcast.QueueSettings{KeepFinished: r.KeepFinished, Paused: r.Paused, Groups: r.Groups}
+	s := slotcast.QueueSettings{KeepFinished: r.KeepFinished, Paused: r.Paused, Groups: r.Groups, MaxRunning: r.MaxRunning}
+	if r.Tenants != nil {
+		s.Tenants = new(r.Tenants.limits())
+	}
 	if r.RetentionMs != nil {
 		s.Retention = new(ms(*r.RetentionMs))
 	}
@@ -142,6 +152,21 @@ func (r request) settings() slotcast.QueueSettings {
 		s.Rate = &slotcast.Rate{Count: rate.Count, Per: ms(rate.PerMs)}
 	}
 	return s
+}
+
+func (r request) limits() slotcast.TenantSettings {
+	return slotcast.TenantSettings{
+		Concurrency: r.Concurrency, Rate: r.settings().Rate, Weight: r.Weight, Paused: r.Paused,
+		PausedFor: ms(r.PausedForMs), Reset: r.Reset,
+	}
+}
+
+// finder is a queue, or one of its tenants.
+type finder interface {
+	Get(context.Context, string) (jobInfo, error)
+	Wait(context.Context, string, any) error
+	Retry(context.Context, string) (bool, error)
+	Remove(context.Context, string) (bool, error)
 }
 
 var refusals = map[string]error{
@@ -178,8 +203,14 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 	var result json.RawMessage
 	if r.Added != nil {
 		names, _ := lastAdded.Load(r.Queue)
-		r.ID = names.([]string)[*r.Added]
+		job := names.([]slotcast.Added)[*r.Added]
+		r.ID, r.Tenant = cmp.Or(job.ID, job.EntryID), &job.Tenant
 	}
+	var jobs finder = q
+	if r.Tenant != nil {
+		jobs = q.Tenant(*r.Tenant)
+	}
+	filter := slotcast.JobFilter{Tenant: r.Tenant, IDPrefix: r.IDPrefix, ErrorContains: r.ErrorContains}
 	switch r.Do {
 	case "add":
 		return q.Add(ctx, r.Data, r.addOptions())
@@ -188,19 +219,23 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 	case "run":
 		return &result, q.Run(ctx, r.Data, &result, r.addOptions())
 	case "wait":
-		return &result, q.Wait(ctx, r.ID, &result)
+		return &result, jobs.Wait(ctx, r.ID, &result)
 	case "get":
-		job, err := q.Get(ctx, r.ID)
+		job, err := jobs.Get(ctx, r.ID)
 		if errors.Is(err, slotcast.ErrJobUnknown) {
 			return nil, nil
 		}
 		return statusOf(job), err
 	case "list":
-		return collect(q.List(ctx, r.State), statusOf)
+		return collect(q.ListMatching(ctx, r.State, filter), statusOf)
+	case "retryAll":
+		return q.RetryAll(ctx, r.State, filter)
+	case "removeAll":
+		return q.RemoveAll(ctx, r.State, filter)
 	case "retry":
-		return change(ctx, q, r, q.Retry, q.RetryEntry)
+		return change(ctx, q, r, jobs.Retry, q.RetryEntry)
 	case "remove":
-		return change(ctx, q, r, q.Remove, q.RemoveEntry)
+		return change(ctx, q, r, jobs.Remove, q.RemoveEntry)
 	case "schedules":
 		return collect(q.Schedules(ctx), func(job jobInfo) event {
 			rule := cmp.Or(job.Every.Cron, fmt.Sprint(job.Every.Interval.Milliseconds()))
@@ -210,6 +245,21 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 		return q.RemoveSchedule(ctx, r.Name)
 	case "configure":
 		return nil, q.Configure(ctx, r.settings())
+	case "configureTenant":
+		return nil, q.ConfigureTenant(ctx, r.Name, r.limits())
+	case "limits":
+		info, err := q.Describe(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return event{"maxRunning": info.Settings.MaxRunning, "tenants": limitsOf(*info.Settings.Tenants)}, nil
+	case "tenants":
+		return collect(q.Tenants(ctx), func(t slotcast.TenantStatus) event {
+			return event{
+				"name": t.Name, "waiting": t.Waiting, "running": t.Running, "dead": t.Dead,
+				"oldestWaitMs": t.OldestWait.Milliseconds(), "settings": limitsOf(t.Settings),
+			}
+		})
 	case "describe":
 		return describe(ctx, q)
 	case "deadLetters":
@@ -250,10 +300,11 @@ func addMany(ctx context.Context, q *queue, r request) ([]event, error) {
 		jobs[i].Data, jobs[i].Options = job.Data, *job.addOptions()
 	}
 	added, err := q.AddMany(ctx, jobs)
-	var names []string
-	defer func() { lastAdded.Store(r.Queue, names) }()
+	defer lastAdded.Store(r.Queue, added)
 	for i, each := range added {
-		names = append(names, cmp.Or(r.Jobs[i].ID, each.EntryID))
+		if each.Tenant == "" {
+			added[i].ID = r.Jobs[i].ID
+		}
 		lines = append(lines, event{"entryId": each.EntryID, "duplicate": each.Duplicate})
 	}
 	return lines, err
@@ -270,7 +321,7 @@ func change(ctx context.Context, q *queue, r request, byID, byEntry func(context
 	return false, errors.New("the list is empty")
 }
 
-func collect(jobs iter.Seq2[jobInfo, error], show func(jobInfo) event) ([]event, error) {
+func collect[T any](jobs iter.Seq2[T, error], show func(T) event) ([]event, error) {
 	lines := []event{}
 	for job, err := range jobs {
 		if err != nil {
@@ -287,8 +338,16 @@ func statusOf(job jobInfo) event {
 	return event{
 		"id": job.ID, "state": job.State, "data": job.Data, "deliveries": job.Deliveries, "progress": job.Progress,
 		"result": job.Result, "error": job.Error, "worker": job.Worker, "addedAt": unix(job.AddedAt),
-		"dueAt": unix(job.DueAt), "startedAt": unix(job.StartedAt), "endedAt": unix(job.EndedAt),
+		"dueAt": unix(job.DueAt), "startedAt": unix(job.StartedAt), "endedAt": unix(job.EndedAt), "tenant": job.Tenant,
 	}
+}
+
+func limitsOf(s slotcast.TenantSettings) event {
+	line := event{"concurrency": s.Concurrency, "rate": nil, "weight": s.Weight, "paused": s.Paused}
+	if s.Rate.Count > 0 {
+		line["rate"] = event{"count": s.Rate.Count, "perMs": s.Rate.Per.Milliseconds()}
+	}
+	return line
 }
 
 func countsOf(n slotcast.JobCounts) event {
@@ -320,13 +379,13 @@ func describe(ctx context.Context, q *queue) (event, error) {
 // By queue, what ends its last worker. By queue and entry, the jobs that have asked for a retry.
 var closers, postponed sync.Map
 
-// By queue, the ID or else the entry of each job of its last addMany.
+// By queue, what its last addMany has returned.
 var lastAdded sync.Map
 
 func work(ctx context.Context, client *slotcast.Client, r request) {
 	s := r.settings()
 	options := &slotcast.WorkOptions{
-		Concurrency: r.Concurrency, Lease: orZero(s.Lease), MaxDeliveries: orZero(s.MaxDeliveries), Backoff: s.Backoff,
+		Concurrency: orZero(r.Concurrency), Lease: orZero(s.Lease), MaxDeliveries: orZero(s.MaxDeliveries), Backoff: s.Backoff,
 		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout), Group: r.Group,
 		// Go takes this at the start, before `close` names one. It outlasts the jobs that SIGTERM lets end.
 		ShutdownTimeout: 15 * time.Second,
@@ -359,7 +418,7 @@ func work(ctx context.Context, client *slotcast.Client, r request) {
 func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error) {
 	tell(event{
 		"event": "started", "queue": job.Queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
-		"data": job.Data, "traceparent": ctx.Value(trace{}),
+		"tenant": job.Tenant, "data": job.Data, "traceparent": ctx.Value(trace{}),
 	})
 	var wish struct {
 		BlockMs, HangMs, SleepMs, LaterMs, ResultBytes int

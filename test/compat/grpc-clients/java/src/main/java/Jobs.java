@@ -10,6 +10,7 @@ import io.slotcast.jobs.AddedJob;
 import io.slotcast.jobs.DataException;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobException;
+import io.slotcast.jobs.JobFilter;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.jobs.JobState;
 import io.slotcast.jobs.JobStatus;
@@ -19,6 +20,8 @@ import io.slotcast.jobs.QueueOptions;
 import io.slotcast.jobs.QueueSettings;
 import io.slotcast.jobs.RetryLaterException;
 import io.slotcast.jobs.SettingsBuilder;
+import io.slotcast.jobs.TenantLimits;
+import io.slotcast.jobs.TenantSettings;
 import io.slotcast.jobs.UnrecoverableException;
 import io.slotcast.jobs.WorkOptions;
 import io.slotcast.jobs.Worker;
@@ -122,6 +125,7 @@ public final class Jobs {
   private static AddOptions addOptions(JsonNode job) {
     var options = AddOptions.builder();
     with(job, "id", v -> options.id(v.asText()));
+    with(job, "tenant", v -> options.tenant(v.asText()));
     with(job, "order", v -> options.order(v.asText()));
     with(job, "delayMs", v -> options.delay(ms(v)));
     with(job, "timeoutMs", v -> options.timeout(ms(v)));
@@ -146,6 +150,35 @@ public final class Jobs {
     return settings;
   }
 
+  private static TenantSettings limits(JsonNode order) {
+    var limits = TenantSettings.builder();
+    with(order, "concurrency", v -> limits.concurrency(v.asInt()));
+    with(order, "rate", v -> limits.rate(v.get("count").asInt(), ms(v.get("perMs"))));
+    if (order.path("rate").isNull()) limits.rate(0, Duration.ZERO);
+    with(order, "weight", v -> limits.weight(v.asInt()));
+    with(order, "paused", v -> limits.paused(v.asBoolean()));
+    with(order, "pausedForMs", v -> limits.pausedFor(ms(v)));
+    with(order, "reset", v -> limits.reset(v.asBoolean()));
+    return limits.build();
+  }
+
+  private static Object limits(TenantLimits s) {
+    var rate = s.rateCount() == 0 ? null : map("count", s.rateCount(), "perMs", s.ratePeriod().toMillis());
+    return map("concurrency", s.concurrency(), "rate", rate, "weight", s.weight(), "paused", s.paused());
+  }
+
+  private static JobFilter filter(JsonNode order) {
+    var filter = JobFilter.builder();
+    with(order, "tenant", v -> filter.tenant(v.asText()));
+    with(order, "idPrefix", v -> filter.idPrefix(v.asText()));
+    with(order, "errorContains", v -> filter.errorContains(v.asText()));
+    return filter.build();
+  }
+
+  private static JobState state(JsonNode order) {
+    return JobState.valueOf(text(order, "state").toUpperCase(Locale.ROOT));
+  }
+
   private void answer(JsonNode order) {
     boolean adds = text(order, "do").equals("add");
     try {
@@ -161,8 +194,10 @@ public final class Jobs {
 
   private Object call(JobQueue<JsonNode> queue, JsonNode order) {
     String id = text(order, "id");
+    String tenant = order.path("tenant").asText("");
+    boolean filters = Stream.of("tenant", "idPrefix", "errorContains").anyMatch(order::has);
     Supplier<Stream<JobStatus<JsonNode>>> listed =
-        () -> queue.list(JobState.valueOf(text(order, "state").toUpperCase(Locale.ROOT)));
+        () -> filters ? queue.list(state(order), filter(order)) : queue.list(state(order));
     if (order.has("added")) return callOn(lastAdded.get(queue.name()).get(order.get("added").asInt()), queue, order);
     return switch (text(order, "do")) {
       case "add" -> queue.add(order.get("data"), addOptions(order));
@@ -172,12 +207,21 @@ public final class Jobs {
         lastAdded.put(queue.name(), added);
         yield added;
       }
-      case "run" -> queue.run(order.get("data"), JsonNode.class, ms(order.get("waitMs")));
-      case "wait" -> queue.await(id, JsonNode.class, ms(order.get("waitMs")));
-      case "get" -> queue.get(id).map(Jobs::status);
+      case "run" -> queue.run(order.get("data"), JsonNode.class, ms(order.get("waitMs")), addOptions(order));
+      case "wait" -> queue.await(id, tenant, JsonNode.class, ms(order.get("waitMs")));
+      case "get" -> queue.get(id, tenant).map(Jobs::status);
       case "list" -> listed.get().map(Jobs::status).toList();
-      case "retry" -> id == null ? queue.retry(listed.get().findFirst().orElseThrow()) : queue.retry(id);
-      case "remove" -> id == null ? queue.remove(listed.get().findFirst().orElseThrow()) : queue.remove(id);
+      case "retry" -> id == null ? queue.retry(listed.get().findFirst().orElseThrow()) : queue.retry(id, tenant);
+      case "remove" -> id == null ? queue.remove(listed.get().findFirst().orElseThrow()) : queue.remove(id, tenant);
+      case "retryAll" -> queue.retryAll(state(order), filter(order));
+      case "removeAll" -> queue.removeAll(state(order), filter(order));
+      case "limits" -> {
+        var settings = queue.describe().settings();
+        yield map("maxRunning", settings.maxRunning(), "tenants", limits(settings.tenants()));
+      }
+      case "tenants" -> queue.tenants().map(t -> map(
+          "name", t.name(), "waiting", t.waiting(), "running", t.running(), "dead", t.dead(),
+          "oldestWaitMs", t.oldestWait().toMillis(), "settings", limits(t.settings()))).toList();
       case "schedules" -> queue.schedules().stream()
           .map(job -> map("name", job.schedule(), "rule", job.rule(), "data", data(job), "dueAt", unix(job.dueAt())))
           .toList();
@@ -215,8 +259,11 @@ public final class Jobs {
         with(order, "paused", v -> settings.paused(v.asBoolean()));
         with(order, "retentionMs", v -> settings.retention(ms(v)));
         order.path("groups").forEach(v -> settings.groups(v.asText()));
+        with(order, "maxRunning", v -> settings.maxRunning(v.asInt()));
+        with(order, "tenants", v -> settings.tenants(limits(v)));
         queue.configure(settings.build());
       }
+      case "configureTenant" -> queue.configureTenant(text(order, "name"), limits(order));
       case "seek" -> queue.seek(text(order, "group"), Instant.ofEpochMilli(order.get("time").asLong()));
       case "close" -> {
         if (order.has("timeoutMs")) lastWorkers.get(queue.name()).close(ms(order.get("timeoutMs")));
@@ -243,7 +290,7 @@ public final class Jobs {
         "id", job.id(), "state", job.state().name().toLowerCase(Locale.ROOT), "data", data(job),
         "deliveries", job.deliveries(), "progress", job.progress(JsonNode.class), "result", job.result(JsonNode.class),
         "error", job.error(), "worker", job.worker(), "addedAt", unix(job.addedAt()), "dueAt", unix(job.dueAt()),
-        "startedAt", unix(job.startedAt()), "endedAt", unix(job.endedAt()));
+        "startedAt", unix(job.startedAt()), "endedAt", unix(job.endedAt()), "tenant", job.tenant());
   }
 
   private static Object description(QueueDescription queue) {
@@ -271,7 +318,7 @@ public final class Jobs {
   private Object handle(Job<JsonNode> job) throws Exception {
     JsonNode wish = job.data();
     tell("event", "started", "queue", job.queue(), "id", job.id(), "entryId", job.entryId(),
-        "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"));
+        "tenant", job.tenant(), "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"));
     with(wish, "progress", job::progress);
     for (String name : List.of("blockMs", "hangMs")) {
       with(wish, name, v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join());
