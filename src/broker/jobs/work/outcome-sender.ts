@@ -22,6 +22,7 @@ const ACKS_MAX = 1_000
 const ACK_BYTES_SOFT_MAX = 256 * 1024
 /** No lease has this delivery count, so an ack with it counts only while the job waits for its retry. */
 const NO_DELIVERY = '0'
+const NO_ID = { ms: 0, seq: 0 }
 
 type Item = {
   readonly attempt: Attempt
@@ -43,6 +44,16 @@ function bytesOf({ outcome }: Item): number {
 
 function jobsIn(items: readonly Item[]): number {
   return items.reduce((sum, { count }) => sum + count, 0)
+}
+
+/** The machine settles rising IDs in one pass over their blocks. Tenants get their jobs in another order. */
+function inOrderOfIds(items: readonly Item[]): Item[] {
+  const keyed = items.map(item => ({ item, id: seriesOfOne(item.attempt.entry) ?? NO_ID }))
+  keyed.sort(
+    (a, b) =>
+      a.id.ms - b.id.ms || a.id.seq - b.id.seq || a.item.attempt.serial - b.item.attempt.serial,
+  )
+  return keyed.map(({ item }) => item)
 }
 
 /** The ID of job number `i` of `item`. */
@@ -114,8 +125,7 @@ export class OutcomeSender {
       jobs += item.count
       bytes += bytesOf(item)
     }
-    // The machine settles rising IDs in one pass over their blocks.
-    return this.#acks.splice(0, count).sort((a, b) => a.attempt.serial - b.attempt.serial)
+    return inOrderOfIds(this.#acks.splice(0, count))
   }
 
   /** One XACK names one delivery. The acks of other deliveries than the first item's wait for the next command. */

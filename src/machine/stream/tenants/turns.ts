@@ -37,18 +37,20 @@ export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
 const NEVER = Number.POSITIVE_INFINITY
 const [HEAD, TENANTS] = [0, 1]
 
-function heapBy(compare: (a: Tenant, b: Tenant) => number): Heap<Tenant> {
-  return new Heap<Tenant>({
-    isBefore: (a, b) => (compare(a, b) || a.number - b.number) < 0,
-    setPlace(tenant, place) {
-      tenant.place = place
-    },
-  })
+function setPlace(tenant: Tenant, place: number): void {
+  tenant.place = place
 }
 
-const byTurn = (a: Tenant, b: Tenant): number =>
-  a.rank - b.rank || a.turn - b.turn || a.since - b.since
-const byTime = (a: Tenant, b: Tenant): number => a.wakesAt - b.wakesAt
+/** The numbers decide only in a forged dump, where two tenants may have become eligible at once. */
+function goesFirst(a: Tenant, b: Tenant): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank
+  if (a.turn !== b.turn) return a.turn < b.turn
+  return a.since === b.since ? a.number < b.number : a.since < b.since
+}
+
+function wakesFirst(a: Tenant, b: Tenant): boolean {
+  return a.wakesAt === b.wakesAt ? a.number < b.number : a.wakesAt < b.wakesAt
+}
 
 export class Turns {
   /** The group passes over the jobs that had an ID up to this in a backlog, because it has sought beyond them. */
@@ -64,11 +66,11 @@ export class Turns {
   #now: Ms = 0
   readonly #byName = new Map<string, Tenant>()
   readonly #byNumber = new Map<number, Tenant>()
-  readonly #eligible = heapBy(byTurn)
+  readonly #eligible = new Heap<Tenant>({ isBefore: goesFirst, setPlace })
   /** The tenants that a time makes eligible. */
-  readonly #sleeping = heapBy(byTime)
+  readonly #sleeping = new Heap<Tenant>({ isBefore: wakesFirst, setPlace })
   /** The tenants without jobs. Each stays until its rate has forgotten it. */
-  readonly #leaving = heapBy(byTime)
+  readonly #leaving = new Heap<Tenant>({ isBefore: wakesFirst, setPlace })
   /** The sum of the eligible tenants' shares. */
   #startable = 0
   /** While rows are counted anew, no tenant is filed. */
@@ -266,7 +268,7 @@ export class Turns {
   /** The jobs that a read of `count` at `now` probably starts, and some more. */
   upcoming(now: Ms, count: number): StreamId[] {
     const tenants: Tenant[] = []
-    const candidates = new Heap<Tenant>({ isBefore: (a, b) => byTurn(a, b) < 0, setPlace() {} })
+    const candidates = new Heap<Tenant>({ isBefore: goesFirst, setPlace() {} })
     const consider = (place: number): void => {
       const tenant = this.#eligible.at(place)
       if (tenant !== undefined) candidates.add(tenant)
