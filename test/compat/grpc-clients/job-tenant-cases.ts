@@ -35,7 +35,11 @@ export const TENANT_CASES = {
     program.work(queue)
     const started = await program.until('started', queue, 3)
     assert.ok(started.slice(0, 3).some(job => job.tenant === 'small' && job.data === 'quick'))
-    const all = await program.until('started', queue, FLOOD + 1)
+    program.work(queue, { concurrency: 200 })
+    // Handlers that run at once tell of their starts in any order, but their entries have that of the queue.
+    const all = (await program.until('started', queue, FLOOD + 1)).sort((a, b) =>
+      a.entryId.localeCompare(b.entryId, 'en', { numeric: true }),
+    )
     assert.deepEqual(
       all.filter(job => job.tenant === 'big').map(job => job.data),
       jobs.map(job => job.data),
@@ -58,7 +62,8 @@ export const TENANT_CASES = {
     assert.equal(await program.ask('get', queue, { id: 'same', tenant: 'b' }), null)
     assert.equal(await program.ask('remove', queue, { id: 'same', tenant: 'b' }), false)
     assert.equal(await program.ask('remove', queue, { id: 'same', tenant: 'a' }), true)
-    await program.add(queue, { result: 4 }, { ...jobs[0], data: { result: 4 }, delayMs: HOUR_MS })
+    const again = { ...jobs[0], data: { result: 4 }, delayMs: HOUR_MS }
+    await program.ask('addMany', queue, { jobs: [again] })
     assert.equal(await program.ask('retry', queue, { id: 'same', tenant: 'a' }), true)
     program.work(queue)
     for (const [tenant, result] of [
