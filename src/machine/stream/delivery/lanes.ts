@@ -97,6 +97,17 @@ export class Lanes {
     return ids
   }
 
+  /** The first held entry of each tenant, by its number, among the first `scanMax` rows. */
+  firstHeld(scanMax: number): Map<number, StreamId> {
+    const rows = this.#byId
+    const found = new Map<number, StreamId>()
+    rows.first()
+    for (let left = scanMax; left > 0 && rows.valid; left -= 1, rows.next())
+      if (this.#stateHere() === 'held' && !found.has(this.#numberHere()))
+        found.set(this.#numberHere(), rows.id())
+    return found
+  }
+
   /** null: the entry is in no lane. */
   stateOf(id: StreamId): LaneState | null {
     return this.#byId.seek(id) ? this.#stateHere() : null

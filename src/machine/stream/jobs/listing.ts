@@ -1,14 +1,33 @@
 // Lists and counts the jobs of a queue by their state. A page ends at its bounds, so it may be empty and not the last.
 
 import { figuresOf, lagCounter } from '../delivery/figures.ts'
-import { bytesOfWords } from '../delivery/notes.ts'
+import { bytesOfWords, type EntryFields } from '../delivery/notes.ts'
 import { storyBytes } from '../delivery/story.ts'
 import { finishedTo } from '../join-plan.ts'
-import { compareIds, formatId, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import type { StreamEntry } from '../stream.ts'
+import {
+  compareIds,
+  earlierId,
+  formatId,
+  laterId,
+  MAX_ID,
+  MIN_ID,
+  type StreamId,
+} from '../stream-id.ts'
 import { backlogCountOf } from '../tenants/backlogs.ts'
-import { type JobState, WORKERS } from './format.ts'
+import { backlogIdOf, isAnonymous, tenantOf } from '../tenants/names.ts'
+import { backlogLocationOf } from '../tenants/tenant-name.ts'
+import { fits, type JobFilter, type Listed, listedAs, mayFit } from './filter.ts'
+import { WORKERS } from './format.ts'
 import { endedJobOf, type FoundJob, type JobQueue } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
+import {
+  type BacklogPlace,
+  backlogText,
+  type Ends,
+  endsText,
+  type ListCursor,
+} from './list-cursor.ts'
 import { locationText } from './location-text.ts'
 import { recordKeyOf } from './record.ts'
 import { isKnown } from './records.ts'
@@ -21,11 +40,6 @@ export const VISITS_MAX = 2_000
 export const KEYS_SCANNED_MAX = 20_000
 /** Of the jobs that a page looks at. The last one may exceed it. */
 export const PAGE_BYTES_MAX = 1024 * 1024
-
-/** What the cursor of done jobs begins with once it has come to the table. */
-export const TABLE_CURSOR = 'done:'
-
-export type Listed = JobState | 'recurring'
 
 /** What a page may still take. */
 export class PageBudget {
@@ -41,6 +55,12 @@ export class PageBudget {
     return this.jobsLeft <= 0 || this.visits >= VISITS_MAX || this.#bytes >= PAGE_BYTES_MAX
   }
 
+  /** Counts an entry that is left out. */
+  pass(entry: EntryFields): void {
+    this.visits += 1
+    this.#bytes += bytesOfWords(entry)
+  }
+
   /** Counts a visit. @param job null: there was none */
   spend(job: FoundJob | null, isListed: boolean): void {
     this.visits += 1
@@ -52,63 +72,159 @@ export class PageBudget {
   }
 }
 
+export type PageRequest = {
+  readonly listed: Listed
+  readonly cursor: ListCursor
+  readonly count: number
+  readonly filter: JobFilter
+  /** It leaves out the jobs that come after its first page, and so has an end. */
+  readonly isSoFar: boolean
+}
+
+const NO_ENDS: Ends = { first: MAX_ID, second: MAX_ID }
+
 export class JobPage {
   readonly jobs: FoundJob[] = []
   /** Where the next page begins; null: this is the last. */
-  next: string | null = null
+  readonly next: string | null
   readonly #queue: JobQueue
   readonly #listed: Listed
+  readonly #filter: JobFilter
   readonly #budget: PageBudget
+  readonly #ends: Ends
 
-  /** @param after the last entry that was looked at. For done jobs, it is in the table or a cursor of SCAN */
-  constructor(queue: JobQueue, listed: Listed, after: JobLocation, count: number) {
+  constructor(queue: JobQueue, { listed, cursor, count, filter, isSoFar }: PageRequest) {
     this.#queue = queue
     this.#listed = listed
+    this.#filter = filter
     this.#budget = new PageBudget(count)
+    this.#ends = isSoFar ? (cursor.ends ?? this.#presentEnds()) : NO_ENDS
+    const next = this.#read(cursor)
+    this.next = next !== null && isSoFar ? next + endsText(this.#ends) : next
+  }
+
+  #presentEnds(): Ends {
+    const [queue, listed] = [this.#queue, this.#listed]
+    const lastOf = (location: JobLocation['location']): StreamId =>
+      queue.streamAt(location)?.lastId ?? MIN_ID
     if (listed === 'done') {
-      const isInTable = after.location === 'done'
-      if (!isInTable) this.#scanRecords(Number(after.entryId.ms))
-      if (this.next === null) this.#readTable(isInTable ? after.entryId : MIN_ID)
-    } else
-      for (const location of candidatesOf(queue, listed, after)) {
-        this.#visit(queue.find(location))
-        if (!this.#budget.isSpent) continue
-        this.next = locationText(location)
-        break
+      const first = JobTable.of(queue.state, queue.key)?.stream.lastId ?? MIN_ID
+      return { first, second: { ms: queue.now, seq: 0 } }
+    }
+    const first = lastOf(listed === 'dead' ? 'dead' : 'queue')
+    if (listed !== 'waiting') return { first, second: lastOf('later') }
+    const lasts = this.#tenantsFrom('').map(tenant => lastOf(backlogLocationOf(tenant)))
+    return { first, second: lasts.reduce(laterId, MIN_ID) }
+  }
+
+  /** This and the methods below return where the next page begins, or null. */
+  #read({ after, backlog }: ListCursor): string | null {
+    if (this.#listed === 'waiting') return this.#readWaiting(after, backlog)
+    if (this.#listed === 'done')
+      return after.location === 'done'
+        ? this.#readTable(after.entryId)
+        : (this.#scanRecords(Number(after.entryId.ms)) ?? this.#readTable(MIN_ID))
+    for (const location of candidatesOf(this.#queue, this.#listed, after)) {
+      const end = location.location === 'later' ? this.#ends.second : this.#ends.first
+      if (compareIds(location.entryId, end) <= 0) this.#visitEntry(location)
+      // The delayed entries follow the pending ones.
+      else if (location.location === 'queue' && this.#listed === 'delayed')
+        return this.#read({ after: { location: 'later', entryId: MIN_ID }, backlog, ends: null })
+      else return null
+      if (this.#budget.isSpent) return locationText(location)
+    }
+    return null
+  }
+
+  /**
+   * The queue's stream comes first, and then the backlogs. A refill moves jobs to the end of that stream, so each page
+   * reads it to its end before it goes on in a backlog.
+   */
+  #readWaiting(after: JobLocation, passed: BacklogPlace | null): string | null {
+    const { group } = this.#queue
+    const { first: queueEnd, second: backlogEnd } = this.#ends
+    const hasBacklogs = compareIds(backlogEnd, MIN_ID) > 0
+    const isUnlisted = (entry: StreamEntry): boolean => {
+      if (passed === null && compareIds(entry.id, queueEnd) <= 0) return true
+      const [tenant, from] = [tenantOf(entry), backlogIdOf(entry)]
+      if (from === null || compareIds(from, backlogEnd) > 0) return false
+      if (passed === null || tenant > passed.tenant) return true
+      return tenant === passed.tenant && compareIds(from, passed.entryId) > 0
+    }
+    let last = after.location === 'queue' ? after.entryId : MIN_ID
+    if (group !== null) last = laterId(last, finishedTo(group))
+    for (const location of entriesOf(this.#queue, 'queue', last)) {
+      last = location.entryId
+      if (!hasBacklogs && compareIds(last, queueEnd) > 0) return null
+      this.#visitEntry(location, isUnlisted)
+      if (this.#budget.isSpent) return formatId(last) + (passed === null ? '' : backlogText(passed))
+    }
+    const place = hasBacklogs ? this.#readBacklogs(passed) : null
+    return place && formatId(last) + backlogText(place)
+  }
+
+  #readBacklogs(passed: BacklogPlace | null): BacklogPlace | null {
+    const queue = this.#queue
+    const skipsTo = queue.group?.turns?.skipsTo ?? MIN_ID
+    for (const tenant of this.#tenantsFrom(passed?.tenant ?? '').sort()) {
+      const after = tenant === passed?.tenant ? laterId(passed.entryId, skipsTo) : skipsTo
+      const count = this.#filter.prefix === '' ? this.#budget.jobsLeft : VISITS_MAX
+      for (const location of entriesOf(queue, backlogLocationOf(tenant), after, count)) {
+        if (compareIds(location.entryId, this.#ends.second) > 0) break
+        this.#visitEntry(location)
+        if (this.#budget.isSpent) return { tenant, entryId: location.entryId }
       }
+    }
+    return null
+  }
+
+  /** The tenants from `first` on whose backlogs may have a job that fits. No job there has failed. */
+  #tenantsFrom(first: string): string[] {
+    const { tenant, error } = this.#filter
+    const backlogs = this.#queue.state.table.backlogs.of(this.#queue.key)
+    const names = tenant === null ? [...backlogs.keys()] : [tenant]
+    return error === '' ? names.filter(name => name >= first && backlogs.has(name)) : []
+  }
+
+  #visitEntry(location: JobLocation, isWanted?: (entry: StreamEntry) => boolean): void {
+    const entry = this.#queue.streamAt(location.location)?.get(location.entryId) ?? null
+    const isLetter = location.location === 'dead'
+    if (entry === null || (isWanted?.(entry) !== false && mayFit(this.#filter, entry, isLetter)))
+      this.#visit(this.#queue.find(location))
+    else this.#budget.pass(entry)
   }
 
   #visit(job: FoundJob | null): void {
-    const recurs = job?.location === 'later' && job.notes?.has('@name') === true
-    const isListed = job !== null && (recurs ? 'recurring' : job.state) === this.#listed
+    const isListed =
+      job !== null &&
+      listedAs(job) === this.#listed &&
+      fits(this.#filter, job) &&
+      (job.state !== 'done' || job.endedAt <= this.#ends.second.ms)
     this.#budget.spend(job, isListed)
     if (isListed) this.jobs.push(job)
   }
 
   /** Only records tell of finished jobs, and only for `workers`. */
-  #scanRecords(from: number): void {
+  #scanRecords(from: number): string | null {
     const queue = this.#queue
-    if (queue.groupName !== WORKERS) return
+    if (queue.groupName !== WORKERS) return null
     const prefix = recordKeyOf(queue.key, '') as string
     const keys: string[] = []
     const end = queue.state.scan(from, KEYS_SCANNED_MAX, key => {
       if (key.startsWith(prefix)) keys.push(key)
     })
     for (const key of keys) {
-      if (this.#budget.isSpent) {
-        this.next = String(queue.state.recordOf(key)?.number)
-        return
-      }
+      if (this.#budget.isSpent) return String(queue.state.recordOf(key)?.number)
       this.#visit(queue.find(key.slice(prefix.length)))
     }
-    if (end !== 0) this.next = String(end)
+    return end === 0 ? null : String(end)
   }
 
   /** A record that is written again moves to the end, so this order misses none. */
-  #readTable(after: StreamId): void {
+  #readTable(after: StreamId): string | null {
     const { state, key, groupName } = this.#queue
     const table = groupName === WORKERS ? JobTable.of(state, key) : null
-    if (table === null) return
+    if (table === null) return null
     const { stream, index } = table
     const records: TableRecord[] = []
     let bytes = 0
@@ -122,12 +238,14 @@ export class JobPage {
       if (this.#budget.isSpent) break
       const isDone =
         record.location === 'done' &&
+        !isAnonymous(record.id) &&
         isKnown(state, key, index.shortened(record)) &&
         index.isNewest(stream.runs, record)
       this.#visit(isDone ? endedJobOf(record.id, record) : null)
       last = record.place as StreamId
     }
-    if (compareIds(last, stream.topId()) < 0) this.next = TABLE_CURSOR + formatId(last)
+    const end = earlierId(stream.topId(), laterId(this.#ends.first, index.copiedTo))
+    return compareIds(last, end) < 0 ? `done:${formatId(last)}` : null
   }
 }
 
@@ -136,12 +254,9 @@ function* candidatesOf(
   listed: Listed,
   after: JobLocation,
 ): Generator<JobLocation> {
-  const { group } = queue
   const from = (location: JobLocation['location']): StreamId =>
     after.location === location ? after.entryId : MIN_ID
-  if (listed === 'waiting')
-    yield* entriesOf(queue, 'queue', laterId(from('queue'), group ? finishedTo(group) : MIN_ID))
-  else if (listed === 'dead') yield* entriesOf(queue, 'dead', from('dead'))
+  if (listed === 'dead') yield* entriesOf(queue, 'dead', from('dead'))
   else if (listed === 'recurring') {
     for (const entryId of queue.streamAt('later')?.delivery?.ends.recurringIds() ?? [])
       if (compareIds(entryId, from('later')) > 0) yield { location: 'later', entryId }
@@ -149,14 +264,16 @@ function* candidatesOf(
   if (listed === 'delayed') yield* entriesOf(queue, 'later', from('later'))
 }
 
+/** @param count about how many the caller takes */
 function* entriesOf(
   queue: JobQueue,
   location: JobLocation['location'],
   after: StreamId,
+  count = VISITS_MAX,
 ): Generator<JobLocation> {
   const stream = queue.streamAt(location)
   if (stream === null) return
-  stream.foresee({ from: after, count: VISITS_MAX + 1, bytesMax: PAGE_BYTES_MAX })
+  stream.foresee({ from: after, count: count + 1, bytesMax: PAGE_BYTES_MAX })
   for (let entryId = stream.idAfter(after); entryId !== null; entryId = stream.idAfter(entryId))
     yield { location, entryId }
 }

@@ -13,7 +13,9 @@ import { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import { bytesOfWords } from '../delivery/notes.ts'
 import { parseId } from '../id-text.ts'
+import type { StreamEntry } from '../stream.ts'
 import { formatId, MAX_ID, MIN_ID, nextId, previousId, type StreamId } from '../stream-id.ts'
+import { fits, type JobFilter, mayFit } from './filter.ts'
 import { WORKERS } from './format.ts'
 import type { FoundJob, JobQueue } from './job-queue.ts'
 import { compareEnds, type DoneJob, type JobEnd } from './latest-done.ts'
@@ -25,7 +27,6 @@ import { JobTable } from './table/job-table.ts'
 
 /** Records that one batch sorts. Each page decodes all of them. */
 const BATCH_RECORDS_MAX = 5_000
-export const CURSOR_BYTES_MAX = 256
 const NUMBER_MAX = Number.MAX_SAFE_INTEGER
 
 /** The keys with numbers from `low` up to but without `high`, and records of the table. */
@@ -86,14 +87,24 @@ function doneCursorText(below: JobEnd, batch: Batch | null = null): string {
   return [endText(below), ...rest].join('.')
 }
 
-export function newestPage(queue: JobQueue, cursor: NewestCursor, count: number): NewestPage {
+export function newestPage(
+  queue: JobQueue,
+  cursor: NewestCursor,
+  count: number,
+  filter: JobFilter,
+): NewestPage {
   const budget = new PageBudget(count)
-  if (cursor.listed === 'dead') return deadPage(queue, cursor.from, budget)
+  if (cursor.listed === 'dead') return deadPage(queue, cursor.from, budget, filter)
   const now = { endedAt: queue.now, entryId: MAX_ID }
-  return donePage(queue, cursor.from ?? { below: now, batch: null }, budget)
+  return donePage(queue, cursor.from ?? { below: now, batch: null }, budget, filter)
 }
 
-function deadPage(queue: JobQueue, from: StreamId | null, budget: PageBudget): NewestPage {
+function deadPage(
+  queue: JobQueue,
+  from: StreamId | null,
+  budget: PageBudget,
+  filter: JobFilter,
+): NewestPage {
   const stream = queue.streamAt('dead')
   const cursorOf = (entryId: StreamId): string => locationText({ location: 'dead', entryId })
   let below = from ?? nextId(stream?.lastId ?? MIN_ID) ?? MAX_ID
@@ -103,24 +114,26 @@ function deadPage(queue: JobQueue, from: StreamId | null, budget: PageBudget): N
     const to = previousId(below) ?? MIN_ID
     // Letters of other groups may be among them, so one round need not fill the page.
     const count = Math.min(VISITS_MAX, Math.max(budget.jobsLeft, budget.visits)) + 1
-    const ids: StreamId[] = []
+    const letters: StreamEntry[] = []
     let bytes = 0
     stream.foresee({ from: MIN_ID, to, count, bytesMax: PAGE_BYTES_MAX, isReverse: true })
     stream.range(MIN_ID, to, count, true, (id, buffer, bounds) => {
-      ids.push(id)
+      letters.push({ id, bytes: buffer, bounds: [...bounds] })
       bytes += bytesOfWords({ bytes: buffer, bounds })
       return bytes < PAGE_BYTES_MAX
     })
-    if (ids.length === 0) break
-    for (const entryId of ids) {
+    if (letters.length === 0) break
+    for (const letter of letters) {
+      const entryId = letter.id
       if (budget.isSpent)
         return {
           ...page,
           next: cursorOf(below),
           restEndedBy: Math.min(Number(entryId.ms), NUMBER_MAX),
         }
-      const job = queue.find({ location: 'dead', entryId })
-      budget.spend(job, job !== null)
+      const job = mayFit(filter, letter, true) ? queue.find({ location: 'dead', entryId }) : null
+      if (job === null) budget.pass(letter)
+      else budget.spend(job, true)
       if (job !== null) jobs.push({ job, cursor: cursorOf(entryId) })
       below = entryId
     }
@@ -128,7 +141,12 @@ function deadPage(queue: JobQueue, from: StreamId | null, budget: PageBudget): N
   return page
 }
 
-function donePage(queue: JobQueue, from: DoneCursor, budget: PageBudget): NewestPage {
+function donePage(
+  queue: JobQueue,
+  from: DoneCursor,
+  budget: PageBudget,
+  filter: JobFilter,
+): NewestPage {
   const jobs: NewestPage['jobs'][number][] = []
   const start = doneCursorText(from.below, from.batch)
   const page = { start, jobs, next: null, restEndedBy: 0 }
@@ -140,7 +158,7 @@ function donePage(queue: JobQueue, from: DoneCursor, budget: PageBudget): Newest
       if (budget.isSpent) return done
       const job = queue.find(done.id)
       // The record may have expired, or belong to a newer job with this `id`.
-      const isIt = job?.state === 'done' && compareEnds(job, done) === 0
+      const isIt = job?.state === 'done' && compareEnds(job, done) === 0 && fits(filter, job)
       next = cursorOf(done)
       budget.spend(job, isIt)
       if (isIt) jobs.push({ job, cursor: next })

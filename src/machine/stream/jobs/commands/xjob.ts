@@ -1,8 +1,7 @@
 // XJOB: the jobs of a queue, by their `id` or their entry (docs/jobs.md).
 
-import { Argv } from '../../../../base/argv.ts'
+import type { Argv } from '../../../../base/argv.ts'
 import {
-  FAILURES_LEVEL,
   JOBS_LEVEL,
   type Level,
   SHARED_QUEUES_LEVEL,
@@ -29,38 +28,29 @@ import {
   type Reply,
   syntaxError,
   text,
-  wrongType,
 } from '../../../replies/reply.ts'
 import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
-import { helpReply, lacksGroup, nameReply } from '../../commands/group-lookup.ts'
+import { helpReply, nameReply } from '../../commands/group-lookup.ts'
 import { laterKeyOf } from '../../delivery/companions.ts'
 import { scheduleIn } from '../../delivery/delaying.ts'
-import { type Story, storyBytes } from '../../delivery/story.ts'
 import { NO_RETENTION } from '../../delivery/stream-delivery.ts'
 import { foreseeCancel, foreseeDeletion } from '../../extents/forecasts.ts'
-import { parseId } from '../../id-text.ts'
 import { MIN_ID } from '../../stream-id.ts'
 import { parseTenant, tenantCommand } from '../../tenants/commands.ts'
 import { settingsFor } from '../../tenants/limits.ts'
-import { scopedId, scopedIdOf, splitId, tenantOf } from '../../tenants/names.ts'
+import { scopedId, scopedIdOf } from '../../tenants/names.ts'
 import { tenantAt } from '../../tenants/tenant-name.ts'
 import { removeJob, retryJob } from '../actions.ts'
+import { fits, type JobFilter, type Listed, listedAs } from '../filter.ts'
 import { follow, followBacklog } from '../following.ts'
-import { GROUPS_MAX, JOB_STATES, WORKERS } from '../format.ts'
+import { GROUPS_MAX, WORKERS } from '../format.ts'
 import { locateInGroup } from '../further-groups.ts'
 import { endedJobOf, type FoundJob, JobQueue, type JobSelector } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { keepFinishedOf } from '../keeping.ts'
 import { stringFiguresOf } from '../legacy/string-figures.ts'
-import { countsOf, JobPage, type Listed, PAGE_JOBS_MAX, TABLE_CURSOR } from '../listing.ts'
-import { LOCATION_BYTES_MAX, locationOf, locationReply } from '../location-text.ts'
-import {
-  CURSOR_BYTES_MAX,
-  type NewestCursor,
-  newestPage,
-  parseNewestCursor,
-} from '../newest-first.ts'
-import { hasUnlistedPartitions } from '../partition-list.ts'
+import { countsOf } from '../listing.ts'
+import { LOCATION_BYTES_MAX, locationOf } from '../location-text.ts'
 import { keyAt } from '../queue-keys.ts'
 import { recordKeyOf } from '../record.ts'
 import { inspectRecord, isIdTaken, readRecord } from '../records.ts'
@@ -68,68 +58,36 @@ import { shortenTable } from '../table/commands.ts'
 import { idFiguresOf } from '../table/figures.ts'
 import { storedTableOf } from '../table/forecasts.ts'
 import { tableKeyOf } from '../table/table-key.ts'
+import { jobReply } from './job-reply.ts'
+import {
+  NAMED_WORDS,
+  type OnQueue,
+  onDeadLetters,
+  open,
+  parseFiltered,
+  parseListed,
+  parseOnQueue,
+  reading,
+} from './on-queue.ts'
 import { definitionCommands } from './xjob-definition.ts'
+import { listCommands } from './xjob-list.ts'
 import { queueCommands } from './xjob-queues.ts'
-
-const LISTED: readonly Listed[] = [...JOB_STATES, 'recurring']
-/** Approximate size of a job in a reply, beside its texts and fields. */
-const JOB_BYTES = 2048
 
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
 const badLocation = fail(
   'ERR the entry of a job is an ID, perhaps after later:, dead: or tenant:NAME:',
 )
-const badCursor = fail('ERR invalid cursor')
-const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
-const badOrder = fail('ERR only dead and done jobs can be listed newest first')
 
-/** `group` is the one whose view of the jobs counts. */
-type OnQueue = { readonly key: string; readonly group?: string }
 type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string } }
-type ListArgs = OnQueue & { readonly count: number } & (
-    | { readonly listed: Listed; readonly after: JobLocation }
-    | { readonly newest: NewestCursor }
-  )
-
-/** The words of a subcommand before its options, which need SHARED_QUEUES_LEVEL. */
-const NAMED_WORDS = 5
-const LIST_WORDS = 6
-
-function levelOfOptions(words: number): (argv: Argv) => Level {
-  return argv => (argv.count > words ? SHARED_QUEUES_LEVEL : JOBS_LEVEL)
-}
-
-/** Reads the key, and `GROUP name` if those are the words from `i` on. */
-function parseOnQueue(argv: Argv, i: number): OnQueue | ErrorReply {
-  const key = argv.latin1(2)
-  if (argv.count === i) return { key }
-  if (argv.count !== i + 2 || !argv.is(i, 'GROUP')) return syntaxError
-  return argv.length(i + 1) > limits.keyBytesMax ? syntaxError : { key, group: argv.latin1(i + 1) }
-}
-
-/** Rights are checked without the state, so the name that a dead-letter stream has by default stands for any other. */
-function onDeadLetters(argv: Argv): Argv | null {
-  const i = argv.count - 1
-  const hasGroup = i > NAMED_WORDS && argv.is(i - 1, 'GROUP')
-  if (!hasGroup || argv.length(2) + argv.length(i) > 2 * limits.keyBytesMax) return null
-  const group = argv.latin1(i)
-  const dead = group === WORKERS ? null : keyAt(argv.latin1(2), null, 'dead', group)
-  return dead === null
-    ? null
-    : Argv.from([argv.bytes(0), argv.bytes(1), Buffer.from(dead, 'latin1')])
+/** With `only`, a job is left alone unless it has this state and fits the filter. */
+type Change = Named & {
+  readonly needed: Level
+  readonly only: { readonly listed: Listed; readonly filter: JobFilter } | null
 }
 
 function parseLocation(argv: Argv, i: number): JobLocation | null {
   return argv.length(i) > LOCATION_BYTES_MAX ? null : locationOf(argv.latin1(i))
-}
-
-/** A cursor of SCAN while strings are listed, and then a record of the table after `done:`. */
-function parseDoneCursor(argv: Argv): JobLocation | null {
-  const word = argv.length(4) > LOCATION_BYTES_MAX ? '' : argv.latin1(4)
-  if (!word.startsWith(TABLE_CURSOR)) return parseLocation(argv, 4)
-  const entryId = parseId(Argv.of(word.slice(TABLE_CURSOR.length)), 0)
-  return entryId && { location: 'done', entryId }
 }
 
 function parseName(argv: Argv, i: number): string | ErrorReply {
@@ -141,15 +99,24 @@ function hasTenant(argv: Argv): boolean {
   return argv.count > NAMED_WORDS + 1 && argv.is(NAMED_WORDS, 'TENANT')
 }
 
+function namedWordsOf(argv: Argv): number {
+  return NAMED_WORDS + (hasTenant(argv) ? 2 : 0)
+}
+
+/** Whether `IF state` follows them. */
+function hasCondition(argv: Argv): boolean {
+  return argv.count > namedWordsOf(argv) + 1 && argv.is(namedWordsOf(argv), 'IF')
+}
+
 function levelOfNamed(argv: Argv): Level {
   const location = argv.is(3, 'ENTRY') ? parseLocation(argv, 4)?.location : undefined
   const namesTenant = hasTenant(argv) || tenantAt(location ?? '') !== null
-  return namesTenant ? TENANTS_LEVEL : levelOfOptions(NAMED_WORDS)(argv)
+  if (namesTenant || hasCondition(argv)) return TENANTS_LEVEL
+  return argv.count > NAMED_WORDS ? SHARED_QUEUES_LEVEL : JOBS_LEVEL
 }
 
-function parseNamed(argv: Argv): Named | ErrorReply {
+function parseNamed(argv: Argv, on = parseOnQueue(argv, namedWordsOf(argv))): Named | ErrorReply {
   const tenant = hasTenant(argv) ? parseTenant(argv, NAMED_WORDS + 1) : ''
-  const on = parseOnQueue(argv, NAMED_WORDS + (hasTenant(argv) ? 2 : 0))
   if (isError(on)) return on
   if (isError(tenant)) return tenant
   if (argv.is(3, 'ENTRY')) {
@@ -189,63 +156,6 @@ function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
   // Once the `id` is free, a newer job in another partition may have it.
   const isFree = level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !isIdTaken(state, key, job.id)
   return jobReply(job, at, isFree ? { 'id-free': ONE } : {})
-}
-
-function jobReply(job: FoundJob | null, at: ApplyContext, more: Record<string, Reply> = {}): Reply {
-  if (job === null) return NULL
-  const { fields, notes } = job
-  const { room } = at
-  room.item(
-    JOB_BYTES +
-      (job.group === WORKERS ? 0 : job.group.length) +
-      job.id.length +
-      job.result.length +
-      job.error.length,
-  )
-  if (fields !== null) room.entry(fields.bounds)
-  const named = splitId(job.id)
-  const tenant = named.tenant || (fields === null ? '' : tenantOf(fields))
-  const showsTenant = tenant !== '' && (at.clusterLevel ?? at.level) >= TENANTS_LEVEL
-  return mapOf({
-    id: nameReply(showsTenant || named.id === '' ? named.id : job.id),
-    entry: locationReply(job),
-    state: text(job.state),
-    deliveries: integer(job.deliveries),
-    worker: nameReply(job.worker),
-    progress: nameReply(job.progress),
-    result: nameReply(job.result),
-    error: nameReply(job.error),
-    'added-at': integer(job.addedAt),
-    'due-at': integer(job.dueAt),
-    'started-at': integer(job.startedAt),
-    'ended-at': integer(job.endedAt),
-    schedule: nameReply(notes?.get('@name') ?? ''),
-    rule: nameReply(notes?.get('@rule') ?? ''),
-    fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
-    ...(job.group === WORKERS ? null : { group: nameReply(job.group) }),
-    ...(showsTenant && { tenant: nameReply(tenant) }),
-    ...storyReply(job.story, at),
-    ...more,
-  })
-}
-
-/** A job that has not failed has neither part. */
-function storyReply(story: Story, at: ApplyContext): Record<string, Reply> | null {
-  const bytes = storyBytes(story)
-  if (bytes === 0 || (at.clusterLevel ?? at.level) < FAILURES_LEVEL) return null
-  at.room.item(bytes)
-  const attempts = story.attempts.map(attempt =>
-    mapOf({
-      worker: nameReply(attempt.consumer),
-      'started-at': integer(attempt.startedAt),
-      'ended-at': integer(attempt.at),
-      reason: nameReply(attempt.reason),
-    }),
-  )
-  return {
-    attempts: array(attempts),
-    failure: story.failure === '' ? NULL : nameReply(story.failure),
-  }
 }
 
 function idFields({ state, key }: JobQueue): Record<string, number> {
@@ -299,34 +209,6 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   })
 }
 
-function open(
-  state: Keyspace,
-  { key, group = WORKERS }: OnQueue,
-  at: ApplyContext,
-): JobQueue | ErrorReply {
-  if (hasUnlistedPartitions(state, key, at)) return wrongType
-  const queue = JobQueue.open(state, key, at.now, group)
-  if (isError(queue) || group === WORKERS || queue.group !== null) return queue
-  return lacksGroup(group)
-}
-
-function reading<A extends OnQueue>(
-  name: string,
-  parse: (argv: Argv) => A | ErrorReply,
-  read: (queue: JobQueue, args: A, at: ApplyContext) => Reply | Wait,
-  level: (argv: Argv) => Level = () => JOBS_LEVEL,
-): CommandSpec {
-  return command(name, {
-    parse,
-    level,
-    onCompanion: onDeadLetters,
-    query(state, args, at) {
-      const queue = open(state, args, at)
-      return isError(queue) ? queue : read(queue, args, at)
-    },
-  })
-}
-
 function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): void {
   const { key, group: name = WORKERS } = named
   const job = currentOf(state, named, state.shared.level)
@@ -336,8 +218,9 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   const value = state.inspect(key)
   const group = value?.type === 'stream' ? value.groups.get(name) : undefined
   const own = keyAt(key, group ?? null, found.location, name) ?? ''
-  if (found.location === 'later') foreseeCancel(state, own, found.entryId, at)
-  else foreseeDeletion(state, own, found.entryId, at.now)
+  // Many removals of one batch may together empty a block, or the part of a stream that is in memory.
+  foreseeCancel(state, own, found.entryId, at)
+  if (found.location !== 'later') foreseeDeletion(state, own, found.entryId, at.now)
   foreseeDeletion(state, key, null, at.now)
   if (typeof job === 'string' || name !== WORKERS || storedTableOf(state, key) === null) return
   const stream = state.inspect(own)
@@ -345,12 +228,29 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   if (entry !== null) inspectRecord(state, key, scopedIdOf(entry))
 }
 
+function parseChange(argv: Argv): Change | ErrorReply {
+  const needed = levelOfNamed(argv)
+  if (!hasCondition(argv)) {
+    const named = parseNamed(argv)
+    return isError(named) ? named : { ...named, needed, only: null }
+  }
+  const i = namedWordsOf(argv) + 1
+  const [listed, on] = [parseListed(argv, i), parseFiltered(argv, i + 1)]
+  if (isError(listed)) return listed
+  if (isError(on)) return on
+  const named = parseNamed(argv, on)
+  return isError(named) ? named : { ...named, needed, only: { listed, filter: on.filter } }
+}
+
+function isAllowed(queue: JobQueue, selector: JobSelector, { only }: Change): boolean {
+  if (only === null) return true
+  const job = queue.find(selector)
+  return job !== null && listedAs(job) === only.listed && fits(only.filter, job)
+}
+
 function writing(name: string, act: typeof retryJob): CommandSpec {
-  return command<Named & { readonly needed: Level }>(name, {
-    parse(argv) {
-      const named = parseNamed(argv)
-      return isError(named) ? named : { ...named, needed: levelOfNamed(argv) }
-    },
+  return command<Change>(name, {
+    parse: parseChange,
     level: levelOfNamed,
     onCompanion: onDeadLetters,
     forecast,
@@ -358,7 +258,9 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
       const queue = at.level < args.needed ? notUpgraded : open(state, args, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
-      const isDone = isError(selector) ? selector : act(queue, selector, at)
+      const isDone = isError(selector)
+        ? selector
+        : isAllowed(queue, selector, args) && act(queue, selector, at)
       return isError(isDone) ? isDone : integer(Number(isDone))
     },
   })
@@ -396,7 +298,7 @@ function wait(queue: JobQueue, args: WaitArgs, at: ApplyContext): Reply | Wait {
 function parseWait(argv: Argv): WaitArgs | ErrorReply {
   const [id, timeout] = [parseName(argv, 3), parseTimeoutMs(argv, 4)]
   const tenant = hasTenant(argv) ? parseTenant(argv, NAMED_WORDS + 1) : ''
-  if (argv.count !== NAMED_WORDS + (hasTenant(argv) ? 2 : 0)) return syntaxError
+  if (argv.count !== namedWordsOf(argv)) return syntaxError
   if (isError(id)) return id
   if (isError(tenant)) return tenant
   return isError(timeout) ? timeout : { key: argv.latin1(2), id: scopedId(tenant, id), timeout }
@@ -413,35 +315,6 @@ const shorten = command('xjob|shorten', {
     return isError(queue) ? queue : (shortenTable(state, args.key, args.ms, at.now) ?? OK)
   },
 })
-
-function parseList(argv: Argv): ListArgs | ErrorReply {
-  const listed = LISTED.find(state => argv.is(3, state.toUpperCase()))
-  const isNewest = argv.count > LIST_WORDS && argv.is(LIST_WORDS, 'NEWEST')
-  const on = parseOnQueue(argv, LIST_WORDS + Number(isNewest))
-  const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
-  if (listed === undefined) return badState
-  if (isError(on)) return on
-  if (!isNewest) {
-    const after = listed === 'done' ? parseDoneCursor(argv) : parseLocation(argv, 4)
-    if (after === null) return badCursor
-    return isError(count) ? count : { ...on, count, listed, after }
-  }
-  if (isError(count)) return count
-  if (listed !== 'dead' && listed !== 'done') return badOrder
-  const newest =
-    argv.length(4) > CURSOR_BYTES_MAX ? null : parseNewestCursor(listed, argv.latin1(4))
-  return newest === null ? badCursor : { ...on, count, newest }
-}
-
-function list(queue: JobQueue, args: ListArgs, at: ApplyContext): Reply {
-  if ('listed' in args) {
-    const { jobs, next } = new JobPage(queue, args.listed, args.after, args.count)
-    return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])
-  }
-  const { start, jobs, next, restEndedBy } = newestPage(queue, args.newest, args.count)
-  const replies = jobs.map(({ job, cursor }) => jobReply(job, at, { cursor: text(cursor) }))
-  return array([text(next ?? '0'), array(replies), text(start), integer(restEndedBy)])
-}
 
 const HELP = [
   'CREATE <key> <partitions> <settings>',
@@ -489,6 +362,12 @@ const TABLE_HELP = [
   '    Set the limits of one tenant, which are JSON.',
   'GET, REMOVE, RETRY or WAIT ... TENANT <name>',
   '    Name a job by the id that it has within this tenant.',
+  'LIST ... [NEWEST | SOFAR] [TENANT <name>] [PREFIX <id>] [ERROR <text>] [GROUP <group>]',
+  '    List only the jobs that fit. SOFAR leaves out those that come after the first page.',
+  'REMOVE or RETRY ... IF <state> [TENANT <name>] [PREFIX <id>] [ERROR <text>] [GROUP <group>]',
+  '    Leave the job alone unless it has this state and fits.',
+  'TENANTS <key> <cursor> <count> [GROUP <group>]',
+  '    List the tenants with their counts and limits. The first and last cursor is 0.',
 ]
 
 /** Scripts can ask for help, and must get the same on every replica. */
@@ -500,9 +379,9 @@ function helpAt(level: Level): Reply {
 export const xjob = container(
   'xjob',
   [
-    reading('xjob|get', parseNamed, get, levelOfNamed),
+    reading('xjob|get', argv => parseNamed(argv), get, levelOfNamed),
     reading('xjob|wait', parseWait, wait, argv => (hasTenant(argv) ? TENANTS_LEVEL : JOBS_LEVEL)),
-    reading('xjob|list', parseList, list, levelOfOptions(LIST_WORDS)),
+    ...listCommands,
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),

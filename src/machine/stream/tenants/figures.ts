@@ -1,0 +1,220 @@
+// How the tenants of a queue stand in one group, for XJOB TENANTS and for metrics. It changes no state.
+//
+// The group's rows tell of the jobs that it has come to, and a backlog has its length. The entries that the group has
+// not read and the dead letters are counted by tallies, of which each new TenantFigures does one step.
+
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { Ms } from '../../../base/types.ts'
+import { lagCounter, roughNextId } from '../delivery/figures.ts'
+import { readNotes } from '../delivery/notes.ts'
+import type { JobQueue } from '../jobs/job-queue.ts'
+import { isSkipped } from '../lineage.ts'
+import type { Stream, StreamEntry } from '../stream.ts'
+import { compareIds, earlierId, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { backlogIn } from './backlogs.ts'
+import { activeTenantsOf } from './configuring.ts'
+import { NO_LIMITS, type TenantLimits } from './limits.ts'
+import { backlogIdOf, tenantOf } from './names.ts'
+import { type Judge, type Share, Tally } from './tally.ts'
+
+/** The rows in which the jobs that wait for their ordering key are searched, and the due retries of one tenant. */
+const HELD_ROWS_MAX = 200_000
+const RETRIES_MAX = 16
+const NEVER = Number.POSITIVE_INFINITY
+
+/** `waiting` includes the jobs that wait for a retry. */
+export type TenantCounts = { waiting: number; running: number; dead: number }
+
+/** By the stream that they count, and then by the queue and group that they count it for. */
+const tallies = new WeakMap<Stream, Map<string, Tally>>()
+const TALLIES_MAX = 64
+
+export class TenantFigures {
+  /** The tenants that have jobs or settings, by their names as latin1, in an order that differs between replicas. */
+  readonly counts = new Map<string, TenantCounts>()
+  /** False: a tally needs further steps, so counts may be wrong and tenants missing. */
+  isComplete = true
+  readonly #queue: JobQueue
+  readonly #stream: Stream | null
+  readonly #mayWait: boolean
+  /** Since when the oldest job of each tenant waits that the group has not come to. */
+  readonly #unreadSince = new Map<string, Ms>()
+  #held: ReadonlyMap<number, StreamId> | null = null
+
+  /** @param mayWait it runs in a query, which can wait for the disk. Otherwise it leaves that part to a later step */
+  constructor(queue: JobQueue, mayWait: boolean) {
+    this.#queue = queue
+    this.#stream = queue.streamAt('queue')
+    this.#mayWait = mayWait
+    this.#countUnread()
+    this.#countDead()
+    this.#countRows()
+    this.#countBacklogs()
+    const tenants = this.#stream?.queue?.tenants
+    for (const [name, { pausedUntil = 0, ...rest }] of tenants?.own ?? []) {
+      const pauseCounts = Math.max(pausedUntil, tenants?.defaults.pausedUntil ?? 0) > queue.now
+      if (pauseCounts || Object.keys(rest).length > 0) this.#entryOf(name)
+    }
+  }
+
+  countsOf(name: string): TenantCounts {
+    return this.counts.get(name) ?? { waiting: 0, running: 0, dead: 0 }
+  }
+
+  limitsOf(name: string): TenantLimits {
+    return this.#stream?.queue?.tenants?.limitsOf(name) ?? NO_LIMITS
+  }
+
+  /** How long ago its oldest waiting job was added or became due. One in its backoff counts as 0. Null: none waits. */
+  oldestWaitOf(name: string): Ms | null {
+    if (this.countsOf(name).waiting === 0) return null
+    const stream = this.#stream
+    const times = this.#firstRowsOf(name).map(id => {
+      const entry = stream?.orElse(() => stream.get(id), null)
+      return entry ? this.#sinceOf(entry) : Number(id.ms)
+    })
+    const { now } = this.#queue
+    return now - Math.min(now, this.#unreadSince.get(name) ?? NEVER, ...times)
+  }
+
+  /** The oldest of the tenant's entries that are in its line, due for a retry, and held. */
+  #firstRowsOf(name: string): StreamId[] {
+    const { group, now } = this.#queue
+    const lanes = group?.management?.lanes
+    const tenant = group?.turns?.named(name)
+    if (!group || (tenant === undefined && name !== '')) return []
+    const due = (tenant ? tenant.retries : group.order)?.ready(now, RETRIES_MAX) ?? []
+    tenant?.line.first()
+    const lined = tenant ? tenant.line.valid && tenant.line.id() : lanes?.firstReady()
+    const mayBeHeld =
+      name === '' ||
+      (tenant && tenant.rowCount > tenant.line.size + tenant.running + tenant.retryCount)
+    if (lanes && mayBeHeld && lanes.passedCount > lanes.readyCount)
+      this.#held ??= lanes.firstHeld(HELD_ROWS_MAX)
+    const held = this.#held?.get(tenant?.number ?? 0)
+    return [due.length > 0 && due.reduce(earlierId), lined, held].flatMap(id => id || [])
+  }
+
+  /** A job from a backlog has waited there too, unless it has died since. */
+  #sinceOf(entry: StreamEntry): Ms {
+    const from = backlogIdOf(entry)
+    const isRetried = from && (this.#stream?.delivery?.redrives.groupOf(entry.id) ?? null) !== null
+    return Number((from === null || isRetried ? entry.id : from).ms)
+  }
+
+  #entryOf(name: string): TenantCounts {
+    return getOrMake(this.counts, name, () => ({ waiting: 0, running: 0, dead: 0 }))
+  }
+
+  #add(name: string, kind: keyof TenantCounts, count: number): void {
+    if (count > 0) this.#entryOf(name)[kind] += count
+  }
+
+  #addUnread(name: string, { count, since }: Share): void {
+    this.#add(name, 'waiting', count)
+    if (count > 0)
+      this.#unreadSince.set(name, Math.min(since, this.#unreadSince.get(name) ?? NEVER))
+  }
+
+  /** A queue that has had no job of a tenant needs no tally. */
+  get #isWithoutTenants(): boolean {
+    return this.#stream !== null && activeTenantsOf(this.#stream) === null
+  }
+
+  #countUnread(): void {
+    const { group, groupName } = this.#queue
+    const stream = this.#stream
+    if (stream === null) return
+    if (this.#isWithoutTenants) {
+      const lag = (): number =>
+        group ? Number(lagCounter(stream)(groupName, group)) - group.passedCount : stream.length
+      const next = group ? roughNextId(stream, group) : stream.firstId()
+      this.#addUnread('', { count: this.#read(stream, lag, 0), since: Number(next?.ms ?? NEVER) })
+      return
+    }
+    const skipsTo = group?.turns?.skipsTo ?? MIN_ID
+    const judge: Judge = entry => {
+      const redriver = stream.delivery?.redrives.groupOf(entry.id) ?? null
+      const from = redriver !== null || equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
+      const isPassed =
+        (redriver ?? groupName) !== groupName ||
+        (from !== null && compareIds(from, skipsTo) <= 0) ||
+        isSkipped(stream.lineage, groupName, entry.id)
+      return isPassed ? null : { tenant: tenantOf(entry), since: this.#sinceOf(entry) }
+    }
+    const version = [stream.lineage.skips, skipsTo.ms, skipsTo.seq]
+    for (const [name, share] of this.#tally(stream, group?.lastId ?? MIN_ID, judge, version))
+      this.#addUnread(name, share)
+  }
+
+  #countDead(): void {
+    const { key, groupName } = this.#queue
+    const dead = this.#queue.streamAt('dead')
+    if (dead === null) return
+    const judge: Judge = entry => {
+      const noted = readNotes(entry)
+      const isOurs = noted?.notes.get('@key') === key && noted.notes.get('@group') === groupName
+      return isOurs ? { tenant: tenantOf(noted.own), since: 0 } : null
+    }
+    if (this.#isWithoutTenants) this.#add('', 'dead', dead.length)
+    else
+      for (const [name, { count }] of this.#tally(dead, MIN_ID, judge, []))
+        this.#add(name, 'dead', count)
+  }
+
+  #tally(
+    stream: Stream,
+    after: StreamId,
+    judge: Judge,
+    version: readonly unknown[],
+  ): ReadonlyMap<string, Share> {
+    const { key, groupName } = this.#queue
+    const all = tallies.get(stream) ?? new Map<string, Tally>()
+    tallies.set(stream, all)
+    const tally = getOrMake(all, `${key.length} ${key}${groupName}`, () => {
+      if (all.size >= TALLIES_MAX) all.delete(all.keys().next().value as string)
+      return new Tally()
+    })
+    this.#read(stream, () => tally.step(stream, after, judge, version), undefined)
+    this.isComplete &&= tally.isComplete
+    return tally.shares()
+  }
+
+  #read<T>(stream: Stream, read: () => T, otherwise: T): T {
+    const found = this.#mayWait ? { value: read() } : stream.orElse(() => ({ value: read() }), null)
+    this.isComplete &&= found !== null
+    return found === null ? otherwise : found.value
+  }
+
+  /** What the group has of no named tenant belongs to the one without a name, some of whose jobs have no row. */
+  #countRows(): void {
+    const { group } = this.#queue
+    if (group === null) return
+    let [waiting, running] = [group.passedCount + group.releasedCount, group.leasedCount]
+    for (const tenant of group.turns?.tenants() ?? []) {
+      if (tenant.name === '') continue
+      this.#add(tenant.name, 'waiting', tenant.rowCount - tenant.running)
+      this.#add(tenant.name, 'running', tenant.running)
+      waiting -= tenant.rowCount - tenant.running
+      running -= tenant.running
+    }
+    this.#add('', 'waiting', waiting)
+    this.#add('', 'running', running)
+  }
+
+  #countBacklogs(): void {
+    const { state, key, group } = this.#queue
+    const skipsTo = group?.turns?.skipsTo ?? MIN_ID
+    for (const name of state.table.backlogs.of(key).keys()) {
+      const backlog = backlogIn(state, key, name)
+      if (backlog === null) continue
+      const whole = { count: backlog.length, since: Number(backlog.firstId().ms) }
+      const rest = (): Share => ({
+        count: backlog.countAfter(skipsTo),
+        since: Number(backlog.idAfter(skipsTo)?.ms ?? NEVER),
+      })
+      const isWhole = compareIds(skipsTo, backlog.firstId()) < 0
+      this.#addUnread(name, isWhole ? whole : this.#read(backlog, rest, whole))
+    }
+  }
+}
