@@ -92,6 +92,8 @@ export const OPERATIONS = {
 
   getJobQueue: { params: key, query: jobs.QueueQuery, response: jobs.JobQueue },
   configureJobQueue: { params: key, body: jobs.QueueChange, response: Empty },
+  configureTenant: { params: key, body: jobs.TenantChange, response: Empty },
+  listTenants: { params: key, query: jobs.TenantsQuery, response: jobs.TenantPage },
   deleteJobQueue: { params: key, response: Deleted },
   retryDeadJobs: {
     params: key,
@@ -99,6 +101,8 @@ export const OPERATIONS = {
     body: jobs.RetryDead,
     response: jobs.RetriedDead,
   },
+  retryMatchingJobs: { params: key, query: jobs.RetryDeadQuery, body: jobs.Matching, response: jobs.RetriedDead },
+  removeMatchingJobs: { params: key, query: jobs.RetryDeadQuery, body: jobs.Matching, response: jobs.RemovedMatching },
   shortenJobIds: { params: key, body: jobs.ShortenIds, response: Empty },
   listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },
   addJobs: { params: key, body: jobs.NewJobs, response: jobs.AddedJobs },

@@ -12,7 +12,7 @@ import { PAGE_JOBS_DEFAULT } from './paging.ts'
 import { bytesIn, itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 
 /** Each command counts some more entries. A call repeats it for at most this time. */
-const COUNTING_MS: Ms = 5_000
+export const COUNTING_MS: Ms = 5_000
 
 export type TenantsRequest = {
   readonly pageSize?: number | undefined
@@ -87,7 +87,7 @@ function statusOf(parts: readonly Figures[]): TenantStatus {
   const all = (name: string): number[] => parts.map(figures => numberIn(figures.get(name)))
   const sum = (name: string): number => all(name).reduce((a, b) => a + b)
   const first = (name: string): number => numberIn(parts[0]?.get(name))
-  const oldest = Math.max(...all('oldest-wait'))
+  const oldest = all('oldest-wait').reduce((a, b) => Math.max(a, b))
   return {
     name: textIn(parts[0]?.get('name')),
     waiting: sum('waiting'),

@@ -74,7 +74,8 @@ export class TenantFigures {
       return entry ? this.#sinceOf(entry) : Number(id.ms)
     })
     const { now } = this.#queue
-    return now - Math.min(now, this.#unreadSince.get(name) ?? NEVER, ...times)
+    const unread = Math.min(now, this.#unreadSince.get(name) ?? NEVER)
+    return now - times.reduce((a, b) => Math.min(a, b), unread)
   }
 
   /** The oldest of the tenant's entries that are in its line, due for a retry, and held. */

@@ -55,7 +55,8 @@ export class Tally {
       this.isComplete = i < 0
       if (i < 0 || left === 0 || entries >= stepEntries || bytes >= STEP_BYTES) return
       const stretch = this.#count(stream, i, judge)
-      this.#stretches.splice(i, 1, ...(stretch.entries === 0 ? [] : [stretch]))
+      if (stretch.entries === 0) this.#stretches.splice(i, 1)
+      else this.#stretches[i] = stretch
       entries += stretch.entries
       bytes += stretch.bytes
     }

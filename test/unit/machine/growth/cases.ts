@@ -103,6 +103,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xjob|drop': [() => ['XJOB', 'DROP', 'parts', 'END']],
   'xjob|expire': [() => ['XJOB', 'EXPIRE', 'q', '1000', 'a']],
   'xjob|shorten': [() => ['XJOB', 'SHORTEN', 'q', '1000']],
+  'xjob|tenant': [() => ['XJOB', 'TENANT', 'q', 'a', '{"weight":2}']],
   'xjob|keys': [() => ['XJOB', 'KEYS', 'q', '9007199254740991']],
   'xjob|partitions': [() => ['XJOB', 'PARTITIONS', 'q']],
   'xjob|get': [
@@ -118,6 +119,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
     () => ['XJOB', 'RETRY', 'q', 'ENTRY', '5-0'],
     () => ['XJOB', 'RETRY', 'q', 'ID', 'a', 'GROUP', 'g'],
   ],
+  'xjob|tenants': [() => ['XJOB', 'TENANTS', 'q', '0', '5']],
   'xjob|wait': [() => ['XJOB', 'WAIT', 'q', 'a', '1']],
   'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],

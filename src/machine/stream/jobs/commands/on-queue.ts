@@ -1,7 +1,7 @@
 // What the subcommands of XJOB share: the queue and the group that they name, and their filter.
 
 import { Argv } from '../../../../base/argv.ts'
-import { JOBS_LEVEL, type Level } from '../../../../base/level.ts'
+import { TENANTS_LEVEL, JOBS_LEVEL, type Level } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Wait } from '../../../../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../../command.ts'
@@ -30,7 +30,12 @@ const badState = fail(`ERR the state must be one of ${LISTED.join(', ')}`)
 export const badCursor = fail('ERR invalid cursor')
 
 /** `group` is the one whose view of the jobs counts. */
-export type OnQueue = { readonly key: string; readonly group?: string }
+export type OnQueue = {
+  readonly key: string
+  readonly group?: string
+  /** The words name a tenant or a condition, so builds below TENANTS_LEVEL have answered with this. */
+  readonly former?: ErrorReply | undefined
+}
 
 export function parseListed(argv: Argv, i: number): Listed | ErrorReply {
   return LISTED.find(state => argv.is(i, state.toUpperCase())) ?? badState
@@ -79,9 +84,10 @@ export function onDeadLetters(argv: Argv): Argv | null {
 
 export function open(
   state: Keyspace,
-  { key, group = WORKERS }: OnQueue,
+  { key, group = WORKERS, former }: OnQueue,
   at: ApplyContext,
 ): JobQueue | ErrorReply {
+  if (former !== undefined && (at.clusterLevel ?? at.level) < TENANTS_LEVEL) return former
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const queue = JobQueue.open(state, key, at.now, group)
   if (isError(queue) || group === WORKERS || queue.group !== null) return queue

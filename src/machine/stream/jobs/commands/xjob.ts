@@ -75,14 +75,11 @@ import { queueCommands } from './xjob-queues.ts'
 
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
-const badLocation = fail(
-  'ERR the entry of a job is an ID, perhaps after later:, dead: or tenant:NAME:',
-)
+const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
 
 type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string } }
 /** With `only`, a job is left alone unless it has this state and fits the filter. */
 type Change = Named & {
-  readonly needed: Level
   readonly only: { readonly listed: Listed; readonly filter: JobFilter } | null
 }
 
@@ -119,14 +116,18 @@ function parseNamed(argv: Argv, on = parseOnQueue(argv, namedWordsOf(argv))): Na
   const tenant = hasTenant(argv) ? parseTenant(argv, NAMED_WORDS + 1) : ''
   if (isError(on)) return on
   if (isError(tenant)) return tenant
-  if (argv.is(3, 'ENTRY')) {
-    const job = parseLocation(argv, 4)
-    return job === null ? badLocation : { ...on, job }
-  }
+  const job = parseJob(argv, tenant)
+  if (isError(job)) return job
+  if (levelOfNamed(argv) < TENANTS_LEVEL) return { ...on, job }
+  return { ...on, job, former: hasTenant(argv) || hasCondition(argv) ? syntaxError : badLocation }
+}
+
+function parseJob(argv: Argv, tenant: string): Named['job'] | ErrorReply {
+  if (argv.is(3, 'ENTRY')) return parseLocation(argv, 4) ?? badLocation
   const name = parseName(argv, 4)
   if (isError(name)) return name
-  if (argv.is(3, 'SCHEDULE')) return { ...on, job: { schedule: name } }
-  return argv.is(3, 'ID') ? { ...on, job: scopedId(tenant, name) } : badSelector
+  if (argv.is(3, 'SCHEDULE')) return { schedule: name }
+  return argv.is(3, 'ID') ? scopedId(tenant, name) : badSelector
 }
 
 /** A schedule that does not exist becomes an entry that cannot. */
@@ -229,17 +230,16 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
 }
 
 function parseChange(argv: Argv): Change | ErrorReply {
-  const needed = levelOfNamed(argv)
   if (!hasCondition(argv)) {
     const named = parseNamed(argv)
-    return isError(named) ? named : { ...named, needed, only: null }
+    return isError(named) ? named : { ...named, only: null }
   }
   const i = namedWordsOf(argv) + 1
   const [listed, on] = [parseListed(argv, i), parseFiltered(argv, i + 1)]
   if (isError(listed)) return listed
   if (isError(on)) return on
   const named = parseNamed(argv, on)
-  return isError(named) ? named : { ...named, needed, only: { listed, filter: on.filter } }
+  return isError(named) ? named : { ...named, only: { listed, filter: on.filter } }
 }
 
 function isAllowed(queue: JobQueue, selector: JobSelector, { only }: Change): boolean {
@@ -255,7 +255,8 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
     onCompanion: onDeadLetters,
     forecast,
     apply(state, args, at) {
-      const queue = at.level < args.needed ? notUpgraded : open(state, args, at)
+      const needed = args.group === undefined ? JOBS_LEVEL : SHARED_QUEUES_LEVEL
+      const queue = at.level < needed ? notUpgraded : open(state, args, at)
       if (isError(queue)) return queue
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector)
